@@ -119,11 +119,11 @@ describe("a start on a real API server", { skip }, () => {
         onChange: () => undefined,
       },
     );
-    await watch.intend(now);
+    await watch.recordStart(now);
     const written = await client.get(GUESTS, { namespace, name: "web" });
     assert.equal(written?.status?.lastNodeName, "n1");
     assert.deepEqual(written?.status?.volumes, [{ name: "root", storageName: "tank", size: "64Mi" }]);
-    await assert.rejects(watch.intend(now), { reason: "IntentNotWritten" }, "it is another version by now");
+    await assert.rejects(watch.recordStart(now), { reason: "IntentNotWritten" }, "it is another version by now");
     await assert.rejects(gate.confirm("web", "u1", now), { reason: "GuestChanged" });
   });
 

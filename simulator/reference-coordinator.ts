@@ -9,7 +9,7 @@ import { REFERENCE_POLICY } from "./reference-policy.ts";
 
 const PARAMETERS = {
   policy: REFERENCE_POLICY,
-  fenceDelay: 60_000,
+  leastAbsence: 60_000,
   roundLength: 0,
   idleRounds: 90,
   startGrace: 0,

@@ -56,8 +56,8 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         const permit = () => ({
           ...options.permit(),
           confirm: async (guest: string) => caches.guest(guest) as Guest,
-          // Disable `intend` too, because its compare-and-swap would also reject a stale Guest.
-          intend: async () => undefined,
+          // Disable `recordStart` too, because its compare-and-swap would also reject a stale Guest.
+          recordStart: async () => undefined,
         });
         return { ...options, permit };
       },

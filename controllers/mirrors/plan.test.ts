@@ -359,7 +359,7 @@ describe("a Promotion", () => {
   });
 
   it("does not act on a confirmation that is ten minutes old", () => {
-    assert.equal(waiting(copy({}), 599)?.promotionRequest?.isSeized, true);
+    assert.equal(waiting(copy({}), 599)?.promotionRequest?.isUnplannedApproved, true);
     assert.equal(waiting(copy({}), 601)?.entry.reason, "Aborted");
   });
 

@@ -29,7 +29,7 @@ export interface PromotionRequest {
   /** The UID of an unplanned Promotion, whether or not the peer has responded. */
   readonly unplanned?: string;
   /** The unplanned Promotion is confirmed by the user, and has passed its checks. */
-  readonly isSeized?: true;
+  readonly isUnplannedApproved?: true;
   /** The peer has responded during the unplanned Promotion, so it is not off. */
   readonly isPeerUp?: boolean;
   /** The oldest copy that the Promotion accepts, in milliseconds since the epoch. */
@@ -172,7 +172,7 @@ function factsOf(
     handover: mayStop ? sha256(JSON.stringify([storeMark(site.cluster), sent])).slice(0, 16) : undefined,
     isWithoutPeer:
       guest !== undefined && !isRestored(site) && metadata.annotations?.[WITHOUT_PEER_ANNOTATION] === asked,
-    isSeized: promotionRequest.isSeized === true,
+    isUnplannedApproved: promotionRequest.isUnplannedApproved === true,
     isPeerUp: promotionRequest.isPeerUp === true,
     isPrepared: promotionRequest.isPrepared === true,
   };

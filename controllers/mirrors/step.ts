@@ -42,7 +42,7 @@ export interface Facts {
   /** A user has confirmed that the peer does not run the guest. */
   readonly isWithoutPeer: boolean;
   /** An unplanned Promotion is confirmed by the user, and has passed its checks. */
-  readonly isSeized: boolean;
+  readonly isUnplannedApproved: boolean;
   /** The peer has responded during the unplanned Promotion. */
   readonly isPeerUp: boolean;
   /** A Promotion has prepared the Guest, and the start order allows it to start. */
@@ -107,8 +107,8 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
 
 function promoteUnplanned(now: RoleState, facts: Facts): Change {
   const { phase, epoch } = now;
-  const { isSeized, peer } = facts;
-  if (!isSeized || phase === "Demoting" || phase === "Releasing") return undefined;
+  const { isUnplannedApproved, peer } = facts;
+  if (!isUnplannedApproved || phase === "Demoting" || phase === "Releasing") return undefined;
   const confirmed = isOnConfirmation(facts) && { isConfirmed: true as const };
   if (isTie(now, peer)) return { epoch: epoch + 1, ...confirmed };
   // A primary keeps its epoch: raising it would hide a promotion at the peer.
@@ -123,8 +123,8 @@ function promoteUnplanned(now: RoleState, facts: Facts): Change {
 }
 
 /** Whether the user's confirmation that the peer is off applies. A peer that responds must step down first. */
-function isOnConfirmation({ isSeized, isPeerUp }: Facts): boolean {
-  return isSeized && !isPeerUp;
+function isOnConfirmation({ isUnplannedApproved, isPeerUp }: Facts): boolean {
+  return isUnplannedApproved && !isPeerUp;
 }
 
 function isConfirmed(now: RoleState, facts: Facts): boolean {

@@ -41,7 +41,7 @@ export function promoteUnplanned(asked: Case): Progress {
     };
   const doubt = hasAnswered || isPeerUp ? undefined : unconfirmed(asked, promotionRequest, waitedMs);
   if (doubt !== undefined) return { entry: doubt, promotionRequest };
-  if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isSeized: true } };
+  if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
   // Wait until the GuestMirror has processed this Promotion, and selected the online node with the newest copy.
   const isOutdone = record.status?.nodes?.some((node) => (node.dataTime ?? "") > (dataTime ?? ""));
@@ -58,7 +58,7 @@ export function promoteUnplanned(asked: Case): Progress {
   const askedMs = Date.parse(metadata.creationTimestamp ?? "");
   const old = tooOld(dataTime, spec.acceptDataAgeSeconds ?? 0, askedMs, site.wallMs);
   if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
-  return { entry, promotionRequest: { ...promotionRequest, isSeized: true, volumes: definition.volumes } };
+  return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true, volumes: definition.volumes } };
 }
 
 /** Delays or fails the promotion while the peer responds or is connected. Undefined if the peer counts as off. */

@@ -1,4 +1,4 @@
-import { isOwnerId } from "../../agent/storage/drivers/index.ts";
+import { isRetainedId } from "../../agent/storage/drivers/index.ts";
 import { DISK_INVENTORIES, type DiskReport } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Details } from "../exemptions.ts";
@@ -44,7 +44,7 @@ export class TrueReports {
     if (vmid === undefined || found.length === 0) return "";
     const data = pool.startable(volumes);
     // A job's copy that a promotion has left behind does not learn that the peer has removed a volume.
-    const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isOwnerId(replicaOf));
+    const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const dependsOn = (volume: string) => pool.startable([...volumes, { vmid, volume }])?.name !== data?.name;
     if (isLeftBehind && [...removed].some(dependsOn)) return "a part";
     const isAlike = found.every(({ replicaOf }) => (replicaOf === undefined) === (data?.name === undefined));

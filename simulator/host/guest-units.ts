@@ -93,8 +93,8 @@ export class GuestUnits implements GuestDriver {
     });
   }
 
-  async start({ name, volumes }: GuestDefinition, { launch }: StartOptions): Promise<void> {
-    await launch?.();
+  async start({ name, volumes }: GuestDefinition, { beforeLaunch }: StartOptions): Promise<void> {
+    await beforeLaunch?.();
     this.#parts.disks.attach(name, volumes);
     this.#parts.disks.open(name, this.#parts.node, volumes);
     return this.#told(this.#start(name));

@@ -152,7 +152,7 @@ export interface StartOptions {
   readonly media?: Media;
   readonly signal?: AbortSignal;
   /** Called just before the process starts, with its virtual hardware. Throwing aborts the start. */
-  readonly launch?: (hardware?: GuestHardware) => Promise<void>;
+  readonly beforeLaunch?: (hardware?: GuestHardware) => Promise<void>;
 }
 
 export interface StopOptions {

@@ -362,7 +362,7 @@ describe("the intent of a start", () => {
     const done = watcher.observe();
     await host.answer();
     await done;
-    await watcher.intend(object());
+    await watcher.recordStart(object());
     const [intent] = written;
     assert.equal(intent?.metadata.resourceVersion, "7");
     assert.equal(intent?.status.lastNodeName, "n1");
@@ -384,7 +384,7 @@ describe("the intent of a start", () => {
         return object();
       },
     } as unknown as KubeClient;
-    await watch(new SlowHost(), [], client).intend({ ...rest, spec, status: { ...rest.status, volumes } });
+    await watch(new SlowHost(), [], client).recordStart({ ...rest, spec, status: { ...rest.status, volumes } });
     const [old] = volumes;
     // The guest ran with it on n9, and runs without it now.
     assert.deepEqual(written[0]?.status.volumes, [
@@ -400,7 +400,7 @@ describe("the intent of a start", () => {
         throw new Error("no");
       },
     } as unknown as KubeClient;
-    await assert.rejects(watch(host, [], client).intend(object()), { reason: "IntentNotWritten" });
+    await assert.rejects(watch(host, [], client).recordStart(object()), { reason: "IntentNotWritten" });
   });
 });
 

@@ -76,7 +76,7 @@ export class GuestWatch extends GuestPoll {
    * @returns the new run number; undefined for a guest without volumes
    * @throws StartRefused IntentNotWritten
    */
-  async intend(guest: Guest): Promise<number | undefined> {
+  async recordStart(guest: Guest): Promise<number | undefined> {
     const { node, clock, memory } = this.#options;
     const { name } = guest.metadata;
     const wall = rfc3339(clock.wallMs());

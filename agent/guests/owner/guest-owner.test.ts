@@ -39,19 +39,19 @@ function owner(
     abortReceives: async () => undefined,
     sendVolumes: async () => assert.fail("old data must not be sent"),
     finalSync: async () => [],
-    permit: () => permitOf(() => guest),
+    permit: () => permitFileOf(() => guest),
   });
 }
 
 /** A permit that allows starts of a guest bound to the node, and records nothing. */
-function permitOf(guest: () => Guest, node = "n2"): StartPermit {
+function permitFileOf(guest: () => Guest, node = "n2"): StartPermit {
   return {
     confirm: async (name) => {
       if (guest().status?.nodeName !== node) throw new StartRefused("WrongNode", `${name} is bound elsewhere`);
       return guest();
     },
     announce: async () => undefined,
-    intend: async () => undefined,
+    recordStart: async () => undefined,
     ended: () => undefined,
   };
 }
@@ -258,7 +258,7 @@ class Node {
       abortReceives: async () => undefined,
       sendVolumes: async () => assert.fail("old data must not be sent"),
       finalSync: async () => [],
-      permit: () => permitOf(() => this.object),
+      permit: () => permitFileOf(() => this.object),
     });
     this.owner.storages.played = () => ({
       shared: false,
@@ -456,7 +456,7 @@ describe("copies at different snapshots", () => {
 /** A fake API server for one guest, which records announced starts while it is reachable. */
 class Announced {
   readonly said: string[] = [];
-  refuses: "announce" | "intend" | undefined;
+  refuses: "announce" | "recordStart" | undefined;
   /** The nodes on which the guest cannot start. */
   readonly unfit = new Set<string>();
   object: Guest;
@@ -466,7 +466,7 @@ class Announced {
   }
 
   permit(node: string): StartPermit {
-    const say = (what: "announce" | "intend") => {
+    const say = (what: "announce" | "recordStart") => {
       if (this.refuses === what) throw new StartRefused("PresentUnknown", "the API server is away");
       this.said.push(what);
     };
@@ -478,8 +478,8 @@ class Announced {
         return this.object;
       },
       announce: async () => say("announce"),
-      intend: async (guest) => {
-        say("intend");
+      recordStart: async (guest) => {
+        say("recordStart");
         const volumes = (guest.spec.volumes ?? []).map(({ name }) => ({ name }));
         this.object = {
           ...guest,
@@ -504,9 +504,9 @@ class Announced {
       drivers: {
         states: async () => [{ state }],
         provision: async () => void log.push(`made on ${node}`),
-        start: async (_definition: unknown, { launch }) => {
+        start: async (_definition: unknown, { beforeLaunch }) => {
           if (this.unfit.has(node)) throw new QuorateError("ImageMissing", `no kernel on ${node}`);
-          await launch?.();
+          await beforeLaunch?.();
           this.said.push("start");
           log.push(`started on ${node}`);
         },
@@ -530,7 +530,7 @@ describe("a start", () => {
     using host = new FakeHost();
     const guests = new Announced(guest({ lastOn: "n2" }));
     await withVolume(guests.owner("n2", host, []), { snapshots: [] }).start("web1", "u1", abort);
-    assert.deepEqual(guests.said, ["confirm", "announce", "confirm", "confirm", "intend", "start", "ended"]);
+    assert.deepEqual(guests.said, ["confirm", "announce", "confirm", "confirm", "recordStart", "start", "ended"]);
   });
 
   it("is written with the volumes that have disks, without one that is added to the spec meanwhile", async () => {
@@ -566,8 +566,8 @@ describe("a start", () => {
           isAssumed = assumed !== undefined;
           return assumed ?? real.confirm(name, command);
         },
-        intend: async (object) => {
-          if (!isAssumed) return real.intend(object);
+        recordStart: async (object) => {
+          if (!isAssumed) return real.recordStart(object);
           guests.bind(boundTo);
           throw new StartRefused("IntentNotWritten", "changed", { cause: new ConflictError("Conflict", 409, "") });
         },
@@ -579,7 +579,7 @@ describe("a start", () => {
   });
 
   it("is refused if it cannot be announced or recorded", async () => {
-    for (const refuses of ["announce", "intend"] as const) {
+    for (const refuses of ["announce", "recordStart"] as const) {
       using host = new FakeHost();
       const guests = new Announced(guest({ lastOn: "n2" }));
       guests.refuses = refuses;

@@ -62,9 +62,9 @@ export class GuestOwner {
   }
 
   /**
-   * Starts the guest from the right disks. The start is announced first, in this node's Lease and in the Guest. So a
-   * node that takes the guest over later knows where the newest data are. Everything that the start depends on is read
-   * with quorum before the disks are touched, and again right before the guest starts. A running guest is left alone.
+   * Prepares the guest's disks and starts it, with the checks of `start-checks.ts`. Before its process exists, the start
+   * is recorded in this node's Lease and in the Guest, so that a later failover knows where the newest data are. A
+   * running guest is left alone.
    * @param command uid of the command that asks for it
    * @param chosen the data that the command names
    * @throws StartRefused when it may not start at present; QuorateError WrongData
@@ -112,17 +112,17 @@ export class GuestOwner {
     if (await prepareDisks(known, this.#options, data)) await memory.hardware.endGeneration(guest);
     const definition = guestDefinition(await memory.complete(guest, false), namespace);
     let lastRead = guest;
-    const intend = async (hardware?: GuestHardware, assumed?: Guest) => {
+    const recordStart = async (hardware?: GuestHardware, assumed?: Guest) => {
       const now = await permit.confirm(name, command, guest, assumed);
       // A volume that was added to the spec meanwhile has no disk yet.
-      return permit.intend({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
+      return permit.recordStart({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
     };
-    // The guest counts as having run here only once it has a process. If the process can't be started, the newest data
-    // are still on the previous node.
-    const launch = async (hardware?: GuestHardware) => {
+    // The driver calls this after its own preparations. If one of those fails, no start is recorded, and the previous
+    // node's disks still count as the newest.
+    const beforeLaunch = async (hardware?: GuestHardware) => {
       // The write is a compare-and-swap, so the Guest is read again only if it has changed.
-      const run = await intend(hardware, lastRead).catch((error: unknown) => {
-        if (error instanceof StartRefused && error.cause instanceof ConflictError) return intend(hardware);
+      const run = await recordStart(hardware, lastRead).catch((error: unknown) => {
+        if (error instanceof StartRefused && error.cause instanceof ConflictError) return recordStart(hardware);
         throw error;
       });
       await stampRun(storages.localVolumes(this.#options.guest(name) ?? known), run, this.#options);
@@ -132,7 +132,7 @@ export class GuestOwner {
       await permit.announce(name, signal);
       if (definition.volumes.length > 0) lastRead = await permit.confirm(name, command, guest);
       const disks = await activateVolumes(host, definition, storage);
-      await drivers.start(definition, { disks, media, signal, launch });
+      await drivers.start(definition, { disks, media, signal, beforeLaunch });
     } finally {
       permit.ended(name);
     }

@@ -6,7 +6,7 @@
  * 3. `StartChecks.beforeRecords`: no older Guest has the same vmid.
  * 4. `StartChecks.beforeDisks`: the disks are not being filled or restored, and this site may write to them.
  * 5. `StartChecks.beforeTakeOver`: the disks hold the data that the command names.
- * 6. `StartPermit.announce`, `confirm` and `intend`: the start is recorded, and check 2 still holds.
+ * 6. `StartPermit.announce`, `confirm` and `recordStart`: the start is recorded, and check 2 still holds.
  * 7. `StartChecks.beforeLaunch`: checks 1 and 3 still hold.
  */
 import { type ChosenData, type Guest, vmidNotUnique } from "../../../crds/index.ts";
@@ -19,7 +19,7 @@ export interface StartPermit {
   /**
    * Confirms with quorum reads that the command still allows this node to start the guest.
    * @param before the result of an earlier call in this start
-   * @param assumed used instead of reading the Guest. Safe only if `intend` follows.
+   * @param assumed used instead of reading the Guest. Safe only if `recordStart` follows.
    * @returns the current Guest
    */
   confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest>;
@@ -30,7 +30,7 @@ export interface StartPermit {
    * changed.
    * @returns the number of the run
    */
-  intend(guest: Guest): Promise<number | undefined>;
+  recordStart(guest: Guest): Promise<number | undefined>;
   /** Called when the start has succeeded or failed. Afterwards the guest's observed state is reported again. */
   ended(guest: string): void;
 }

@@ -251,7 +251,7 @@ export class Lrm {
           lease.acquire({ ...this.#heartbeat.beat(inputs), guestsMayRun: mayRun(inputs) }, signal),
         );
       case "releaseLease":
-        if (effect.cause === "shutdown") this.#end.owe(effect.type);
+        if (effect.cause === "shutdown") this.#end.require(effect.type);
         // An armed host without quorum resets once its Lease is released, so disarm first. A failure retries both.
         if (effect.cause === "isolation" && !(await this.#disarm())) return false;
         return this.#release(inputs, signal);
@@ -263,7 +263,7 @@ export class Lrm {
           return true;
         });
       case "disarmWatchdog":
-        if (effect.cause === "shutdown") this.#end.owe(effect.type);
+        if (effect.cause === "shutdown") this.#end.require(effect.type);
         return this.#disarm();
       case "expireWatchdog":
         await this.#expire(effect.why);
@@ -304,13 +304,13 @@ export class Lrm {
         return false;
       case "exit":
         this.#end.begin();
-        if (inputs.shutdown?.kind !== "agent-restart" && inputs.processes.size === 0) this.#end.owe("vacate");
+        if (inputs.shutdown?.kind !== "agent-restart" && inputs.processes.size === 0) this.#end.require("vacate");
         return false;
     }
   }
 
   #runPending(inputs: Observed, signal: AbortSignal): Promise<void> {
-    return this.#end.pay({
+    return this.#end.runPending({
       disarm: () => this.#disarm(),
       release: () => this.#release(inputs, signal),
       beat: () => this.#options.lease.beat({ ...this.#heartbeat.beat(inputs), onlyIfFree: true }, signal),
@@ -321,7 +321,7 @@ export class Lrm {
   async #disarm(): Promise<boolean> {
     return this.#attempt("disarm the watchdog", async () => {
       await this.#options.keeper.disarm();
-      this.#end.paid("disarmWatchdog");
+      this.#end.done("disarmWatchdog");
       return true;
     });
   }
@@ -329,7 +329,7 @@ export class Lrm {
   async #release(inputs: Observed, signal: AbortSignal): Promise<boolean> {
     return this.#attempt("release the node's Lease", async () => {
       await this.#options.lease.release(this.#heartbeat.beat(inputs), signal);
-      this.#end.paid("releaseLease");
+      this.#end.done("releaseLease");
       return true;
     });
   }

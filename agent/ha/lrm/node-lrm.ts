@@ -155,7 +155,7 @@ export class NodeLrm {
           });
         });
       },
-      intend: (guest) => guests.intend(guest),
+      recordStart: (guest) => guests.recordStart(guest),
       ended: (guest) => guests.settled(guest),
     };
   }

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../../lib/clock.ts";
 
-type Debt = "disarmWatchdog" | "releaseLease" | "vacate";
+type FinalAction = "disarmWatchdog" | "releaseLease" | "vacate";
 
 /** Prevents anything but the agent from starting the given guests, even after a reboot. */
 export interface StartBarring {
@@ -20,7 +20,7 @@ export interface ShutdownEndOptions {
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
 }
 
-/** The final actions of a shutdown. `disarm` and `release` call `paid` when they succeed. */
+/** The final actions of a shutdown. `disarm` and `release` call `done` when they succeed. */
 interface ShutdownActions {
   readonly disarm: () => Promise<unknown>;
   readonly release: () => Promise<unknown>;
@@ -34,7 +34,7 @@ const PENDING_MS = 15_000;
 
 export class ShutdownEnd {
   readonly #options: ShutdownEndOptions;
-  readonly #pending = new Set<Debt>();
+  readonly #pending = new Set<FinalAction>();
   #exitedAt: number | undefined;
   #barred: readonly string[] | undefined;
 
@@ -61,15 +61,15 @@ export class ShutdownEnd {
     this.#exitedAt ??= this.#options.clock.elapsedMs();
   }
 
-  owe(debt: Debt): void {
-    this.#pending.add(debt);
+  require(action: FinalAction): void {
+    this.#pending.add(action);
   }
 
-  paid(debt: Debt): void {
-    this.#pending.delete(debt);
+  done(action: FinalAction): void {
+    this.#pending.delete(action);
   }
 
-  async pay(means: ShutdownActions): Promise<void> {
+  async runPending(means: ShutdownActions): Promise<void> {
     if (this.#pending.has("disarmWatchdog")) await means.disarm();
     if (this.#pending.has("releaseLease")) await means.release();
     if (this.#pending.has("vacate")) await this.#vacate(means);
@@ -88,7 +88,7 @@ export class ShutdownEnd {
       await this.#options.startBar?.set(guestsUnderHa);
       this.#barred = guestsUnderHa;
       await beat();
-      this.paid("vacate");
+      this.done("vacate");
       return false;
     });
   }

@@ -1,6 +1,6 @@
 import {
   isNeeded,
-  isOwnerId,
+  isRetainedId,
   isUserId,
   type JobId,
   neededBy,
@@ -73,10 +73,10 @@ export function planCleanup(
   const onSource = new Set(source.versions.map((snapshot) => snapshot.id));
   const own = (snapshot: Snapshot) => snapshot.job === job;
   const orphan = (snapshot: Snapshot) =>
-    isAnotherJobs(snapshot, job) && !isOwnerId(snapshot.job) && jobs?.includes(snapshot.job ?? "") === false;
+    isAnotherJobs(snapshot, job) && !isRetainedId(snapshot.job) && jobs?.includes(snapshot.job ?? "") === false;
   const stale = (snapshot: Snapshot) =>
     (!isUserId(snapshot.job) || deleted.includes(snapshot.name)) &&
-    (jobs !== undefined || isOwnerId(snapshot.job)) &&
+    (jobs !== undefined || isRetainedId(snapshot.job)) &&
     isAnotherJobs(snapshot, job) &&
     !onSource.has(snapshot.id);
   const olderOnSource = before(source.versions, base);

@@ -1,5 +1,5 @@
 /** Decides which conflicting copies become recovery points, so that their volumes can be sent in full. Pure. */
-import { isOwnerId, type VolumeState } from "../../storage/drivers/index.ts";
+import { isRetainedId, type VolumeState } from "../../storage/drivers/index.ts";
 import { isAddedAfterBase } from "./added-volumes.ts";
 import { type ConflictReason, planVolume } from "./planner.ts";
 import type { ReplicationRequest } from "./request.ts";
@@ -23,7 +23,7 @@ export function conflictsToSetAside(
   copies: readonly VolumeState[],
 ): (ConflictReason | undefined)[] {
   // A node that was down while its site was the standby may share no snapshot with the promoted disks.
-  const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isOwnerId(replicaOf);
+  const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isRetainedId(replicaOf);
   return copies.map((copy, i) => {
     const plan = disks[i] && planVolume(disks[i], copy);
     if (plan?.kind !== "conflict") return undefined;

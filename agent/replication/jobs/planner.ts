@@ -1,7 +1,7 @@
 import type { ReplicationJobSpec } from "../../../crds/index.ts";
 import {
   type Ability,
-  isOwnerId,
+  isRetainedId,
   isUserId,
   type JobId,
   neededBy,
@@ -14,7 +14,7 @@ import {
 } from "../../storage/drivers/index.ts";
 
 /**
- * How to bring a target's copy of a volume up to date. Planning uses only the snapshot lists of both sides: no I/O, no
+ * How to bring a target's copy of a volume up to date. Planning uses only the volume states of both sides: no I/O, no
  * clock. Snapshots are identified by id and ordered by creation on each side, never by name or time.
  */
 export type VolumePlan =
@@ -134,13 +134,13 @@ export function planVolume(
 
 /** Snapshots that every copy gets, oldest first: other nodes' bases, and complete user, backup and mirror snapshots. */
 function alwaysSent(source: VolumeState, others: OtherNodes): Snapshot[] {
-  const owned = source.versions.filter(({ job, holds }) => isOwnerId(job) && holds > 0);
+  const owned = source.versions.filter(({ job, holds }) => isRetainedId(job) && holds > 0);
   return inOrder([...new Set([...neededBy(source, others), ...owned])]);
 }
 
 /**
  * Picks the incremental base: the target's newest snapshot that the source has too, or has a bookmark of. A snapshot is
- * preferred to its bookmark.
+ * preferred to its bookmark (`cursors`), because `newestCommon` takes the last of equals.
  */
 export function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): Snapshot | undefined {
   return newestCommon([...cursors, ...versions], target.versions);
@@ -210,13 +210,13 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
   const sent = newer.filter(({ job }) => job !== undefined);
   // No run sent anything after the base, so any change to the copy is from a user or a snapshot tool.
   if (sent.length === 0) {
-    if (isWritten(target)) return newer.length === 0 && mayBeRolledBack(target) ? "KeepIfWritten" : "Keep";
+    if (isWritten(target)) return newer.length === 0 && mayBeRollbackArtifact(target) ? "KeepIfWritten" : "Keep";
     return newer.length === 0 ? "Nothing" : "KeepIfWritten";
   }
   if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Keep";
   // An epoch has one primary, so this site sent these snapshots, and pruned them while another peer host received.
   const { epoch } = base.stamp ?? {};
-  if (epoch !== undefined && isOwnerId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
+  if (epoch !== undefined && isRetainedId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
     return "Keep";
   // A complete run ends with a snapshot of its own job. Snapshots of other jobs alone mean an interrupted run.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
@@ -228,7 +228,7 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
  * Always false for a mirror's standby copy.
  */
 function areSuperseded(newer: readonly Snapshot[], base: Snapshot, { stamp }: VolumeState, copy: VolumeState): boolean {
-  if (stamp?.continues === undefined || isOwnerId(copy.replicaOf) || isWritten(copy)) return false;
+  if (stamp?.continues === undefined || isRetainedId(copy.replicaOf) || isWritten(copy)) return false;
   // After a restore of etcd, a start on another node may have had the same run number.
   if (base.stamp?.run !== stamp.continues) return false;
   return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
@@ -243,7 +243,7 @@ export function mayCreateRecoveryPoint({ beyond }: { readonly beyond: Beyond }, 
  * Whether the written bytes could be a mere artifact of a rollback: ZFS reports one written block after rolling back to
  * a snapshot of a running guest. Only a receive can distinguish the two, as a modified target refuses it.
  */
-export function mayBeRolledBack({ writtenBytes = 0 }: VolumeState): boolean {
+export function mayBeRollbackArtifact({ writtenBytes = 0 }: VolumeState): boolean {
   return writtenBytes <= 32 * 1024;
 }
 

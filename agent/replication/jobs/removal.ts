@@ -15,7 +15,7 @@ import {
   volumeName,
 } from "../../storage/drivers/index.ts";
 import { type AgentJobStatus, condition, nodesOf, ownedBefore, targetOf } from "./job-status.ts";
-import { type ConflictReason, mayBeRolledBack, planVolume } from "./planner.ts";
+import { type ConflictReason, mayBeRollbackArtifact, planVolume } from "./planner.ts";
 import type { ReplicationTarget } from "./target.ts";
 
 /**
@@ -244,7 +244,7 @@ function isRedundant(
   const why = `has data that the guest's disk on ${source} lacks`;
   if (plan.kind === "conflict") throw refusal(plan.reason, why);
   if (plan.kind !== "incremental") return true;
-  if (plan.beyond === "Keep" || !mayBeRolledBack(copy)) throw refusal("Diverged", why);
+  if (plan.beyond === "Keep" || !mayBeRollbackArtifact(copy)) throw refusal("Diverged", why);
   return (copy.writtenBytes ?? 0) === 0;
 }
 

@@ -22,7 +22,7 @@ import { type ConflictReason, epochOn, newestCompleteSet, planVolume, type Volum
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SnapshotMutex } from "./snapshot-mutex.ts";
-import { observedUnchanged, type Source, surveyedUnchanged, type Unchanged } from "./unchanged.ts";
+import { type Source, type Unchanged, unchangedByOwnCheck, unchangedBySharedCheck } from "./unchanged.ts";
 import { VolumeRun } from "./volume-run.ts";
 
 /**
@@ -122,7 +122,7 @@ class Run {
   async #update(maySetAside: boolean): Promise<ReplicationSuccess> {
     const copies = await this.#parts.target.describe(this.#request.volumes);
     const begun =
-      (await surveyedUnchanged(this.#source(), copies)) ??
+      (await unchangedBySharedCheck(this.#source(), copies)) ??
       (await this.#snapshotMutex.take(() => this.#begin(copies, maySetAside)));
     if (begun.kind === "Unchanged") return this.#confirm(begun, copies);
     if (begun.kind === "Prepared") return this.#send(begun);
@@ -145,7 +145,7 @@ class Run {
       );
       return { kind: "Conflicting", reasons };
     }
-    const unchanged = await observedUnchanged(this.#source(), disks, copies);
+    const unchanged = await unchangedByOwnCheck(this.#source(), disks, copies);
     if (unchanged !== undefined) return unchanged;
     const volumes = this.#plan(disks, copies);
     this.#endUse = this.#snapshotMutex.use(volumes.flatMap(({ plan }) => plan.via));
@@ -231,7 +231,8 @@ class Run {
       // The Guest and its jobs still name the old node for a moment after a move.
       if (source.replicaOf !== undefined && mirror === undefined)
         throw new QuorateError("TargetNotReady", `${volumeName(ref)} is a copy here, and is not sent`);
-      const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots, mirror && []);
+      const intermediates = mirror === undefined ? undefined : [];
+      const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots, intermediates);
       // The peer would have no snapshot in common with the migration's target.
       if (plan.kind === "full" && mirror !== undefined && this.#parts.isMigrating?.())
         throw new QuorateError("Locked", `the first copy of ${volumeName(ref)} waits for the end of a live migration`);

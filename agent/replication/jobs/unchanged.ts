@@ -3,7 +3,7 @@ import type { Host } from "../../host/index.ts";
 import {
   byStorage,
   type GuestVolume,
-  isOwnerId,
+  isRetainedId,
   type Observed,
   type ReplicationStorage,
   type Snapshot,
@@ -43,7 +43,7 @@ export interface Source {
  * Checks whether the disks still match the copies, reading them after the data time is fixed. This is needed even after
  * a final sync, because the guest may have been started outside Quorate.
  */
-export async function observedUnchanged(
+export async function unchangedByOwnCheck(
   source: Source,
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
@@ -56,8 +56,8 @@ export async function observedUnchanged(
   return (await areCurrent(source, current, observed)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
 }
 
-/** Like `observedUnchanged`, but uses the storage check that idle guests share, and its earlier time. */
-export async function surveyedUnchanged(
+/** Like `unchangedByOwnCheck`, but uses the storage check that idle guests share, and its earlier time. */
+export async function unchangedBySharedCheck(
   source: Source,
   copies: readonly VolumeState[],
 ): Promise<Unchanged | undefined> {
@@ -107,7 +107,7 @@ function confirmable(
     if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
     const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
     // A snapshot of a user or a backup must be sent even if nothing was written.
-    if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isOwnerId(newer.job))) return undefined;
+    if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isRetainedId(newer.job))) return undefined;
     // Each site has its own run numbers, so a mirror uses the stamp of the local snapshot.
     const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
     if (run !== stamp.run || disk?.writtenBytes || (mirror !== undefined && epoch !== mirror.epoch)) return undefined;

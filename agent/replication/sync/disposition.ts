@@ -1,6 +1,6 @@
 /** What a target does with the data of a session that has ended there (docs/internals/sync-protocol.md). Pure. */
 import { type DiskInventory, type Guest, volumesOf } from "../../../crds/index.ts";
-import { isOwnerId, type VolumeState } from "../../storage/drivers/index.ts";
+import { isRetainedId, type VolumeState } from "../../storage/drivers/index.ts";
 import type { Base, SyncCopy } from "./copies.ts";
 
 /** `SetAside` makes recovery points. `AskSource` keeps the clones until the source reports having their writes. */
@@ -72,7 +72,7 @@ export function basesOf(volumes: readonly VolumeState[]): Base[] {
 /** Infers the base snapshot if the promoting agent stored no `bases`. */
 function lastReceived(volume: VolumeState): Base[] {
   const noJob = `${volume.id.vmid}-0`;
-  const last = volume.versions.findLast(({ job = noJob }) => job !== noJob && !isOwnerId(job));
+  const last = volume.versions.findLast(({ job = noJob }) => job !== noJob && !isRetainedId(job));
   return last?.job === undefined ? [] : [{ ...last, volume: volume.id.volume, job: last.job }];
 }
 

@@ -22,7 +22,7 @@ export {
   checkedUid,
   compactTime,
   type GuestVolume,
-  isOwnerId,
+  isRetainedId,
   isUserId,
   type JobId,
   jobOfSnapshot,

@@ -132,7 +132,7 @@ export function ownerId(vmid: number, owner: SnapshotOwner): JobId {
 }
 
 /** Whether the id is for user, backup or mirror snapshots, which replication never prunes from a guest's disks. */
-export function isOwnerId(job: JobId | undefined): boolean {
+export function isRetainedId(job: JobId | undefined): boolean {
   return job !== undefined && /[a-z]$/.test(job);
 }
 

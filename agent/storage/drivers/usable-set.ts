@@ -1,5 +1,5 @@
 import type { VolumeState } from "./driver.ts";
-import { isOwnerId } from "./names.ts";
+import { isRetainedId } from "./names.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 interface WholeSet {
@@ -38,7 +38,7 @@ function wholeSets(states: readonly VolumeState[], wanted: number): WholeSet[] {
   );
   const volumesOf = (name: string) => having.get(name)?.map(({ state }) => state) ?? [];
   // The volume count to assume if the stamp lacks one, as just after a receive. For jobs: all volumes present.
-  const unstamped = (job: string) => (isOwnerId(job) ? wanted : states.length);
+  const unstamped = (job: string) => (isRetainedId(job) ? wanted : states.length);
   const isWhole = ({ name, job, stamp }: Snapshot) =>
     job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? unstamped(job), wanted);
   const sets = states.flatMap(({ versions }) => versions.findLast(isWhole) ?? []);

@@ -2,7 +2,14 @@
 import { type DiskReport, type Guest, nodeOfDisk, pendingVolumes, volumesOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { type HandoverRecord, newestCompleteSet } from "../../replication/jobs/index.ts";
-import { isOwnerId, latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
+import {
+  isRetainedId,
+  latestSet,
+  mirrorEpochOn,
+  type Snapshot,
+  type Stamp,
+  type VolumeState,
+} from "../drivers/index.ts";
 
 export interface HeldVolume {
   readonly storageName: string;
@@ -17,7 +24,7 @@ export interface HeldVolume {
 export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined, isStandby = false): DiskReport[] {
   const copies = held.map(({ state }) => state).filter(({ replicaOf }) => replicaOf !== undefined);
   const together =
-    isStandby || (guest === undefined && copies.every(({ replicaOf }) => isOwnerId(replicaOf)))
+    isStandby || (guest === undefined && copies.every(({ replicaOf }) => isRetainedId(replicaOf)))
       ? (latestSet(copies)?.volumes ?? [])
       : startSet(held, guest);
   return held.map(({ storageName, state }) => {

@@ -38,7 +38,7 @@ import type { World } from "./world.ts";
 
 export const DEFAULT_CRM_PARAMETERS: CrmParameters = {
   policy: QUORATE_POLICY,
-  fenceDelay: 0,
+  leastAbsence: 0,
   roundLength: 10_000,
   idleRounds: 90,
   startGrace: 10_000,

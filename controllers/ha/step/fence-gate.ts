@@ -53,7 +53,7 @@ export function fenceGate(input: GateInput, now: Milliseconds, parameters: GateP
   const checks = isSilent ? CHECKS : [...CHECKS, isReportedGone];
   const missing = checks.map((check) => check(input, now, parameters)).filter((reason) => reason !== undefined);
   if (missing.length > 0)
-    return { proven: false, reasons: [...missing, ...apart(input.observations, now, parameters)] };
+    return { proven: false, reasons: [...missing, ...disagreements(input.observations, now, parameters)] };
   return {
     proven: true,
     reasons: [
@@ -188,7 +188,7 @@ export function missingFor(
  * Warns of reports with the same ring ID but different members, which indicate a corosync fault. This does not block a
  * fence: each report still counts.
  */
-function apart(observations: FenceObservations, now: Milliseconds, parameters: GateParameters): string[] {
+function disagreements(observations: FenceObservations, now: Milliseconds, parameters: GateParameters): string[] {
   const reports = Object.entries(observations)
     .filter(([, seen]) => seen.renewed && now - seen.changedAt <= parameters.reportFreshness)
     .flatMap(([node, { report }]) => (report?.ringId === undefined || report.hasUnnamed ? [] : [{ node, report }]))

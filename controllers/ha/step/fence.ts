@@ -63,16 +63,20 @@ function fenceNode(node: string, guests: readonly string[], view: NodeView, worl
   const isIdle = !isNew && guests.length === 0;
   return [
     ...begun,
-    { events: isIdle ? [haEvent("fence.without-guests", node, {})] : [], effects: means(node, view, world) },
+    { events: isIdle ? [haEvent("fence.without-guests", node, {})] : [], effects: fenceEffects(node, view, world) },
   ];
 }
 
 /** How to fence the node: take its Lease as soon as that is allowed, else use its fence devices. */
-function means(node: string, { fence, hardwareFencing, guestsWait, lease }: NodeView, world: World): CrmEffect[] {
+function fenceEffects(
+  node: string,
+  { fence, hardwareFencing, guestsWait, lease }: NodeView,
+  world: World,
+): CrmEffect[] {
   // With `guestsWait`, the agent keeps its Lease, so that its guests resume when the node returns. A released Lease
   // covers no guests, and can be taken.
-  const isTaken = fence.proven && (guestsWait !== true || lease !== "agent");
-  if (isTaken) return [{ type: "takeLease", node, remaining: remainingOn(node, world) }];
+  const mayTakeLease = fence.proven && (guestsWait !== true || lease !== "agent");
+  if (mayTakeLease) return [{ type: "takeLease", node, remaining: remainingOn(node, world) }];
   return hardwareFencing ? [{ type: "fenceHardware", node }] : [];
 }
 
@@ -103,12 +107,12 @@ function cameBack({ member, agentAlive, lease }: NodeView, { policy }: World): b
 /** Cancels a fence. `guests` can be empty if the previous leader wrote only the node's state. */
 function cancelFence(node: string, guests: readonly string[], world: World): AnyChange[] {
   const cancelled = { events: [haEvent("fence.cancelled", node, {})] };
-  const changes: AnyChange[] = guests.map((guest) => failOver(guest, node, world));
+  const changes: AnyChange[] = guests.map((guest) => resumeInPlace(guest, node, world));
   if (world.nodes.get(node)?.state !== "Fence") return [cancelled, ...changes];
   return [cancelled, { node, record: { state: "Online" } }, ...changes];
 }
 
-function failOver(guest: string, on: string, world: World): GuestChange {
+function resumeInPlace(guest: string, on: string, world: World): GuestChange {
   const { requested, runsOn = [] } = named(world.view.guests, guest) ?? {};
   if (requested !== "Started") return { guest, to: "RequestStop" };
   // If another node reports the guest running, `RequestStart` waits until that conflict is resolved.

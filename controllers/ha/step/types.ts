@@ -473,7 +473,7 @@ export interface HaEventOf<K extends EventKind> {
 export interface CrmParameters {
   readonly policy: CrmPolicy;
   /** The minimum absence before a node counts as lost without a fence proof, as when fence devices are to be used. */
-  readonly fenceDelay: Milliseconds;
+  readonly leastAbsence: Milliseconds;
   /** A step begins a round when the last round began this long ago. 0: every step does. */
   readonly roundLength: Milliseconds;
   /** Rounds without work before `idle` is reported. */

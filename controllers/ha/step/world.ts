@@ -70,7 +70,7 @@ export function isLost(world: World, node: string): boolean {
   const view = named(world.view.nodes, node);
   if (!record || !view) return false;
   if (record.state === "Fence") return world.policy.fenceCoversMembers || !view.member;
-  const away = !view.member && world.now - record.lastOnline >= world.parameters.fenceDelay;
+  const away = !view.member && world.now - record.lastOnline >= world.parameters.leastAbsence;
   if (!world.policy.lostOnlyWithProof) return away;
   if (view.lease === "crm" || view.abandoned !== undefined) return true;
   return (!view.member && view.fence.proven) || (view.hardwareFencing && away);

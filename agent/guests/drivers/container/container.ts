@@ -20,7 +20,7 @@ import { guestId } from "../names.ts";
 import { HostUnits, UNIT_STATES, type UnitStatus } from "../units.ts";
 import { containerConsole } from "./console.ts";
 import { Freezer } from "./freezer.ts";
-import { LXC_LOG, launchContainer, permitOf } from "./launch.ts";
+import { LXC_LOG, launchContainer, permitFileOf } from "./launch.ts";
 import { lxc, lxcState, lxcVersion } from "./lxc.ts";
 import { firstErrors } from "./lxc-log.ts";
 import { Reconciler } from "./reconcile.ts";
@@ -135,7 +135,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     const revision = await programsRevision(this.#host, "lxc-start");
     if (this.#installed?.revision !== revision) this.#installed = { revision, version: await lxcVersion(this.#host) };
     for (const guest of await this.running())
-      if (!this.#starts.isTaken(guestId(guest))) await this.#host.removeFile(permitOf(guest));
+      if (!this.#starts.isTaken(guestId(guest))) await this.#host.removeFile(permitFileOf(guest));
     await removeIdleShapers(this.#host);
   }
 

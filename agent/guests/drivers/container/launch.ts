@@ -27,7 +27,7 @@ const MOUNTING = [
   'mount --all --fstab "$0" && exec "$@"',
 ];
 
-/** Prepares the host and the container's root, and starts its unit. All validation precedes `options.launch`. */
+/** Prepares the host and the container's root, and starts its unit. All validation precedes `options.beforeLaunch`. */
 export async function launchContainer(
   host: Host,
   guest: Container,
@@ -46,14 +46,14 @@ export async function launchContainer(
   for (const [name, text] of Object.entries({ ...lxcFiles(guest, mounts, lxcHost), [LXC_LOG]: "" }))
     await host.writeFileAtomic(`${folder}/${name}`, text, { mode: 0o600, untilReset: true });
   await unplug(host, vethsOf(guest));
-  await options.launch?.();
+  await options.beforeLaunch?.();
   options.signal?.throwIfAborted();
   // These are the first writes to the volumes, so the start must already be recorded.
   const problems = await prepareVolumes(host, guest, mounts);
   await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();
   // The unit starts only while this file exists, so no person or tool can bypass the agent's start checks.
-  const permit = permitOf(guest);
+  const permit = permitFileOf(guest);
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   try {
     await new HostUnits(host).start({
@@ -76,7 +76,7 @@ export async function launchContainer(
   }
 }
 
-export function permitOf(guest: GuestKey): string {
+export function permitFileOf(guest: GuestKey): string {
   return `${folderOf(guest)}/permit`;
 }
 

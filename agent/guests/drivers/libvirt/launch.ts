@@ -20,7 +20,7 @@ import { macAddresses, requireMayUseHost } from "./domain-devices.ts";
 import { fillDomain, PLAIN_DOMAIN } from "./domain-xml.ts";
 import { Domain } from "./libvirtd.ts";
 import type { DomainGuest } from "./shape.ts";
-import { permitOf, pidOf, type Started, writeRecord } from "./traces.ts";
+import { permitFileOf, pidOf, type Started, writeRecord } from "./traces.ts";
 import { Refusal } from "./wire.ts";
 import { parseDomain } from "./xml.ts";
 
@@ -47,9 +47,9 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
   await domain.makeTransient();
   await writeRecord(host, started);
   await prepareFiles(guest, options, await domain.user(), parts);
-  await options.launch?.();
+  await options.beforeLaunch?.();
   options.signal?.throwIfAborted();
-  await host.writeFileAtomic(permitOf(guest), "1", { mode: 0o644, untilReset: true });
+  await host.writeFileAtomic(permitFileOf(guest), "1", { mode: 0o644, untilReset: true });
   try {
     await domain.create(xml, options.replica !== undefined);
   } catch (cause) {
@@ -59,7 +59,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
       : `correct ${guest.spec.xml ?? "spec.machine"}`;
     throw new QuorateError("StartFailed", `guest "${guest.name}": ${cause.message}; ${remedy}`, { cause });
   } finally {
-    await host.removeFile(permitOf(guest));
+    await host.removeFile(permitFileOf(guest));
   }
   const pid = await pidOf(host, guest);
   if (pid !== undefined) return writeRecord(host, { ...started, pid, startedAt: rfc3339(clock.wallMs()) });
@@ -86,7 +86,7 @@ async function planDomain(
     media,
     accelerator,
     ioThreads,
-    permit: permitOf(guest),
+    permit: permitFileOf(guest),
     uefi: await support.uefi(name, spec),
     isIncoming: replica !== undefined,
     paddedBytes: replica === undefined ? padded : replica.memoryBytes % 2 ** 20 === 0 ? undefined : replica.memoryBytes,

@@ -18,7 +18,7 @@ import { Domain } from "./libvirtd.ts";
 import { type Block, describeDomain, nodesOf } from "./live.ts";
 import { DomainMonitors, folderOf } from "./monitors.ts";
 import { type DomainGuest, type DomainSpec, domainProcess, ofSpec } from "./shape.ts";
-import { permitOf, pidOf, readRecord, removeRecord, tracedGuests, unitOfProcess } from "./traces.ts";
+import { permitFileOf, pidOf, readRecord, removeRecord, tracedGuests, unitOfProcess } from "./traces.ts";
 
 const TIMEOUT_MS = 15_000;
 
@@ -83,7 +83,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
 
   /** Stops the domain, even if libvirtd is down. */
   override async stop(guest: GuestProcess, options: StopOptions): Promise<void> {
-    await this.host.removeFile(permitOf(guest));
+    await this.host.removeFile(permitFileOf(guest));
     await super.stop(guest, options);
   }
 
@@ -103,7 +103,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return launchDomain(guest, options, this.parts);
   }
 
-  protected readonly permitOf = permitOf;
+  protected readonly permitFileOf = permitFileOf;
 
   protected pidOf(key: GuestKey): Promise<number | undefined> {
     return pidOf(this.host, key);
@@ -111,7 +111,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
 
   /** Checks the permit file before the process, because a start creates the process before removing the file. */
   protected async isGone(key: GuestKey): Promise<boolean> {
-    return (await this.host.readFile(permitOf(key))) === undefined && (await this.pidOf(key)) === undefined;
+    return (await this.host.readFile(permitFileOf(key))) === undefined && (await this.pidOf(key)) === undefined;
   }
 
   protected async request(key: GuestKey, command: string): Promise<unknown> {
@@ -165,7 +165,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
       return { state: "Stopped", ...(fault && { fault }) };
     }
     const { pid, startedAt } = started ?? {};
-    if (pid === undefined && (await host.readFile(permitOf(key))) !== undefined) return { state: "Starting" };
+    if (pid === undefined && (await host.readFile(permitFileOf(key))) !== undefined) return { state: "Starting" };
     return { ...(pid && { pid }), ...(startedAt && { startedAt }), ...(await this.runStates.status(key)) };
   }
 
@@ -173,7 +173,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     if (await this.isGone(key))
       throw new QuorateError("NotStarted", `guest "${key.name}" does not run; start it first`);
     // Until the start has ended, libvirt may not know the domain, or QEMU has not opened the screen.
-    if ((await this.host.readFile(permitOf(key))) !== undefined)
+    if ((await this.host.readFile(permitFileOf(key))) !== undefined)
       throw new QuorateError("NotStarted", `guest "${key.name}" is starting, and has no screen yet`);
     const socket = await connectNoFollow(this.host.path(await this.monitors.with(key, folderOf)), "vnc.sock");
     if (socket !== undefined) return socket;

@@ -72,7 +72,7 @@ export async function unitOfProcess(host: Host, pid: number): Promise<string | u
  * A file that QEMU needs at startup, and that exists only while the agent starts the domain. So autostart, a saved
  * state or a person cannot bypass the agent's start checks.
  */
-export function permitOf(key: GuestKey): string {
+export function permitFileOf(key: GuestKey): string {
   return `${PATHS.libvirt}/${guestId(key)}.permit`;
 }
 

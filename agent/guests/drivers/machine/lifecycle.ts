@@ -117,7 +117,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   /** Starts the process, and resolves when it runs. */
   protected abstract launch(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void>;
   /** The file without which the machine cannot start. */
-  protected abstract permitOf(key: GuestKey): string;
+  protected abstract permitFileOf(key: GuestKey): string;
   protected abstract pidOf(guest: GuestProcess): Promise<number | undefined>;
   /** Whether the machine has no process, and none is being started. @param pid a pid that it had */
   protected abstract isGone(guest: GuestProcess, pid?: number): Promise<boolean>;
@@ -150,20 +150,22 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   }
 
   async start(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void> {
-    await this.#mutex.run(guestId(guest), async () => {
-      // Clean up first: an interrupted start may have left the permit file, and an exited machine other state.
-      await this.host.removeFile(this.permitOf(guest));
-      if (await this.isStarted(guest, options)) return;
-      await this.#cleanUp(guest);
-      await Promise.all([this.quiesce.forget(guest), this.faults.forget(guest)]);
-      await markMigration(this.host, guest, options.replica && "Target");
-      try {
-        await this.launch(guest, options);
-      } catch (error) {
-        if (await this.isGone(guest).catch(() => false)) await this.#cleanUp(guest).catch(() => {});
-        throw error;
-      }
-    });
+    await this.#mutex.run(guestId(guest), this.#start.bind(this, guest, options));
+  }
+
+  async #start(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void> {
+    // Clean up first: an interrupted start may have left the permit file, and an exited machine other state.
+    await this.host.removeFile(this.permitFileOf(guest));
+    if (await this.isStarted(guest, options)) return;
+    await this.#cleanUp(guest);
+    await Promise.all([this.quiesce.forget(guest), this.faults.forget(guest)]);
+    await markMigration(this.host, guest, options.replica && "Target");
+    try {
+      await this.launch(guest, options);
+    } catch (error) {
+      if (await this.isGone(guest).catch(() => false)) await this.#cleanUp(guest).catch(() => {});
+      throw error;
+    }
   }
 
   /** Shuts the machine down, and kills it after the timeout. Takes no mutex: nothing may block a stop. */
@@ -219,7 +221,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     const tend = async (guest: GuestProcess) => {
       if (this.#mutex.isTaken(guestId(guest))) return;
       await this.#mutex.run(guestId(guest), async () => {
-        await this.host.removeFile(this.permitOf(guest));
+        await this.host.removeFile(this.permitFileOf(guest));
         if ((await this.state(guest)).state === "Stopped") await this.#cleanUp(guest);
         else await rotateConsoleLog(this.host, guest);
       });

@@ -24,7 +24,7 @@ import { qemuArguments, type Setup } from "./qemu-args.ts";
 import { writeStarted } from "./started.ts";
 
 /** A file without which the unit does not start, so that no person or tool can bypass the agent's start checks. */
-export function permitOf(guest: GuestKey): string {
+export function permitFileOf(guest: GuestKey): string {
   return `${PATHS.startPermits}/${guestId(guest)}.permit`;
 }
 
@@ -39,7 +39,7 @@ export interface LaunchParts {
 }
 
 /**
- * Prepares the host for a machine, and starts its unit. All validation precedes `options.launch`.
+ * Prepares the host for a machine, and starts its unit. All validation precedes `options.beforeLaunch`.
  * @returns a device node that swtpm still needs after the start. The TPM's unit removes it
  */
 export async function launchMachine(
@@ -72,9 +72,9 @@ export async function launchMachine(
       ...(await confinement.of({ writes: [folder, tpm.path], root })).properties,
       ...(lateNode === undefined ? [] : [`ExecStopPost=+/bin/rm -f ${lateNode}`]),
     ]);
-  await options.launch?.(setup.hardware);
+  await options.beforeLaunch?.(setup.hardware);
   options.signal?.throwIfAborted();
-  const permit = permitOf(guest);
+  const permit = permitFileOf(guest);
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   await new HostUnits(host)
     .start({

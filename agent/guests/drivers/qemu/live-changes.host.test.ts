@@ -20,10 +20,10 @@ let n1, n2;
 async function start(node, guest) {
   const cds = Object.fromEntries((guest.spec.cdDrives ?? []).map(({ name, image }) => [name, `${IMAGES}/${image}`]));
   let hardware;
-  const launch = async (chosen) => {
+  const beforeLaunch = async (chosen) => {
     hardware = chosen;
   };
-  await node.guests.start(guest, { disks: await node.disks(guest), media: { cds }, launch });
+  await node.guests.start(guest, { disks: await node.disks(guest), media: { cds }, beforeLaunch });
   return withSpec(guest, { hardware });
 }
 

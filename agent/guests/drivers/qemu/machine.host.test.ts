@@ -66,10 +66,10 @@ async function start(guest, sectors = {}, media = {}) {
   for (const { volume, path } of disks)
     if (sectors[volume]) await sh(`dd of=${path} conv=notrunc status=none`, sectors[volume]);
   let hardware;
-  const launch = async (chosen) => {
+  const beforeLaunch = async (chosen) => {
     hardware = chosen;
   };
-  await guests.start(guest, { disks, media, launch });
+  await guests.start(guest, { disks, media, beforeLaunch });
   return { hardware, disks };
 }
 

@@ -365,7 +365,7 @@ test("a machine runs on a block device as its own user, who keeps no way to open
     await sh(`ln -sf ${device} ${link}; mkdir ${nodes}; touch ${nodes}/of-a-dead-agent`);
     await agent.start(guest, {
       disks: await disks(),
-      launch: async () => assert.match(await sh(`ls ${nodes}`), /^7-\d+$/),
+      beforeLaunch: async () => assert.match(await sh(`ls ${nodes}`), /^7-\d+$/),
     });
     await consoleSays(`${name} device`);
     assert.deepEqual(agent.confinement, {});

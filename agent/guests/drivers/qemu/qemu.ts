@@ -25,7 +25,7 @@ import { HostUnits, UNIT_STATES, type UnitStatus } from "../units.ts";
 import { removeDeviceNodes } from "./device-nodes.ts";
 import { DiskSwitches } from "./disk-switches.ts";
 import { describeRunning, inspectMachine } from "./inspect.ts";
-import { type LaunchParts, launchMachine, permitOf } from "./launch.ts";
+import { type LaunchParts, launchMachine, permitFileOf } from "./launch.ts";
 import { LiveChanges } from "./live-changes.ts";
 import { Monitors } from "./monitors.ts";
 import { readStarted, removeStarted, startedMachines } from "./started.ts";
@@ -132,7 +132,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     }
   }
 
-  protected readonly permitOf = permitOf;
+  protected readonly permitFileOf = permitFileOf;
 
   protected async pidOf({ unit }: GuestProcess): Promise<number> {
     return (await this.#units.status(unit)).mainPid;

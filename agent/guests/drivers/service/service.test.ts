@@ -92,7 +92,7 @@ test("a service that is not installed is not started, and the error has the reme
 
 test("permission to start is requested last, and a refusal prevents the start", async () => {
   let asked = 0;
-  const launch = async () => {
+  const beforeLaunch = async () => {
     asked += 1;
     throw new QuorateError("Forbidden", "not now");
   };
@@ -102,7 +102,7 @@ test("permission to start is requested last, and a refusal prevents the start", 
   ] as const) {
     const { host, guests } = on(shown("inactive", load));
     using _ = host;
-    await assert.rejects(guests.start(web, { disks: [], launch }), { reason });
+    await assert.rejects(guests.start(web, { disks: [], beforeLaunch }), { reason });
     assert.equal(asked, times);
     assert.ok(!host.commands.some((line) => line.includes(" start ")));
   }

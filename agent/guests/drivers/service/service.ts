@@ -99,7 +99,7 @@ export class ServiceDriver implements GuestDriver {
     }
   }
 
-  async start(guest: GuestProcess, { disks, launch }: StartOptions): Promise<void> {
+  async start(guest: GuestProcess, { disks, beforeLaunch }: StartOptions): Promise<void> {
     // A block device is not mounted, so the service would write to the host's own, unreplicated disk.
     const block = disks.find(({ device }) => device !== undefined);
     if (block !== undefined)
@@ -117,7 +117,7 @@ export class ServiceDriver implements GuestDriver {
         `unit ${unit} of guest "${guest.name}" is not on this host; install it on every node`,
       );
     }
-    await launch?.();
+    await beforeLaunch?.();
     this.#loops.forget(unit);
     await this.#mark(guest);
     await this.#units.change("start", unit, START_WITHIN_MS).catch((error: unknown) => {

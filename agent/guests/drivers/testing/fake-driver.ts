@@ -12,8 +12,8 @@ export class FakeDriver implements GuestDriver {
     return guests.map(({ name }) => ({ state: this.started.has(name) ? "Running" : "Stopped" }));
   }
 
-  async start({ name }: GuestProcess, { launch }: StartOptions): Promise<void> {
-    await launch?.();
+  async start({ name }: GuestProcess, { beforeLaunch }: StartOptions): Promise<void> {
+    await beforeLaunch?.();
     this.started.add(name);
   }
 

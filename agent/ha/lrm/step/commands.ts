@@ -17,15 +17,15 @@ export function beginWork(world: World): readonly Change[] {
   const { view } = world;
   const strays = view.sameRound ? [] : view.strays.filter((id) => view.undecided?.includes(id) !== true).sort();
   const changes: Change[] = [{ events: strays.map((id) => lrmEvent("guest.stray", id, {})) }];
-  return mayBegin(world) ? [...changes, ...executeCommands(true, world)] : changes;
+  return mayBegin(world) ? [...changes, ...planCommands(true, world)] : changes;
 }
 
 /** Executes the commands of guests without HA. They need no watchdog, so this also runs while idle or disarmed. */
 export function beginWorkWithoutHa(world: World): readonly Change[] {
-  return mayAct(world) ? executeCommands(false, world) : [];
+  return mayAct(world) ? planCommands(false, world) : [];
 }
 
-function executeCommands(underHa: boolean, world: World): readonly Change[] {
+function planCommands(underHa: boolean, world: World): readonly Change[] {
   const { view, parameters } = world;
   const changes: Change[] = [];
   const running = Object.values(view.work).filter((work) => work.outcome === undefined);
@@ -38,7 +38,7 @@ function executeCommands(underHa: boolean, world: World): readonly Change[] {
     const isBusy = named(view.work, id) !== undefined || begun.includes(id);
     if (!guest || guest.node !== view.node || isBusy || (guest.withoutHa === undefined) !== underHa) continue;
     if (free === 0) break;
-    const change = executeCommand({ id, guest, mayMove: moves < parameters.maxMoves }, world);
+    const change = planCommand({ id, guest, mayMove: moves < parameters.maxMoves }, world);
     const type = change?.effects?.[0]?.type;
     const backsOff = type === "start" && world.now < (named(world.state.held ?? {}, id)?.until ?? -Infinity);
     if (change === undefined || backsOff) continue;
@@ -103,7 +103,7 @@ const COMMANDS: Readonly<Partial<Record<DecidedState, Command>>> = {
   Relocate: move,
 };
 
-function executeCommand(asked: Case, world: World): Change | undefined {
+function planCommand(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   const { state, command, owner, lock, running } = guest;
   const { withoutHa } = guest;
@@ -120,8 +120,8 @@ function executeCommand(asked: Case, world: World): Change | undefined {
   if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
   if (owner !== world.view.node) {
     // The Guest's binding may arrive after the command, as when a stop or move directly follows a live migration.
-    const prepareArrival = state === "Started" || state === "RequestStop" || running !== false;
-    if (world.policy.waitsForBinding && prepareArrival) return undefined;
+    const mayBeBoundSoon = state === "Started" || state === "RequestStop" || running !== false;
+    if (world.policy.waitsForBinding && mayBeBoundSoon) return undefined;
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }

@@ -63,7 +63,7 @@ const PARTS: readonly ((world: World) => readonly Change[])[] = [
   giveUpMoves,
   relinquishGuests,
   followBootOrder,
-  (world) => releaseWhenDue(world) ?? beginWork(world),
+  releaseOrBeginWork,
   beginWorkWithoutHa,
   shutDown,
   reportMode,
@@ -86,6 +86,10 @@ export function requestShutdown(
 function decide(parts: typeof PARTS, draft: Draft): LrmStepResult {
   for (const part of parts) draft.take(part(draft));
   return draft.result;
+}
+
+function releaseOrBeginWork(world: World): readonly Change[] {
+  return releaseWhenDue(world) ?? beginWork(world);
 }
 
 function beginRound({ view, state }: World): readonly Change[] {

@@ -1,4 +1,4 @@
-import { isOwnerId, type StorageDriver, type VolumeId } from "../../../storage/drivers/index.ts";
+import { isRetainedId, type StorageDriver, type VolumeId } from "../../../storage/drivers/index.ts";
 
 /**
  * Releases the holds that jobs left on other jobs' snapshots. A job holds its base until its next run, which never
@@ -21,7 +21,7 @@ export async function releaseStaleHolds(
   let isReleased = false;
   for (const job of jobs) {
     const borrowed = held.filter((snapshot) => snapshot.job !== job).map(({ name }) => name);
-    if (job === undefined || isOwnerId(job) || borrowed.length === 0) continue;
+    if (job === undefined || isRetainedId(job) || borrowed.length === 0) continue;
     await driver.replication?.release(volume, job, borrowed);
     isReleased = true;
   }
