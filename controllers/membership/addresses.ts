@@ -8,11 +8,11 @@ export interface LinkInput {
   network: string | undefined;
   /** ClusterNode.spec.links: an IP address, or a name. */
   given: string | undefined;
-  /** What the given name resolves to now; absent while that is not known. */
+  /** The IP address that DNS returns for the host name in `ClusterNode.spec.links`; undefined if unknown. */
   resolved: string | undefined;
   /** The IP addresses that the node's agent reports, with or without prefix length. */
   reported: readonly string[];
-  /** The address in the published configuration. It is kept until a setting that determined it changes. */
+  /** The node's address in the current corosync.conf. It is kept until the user changes the link's settings. */
   current: { address: string; hostName?: string } | undefined;
 }
 
@@ -20,7 +20,7 @@ export type LinkResult =
   | { address: string; hostName?: string; resolvesTo?: string }
   | { problem: "NoAddress" | "AddressOutsideNetwork" | "AmbiguousAddress" | "NameUnresolved"; message: string };
 
-/** The one address of a node on a link, or why there is none. */
+/** Chooses a node's IP address on a corosync link, or returns why none can be chosen. */
 export function chooseAddress(input: LinkInput): LinkResult {
   const { node, link, network, given, current } = input;
   const place = `ClusterNode "${node}", link ${link}`;
@@ -56,8 +56,8 @@ export function chooseAddress(input: LinkInput): LinkResult {
 }
 
 /**
- * Checks that an explicit address is in the link's network. The current address is exempt, because a link's network is
- * changed before its addresses. Mixed IP versions are checked later, for the whole link.
+ * Checks that an address from `ClusterNode.spec.links` is in the link's network. The address in use is exempt, because
+ * a user changes a link's network first and its addresses later. `clashOf` detects mixed IP versions.
  */
 function chooseGiven({ link, network, current }: LinkInput, address: string, place: string): LinkResult {
   const isApart =
@@ -85,7 +85,7 @@ function chooseNamed({ resolved, current }: LinkInput, name: string, place: stri
   };
 }
 
-/** Whether the address lies in the network (CIDR); false for two families. */
+/** Whether the address lies in the network (CIDR); false if one is IPv4 and the other IPv6. */
 export function isInside(address: string, network: string): boolean {
   const parsed = ipaddr.parse(address);
   const [base, bits] = ipaddr.parseCIDR(network);

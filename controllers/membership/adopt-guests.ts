@@ -1,6 +1,6 @@
 /**
- * Matches Guest objects with the guests that hosts report: where each one runs or has its disks, its vmid, and the uids
- * that its disks name. Pure.
+ * When a new Cluster object takes over running hosts, matches its Guests with the guests and disks that the hosts
+ * report, to recover each Guest's node, vmid and earlier uids. Pure.
  */
 import {
   awaitsTemplate,
@@ -21,14 +21,17 @@ export interface GuestsInput {
 
 export interface GuestsAdoption {
   readonly adopted: readonly GuestAdoption[];
-  /** Guests that are left without a node. After the adoption, the guests controller reports the cause on each. */
+  /** Guests that could not be matched with a host's disks, and stay unbound. Their Ready condition says why. */
   readonly unclear: readonly string[];
-  /** Adopted guests whose disks record a mirror's epoch. */
+  /** Names of the guests found on the hosts whose disks carry a mirror epoch, and so belong to a mirror. */
   readonly mirrored: readonly string[];
   readonly usedVmids: readonly number[];
 }
 
-/** @returns a problem only while a Guest still waits for its GuestTemplate to be applied */
+/**
+ * Matches Guest objects with the guests and disks that already exist on the hosts.
+ * @returns a problem only while a Guest still waits for its GuestTemplate to be applied
+ */
 export function adoptGuests({ nodes, guests, alive }: GuestsInput): GuestsAdoption | { readonly problem: string } {
   const hosts = nodes.filter(({ metadata }) => alive.has(metadata.name));
   const known = hosts.flatMap(({ metadata, status }): FoundOnNode<FoundGuest>[] =>

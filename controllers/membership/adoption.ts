@@ -1,4 +1,4 @@
-/** Whether a new Cluster object continues the cluster that its hosts already run, and what it would take over. Pure. */
+/** Decides whether a new Cluster object can adopt (take over) a corosync cluster that its hosts already run. Pure. */
 import {
   ADOPT_ANNOTATION,
   type Cluster,
@@ -27,14 +27,14 @@ export interface AdoptionInput {
 }
 
 export type Adoption =
-  /** The published configuration belongs to this object. */
+  /** This Cluster object already manages the hosts, so there is nothing to take over. */
   | { readonly state: "Continues" }
   /** No host has a configuration of this cluster. */
   | { readonly state: "New" }
   | { readonly state: "Blocked"; readonly reason: string; readonly message: string }
   | { readonly state: "Proposed"; readonly consents: boolean; readonly message: string; readonly takes: Takeover };
 
-/** The state that an adoption writes, once the user has confirmed it. */
+/** What a new Cluster object inherits from hosts that already run a cluster, once the user has confirmed. */
 export interface Takeover {
   readonly published: Published;
   readonly guests: readonly GuestAdoption[];
@@ -45,10 +45,10 @@ export interface Takeover {
 export function judgeAdoption(input: AdoptionInput): Adoption {
   const { cluster, published } = input;
   const { uid, namespace } = cluster.metadata;
-  // A configuration published by an earlier release has no Cluster uid.
+  // Older Quorate releases did not store the owning Cluster's uid with corosync.conf; assume that it is this one.
   if (published !== undefined && (published.cluster === undefined || published.cluster === uid))
     return { state: "Continues" };
-  // Only the ConfigMap was lost: the status shows that this Cluster has published before.
+  // Only the ConfigMap with corosync.conf was lost: the status shows that this Cluster has configured the hosts.
   if (published === undefined && cluster.status?.config?.version !== undefined) return { state: "Continues" };
 
   const wantedName = corosyncName(cluster);
@@ -77,7 +77,7 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
     message,
     takes: {
       published: {
-        // Quorate's file differs from the imported one, so it needs a new version number.
+        // A corosync.conf that Quorate did not write gets rewritten, so it needs a new `config_version`.
         version: isForeign ? version + 1 : version,
         config,
         admitted: config.nodes.map((one) => one.name).sort(),
@@ -89,7 +89,7 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
   };
 }
 
-/** A condition's message has 4096 characters at most. */
+/** The most guests to name in one list, because a condition's message is limited to 4096 characters. */
 const MOST_LISTED = 15;
 
 function listed(items: readonly string[]): string {
@@ -105,7 +105,7 @@ function exceptions({ unclear, mirrored }: GuestsAdoption): string {
   return sentences.map(([guests, what]) => (guests.length === 0 ? "" : `${what}: ${listed(guests)}. `)).join("");
 }
 
-/** Whether a new cluster may be formed: nothing is published, or every host reports having no corosync.conf. */
+/** Whether a new cluster may form: no ConfigMap holds an old corosync.conf, or every host reports having none. */
 function isFree({ nodes, alive, published }: AdoptionInput): boolean {
   if (published === undefined) return true;
   const isEmpty = (name: string) => {
@@ -135,22 +135,19 @@ interface HostConfig extends RunningConfig {
   readonly text: string;
 }
 
-/**
- * Parses the corosync.conf files that hosts report for this cluster name. A host with another cluster name is not
- * adopted, and refuses the published configuration.
- */
+/** Parses the corosync.conf files that hosts report, skipping those with another `cluster_name`. */
 function configsOf(input: AdoptionInput, clusterName: string): HostConfig[] {
   return reported(input).flatMap(({ node, text }): HostConfig[] => {
     const own = parseCorosync(text);
     if (own !== undefined) return own.config.clusterName === clusterName ? [{ node, text, ...own }] : [];
     const { config, version = 0 } = readForeignCluster(text) ?? {};
     if (config?.clusterName !== clusterName) return [];
-    // Comments and the order of settings may differ from host to host.
+    // Render the file again for comparison, since comments and the order of settings may differ between hosts.
     return [{ node, text: renderCorosync(config, version), config, version, isForeign: true }];
   });
 }
 
-/** Why an existing corosync cluster of this name, not created by Quorate, cannot be adopted. */
+/** Why an existing corosync cluster of this name, not created by Quorate, cannot be taken over. */
 function foreignObstacle(input: AdoptionInput, clusterName: string): { reason: string; message: string } | undefined {
   for (const { node, text } of reported(input)) {
     const found = parseCorosync(text) === undefined ? readForeignCluster(text) : undefined;
@@ -172,7 +169,7 @@ function reported({ nodes, alive }: AdoptionInput): { node: string; text: string
 
 function newestOf(configs: readonly HostConfig[], published: Published | undefined): RunningConfig | undefined {
   const [newest] = [...configs].sort((a, b) => b.version - a.version);
-  // The configuration that was published for the old object may be newer than any that a host has loaded.
+  // The ConfigMap left by the deleted Cluster may hold a newer corosync.conf than any host has loaded.
   if (published !== undefined && configs.length > 0 && published.version > (newest?.version ?? 0)) return published;
   return newest;
 }

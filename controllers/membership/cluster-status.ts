@@ -1,4 +1,4 @@
-/** The part of Cluster.status that membership owns. Pure. */
+/** Computes the fields of Cluster.status that the membership controller writes. Pure. */
 
 import {
   ADOPTED,
@@ -26,7 +26,7 @@ import { judgeTopology } from "./topology.ts";
 import { publishedVotes } from "./votes.ts";
 import type { WatchdogTimeouts } from "./watchdog-rollout.ts";
 
-/** The fields of Cluster.status that membership owns as a whole. */
+/** The fields of Cluster.status that only the membership controller writes. */
 export const CLUSTER_STATUS_KEYS = [
   "observedGeneration",
   "quorum",
@@ -50,20 +50,17 @@ export const CLUSTER_CONDITIONS = [
   ADOPTED,
 ];
 
-/** The timings of a cluster, or why there are none. */
+/** The fencing delays derived from a cluster's settings, or why the settings are unsafe. */
 export interface TimingsVerdict {
-  /**
-   * Undefined: there are no valid timings. Not an empty object: the API server refuses one where the status had timings
-   * before.
-   */
+  /** Undefined if the settings are unsafe. Never `{}`, which the API server refuses in place of existing timings. */
   readonly timings?: NonNullable<ClusterStatus["timings"]>;
-  /** Why the timings are not safe. */
+  /** Why the cluster's timeout settings are unsafe for fencing. */
   readonly problem?: string;
-  /** Token plus consensus timeout of the slowest published configuration that a node may still run. */
+  /** Corosync's token plus consensus timeout, in the slowest corosync.conf that any node may still run. */
   readonly publishedMilliseconds?: number;
 }
 
-/** TooLong: the override would end more than a day ahead, so it is ignored. */
+/** The state of `spec.quorumOverride`. TooLong: it would end more than a day ahead, so it is ignored. */
 export type OverrideState = "None" | "Active" | "Expired" | "TooLong";
 
 export interface ClusterStatusInput {
@@ -77,13 +74,13 @@ export interface ClusterStatusInput {
   readonly alive: ReadonlySet<string>;
   readonly problems: readonly Problem[];
   readonly timings: TimingsVerdict | undefined;
-  /** Undefined until this Cluster has adopted its hosts; `status.config` is then omitted. */
+  /** Undefined while this Cluster waits to take over already running hosts; `status.config` is then omitted. */
   readonly watchdog: WatchdogTimeouts | undefined;
   readonly override: OverrideState;
   readonly adoption: Adoption;
-  /** See `DesiredQDevice.held`. */
+  /** Why the QDevice (corosync's external vote) cannot be added yet. */
   readonly qdeviceHeld?: string | undefined;
-  /** The public key to which members encrypt the corosync key. Set only while the Secret lacks that key. */
+  /** The public key with which hosts encrypt the corosync key to send it back. Set only while its Secret lacks it. */
   readonly keyRecipient?: string | undefined;
   readonly disconnectedPairs: readonly DisconnectedPair[];
   /** RFC 3339. */
@@ -170,14 +167,17 @@ function findingsOf(input: ClusterStatusInput, online: number): Finding[] {
   return [ready(input, findings, online), ...findings];
 }
 
-/** The condition Adopted. It can be True in the adopting plan, because the adopted state is written first. */
+/**
+ * The condition Adopted: whether this Cluster object controls the hosts. It can be True in the reconcile that takes
+ * them over, because the status is written last.
+ */
 function adopted({ adoption, decision }: ClusterStatusInput): Finding {
   const type = ADOPTED;
   if (adoption.state === "Blocked")
     return { type, status: "False", reason: adoption.reason, message: adoption.message };
   if (adoption.state === "Proposed" && decision.publish === undefined)
     return { type, status: "False", reason: "NotAdopted", message: adoption.message };
-  // Until the cluster is formed, silent hosts may already run this configuration.
+  // A host that has not reported yet may already run a cluster of this name, so the condition is Unknown.
   if (adoption.state === "New" && decision.publish === undefined)
     return { type, status: "Unknown", reason: "NotFormed", message: "no host has reported an earlier cluster" };
   return { type, status: "True", reason: "InForce", message: "the hosts follow this object" };
@@ -194,7 +194,7 @@ function quorate(input: ClusterStatusInput): Finding {
   }
   const { total, expected, needed } = countVotes(published.config, agreement.members, deviceVotes(input));
   const members = published.config.nodes.filter(({ nodeId }) => agreement.members.has(nodeId));
-  // When all votes are present, the condition TopologySound already gives this warning.
+  // The members whose loss would end the quorum. If all votes are present, TopologySound already warns of them.
   const vital = total < expected ? members.filter((node) => total - node.votes < needed) : [];
   const names = vital.map(({ name }) => name).join(" or ");
   const next = agreement.quorate && names !== "" ? `; the loss of ${names} would end the quorum` : "";
@@ -320,8 +320,8 @@ function quorumStatus(
 const FORMER_NODES_LIMIT = 1024;
 
 /**
- * Builds `status.config`. The worst-case values that hosts may still run, and the former nodes, are kept even while the
- * published configuration cannot be read.
+ * Builds `status.config`. The removed nodes, and the largest timeouts and vote total that hosts may still use, are kept
+ * even while the ConfigMap with corosync.conf is unreadable.
  */
 function configStatus(
   published: Published | undefined,

@@ -60,7 +60,7 @@ export function membershipController(options: MembershipOptions): Controller<Mem
       jobs: (job, snapshot) => `${ifLeaving(job, snapshot)}${job?.spec.transfer.network ?? ""}${job?.spec.mode ?? ""}`,
       leases: leaseContent,
       configMaps: true,
-      // A labelled namespace is reconciled too: its Cluster may have been deleted while no controller was running.
+      // Also reconcile a namespace labelled as in use: its Cluster may be gone, and the label must then be removed.
       namespaces: (namespace, snapshot) => {
         const isOurs = namespace?.metadata.labels?.[IN_USE_LABEL] !== undefined || snapshot().clusters.length > 0;
         return isOurs ? (namespace?.metadata.resourceVersion ?? "gone") : "";
@@ -111,7 +111,7 @@ export function planNamespace(
   if ("first" in seen) return { work: inOrder(label, seen.first), memory: seen.memory, requeueAfterMs: 0 };
   const { view } = seen;
   const cached = planMembership(view);
-  // Lowering the longest watchdog timeout needs host reports that are newer than the Cluster, so bypass the cache.
+  // The recorded maximum of the hosts' watchdog timeouts may drop only on fresh ClusterNodes, so bypass the cache.
   if (cached.shortensWatchdog && facts.nodes === undefined) return { needs: ["nodes"] };
   const plan = cached.shortensWatchdog ? planMembership({ ...view, nodes: facts.nodes ?? nodes }) : cached;
 
@@ -147,7 +147,7 @@ function behindNow(
   return before?.node === node ? before : { node, sinceMs: nowMs };
 }
 
-/** Derives quorum events from the Cluster's stored status, so that the next leader does not repeat them. */
+/** Emits an event when quorum is lost or regained. Uses the stored status, so a new leader does not repeat it. */
 function quorumEvents(
   cluster: View["clusters"][number] | undefined,
   { nodes }: View,
@@ -167,7 +167,10 @@ function disconnectionEvents(cluster: View["clusters"][number] | undefined, { di
   return disconnectedPairs.flatMap((pair) => (pair.isNew ? [recordEvent(describePair(pair), event)] : []));
 }
 
-/** Keeps the label up to date for the policy quorate-namespace-deletion. Policies cannot look up other objects. */
+/**
+ * Labels a namespace whose Cluster is in use, for the admission policy that blocks the namespace's deletion. That
+ * policy cannot look up the Cluster itself.
+ */
 function labelWork({ namespace, self, clusters }: CacheSnapshot): Work {
   if (self === undefined || self.metadata.deletionTimestamp !== undefined) return NOTHING;
   const label = clusters.some(isInUse) ? "true" : null;

@@ -1,10 +1,7 @@
 import type { ClusterStatus } from "../../crds/index.ts";
 import type { Tuning } from "../../lib/corosync/conf/index.ts";
 
-/**
- * The content of a corosync configuration without its version. Changes are planned, compared and reverted as such
- * contents. It is kept as JSON beside the rendered text, so everything in it is plain data.
- */
+/** The settings of a corosync.conf, without its version number. Plain data, since it is also stored as JSON. */
 export interface CorosyncConfig {
   readonly clusterName: string;
   readonly cipher: "aes256" | "aes192" | "aes128";
@@ -14,16 +11,16 @@ export interface CorosyncConfig {
   readonly tokenCoefficientMilliseconds: number;
   /** Real-time scheduling of corosync; off only on hosts that have no budget for it. */
   readonly realtime: boolean;
-  /** Custom corosync settings preserved from an adopted cluster. */
+  /** Custom corosync settings, preserved from an existing cluster that Quorate took over. */
   readonly tuning?: Tuning;
   /** Sorted by link number. */
   readonly links: readonly ConfigLink[];
   /** Sorted by node id. */
   readonly nodes: readonly ConfigNode[];
   readonly qdevice?: ConfigQDevice;
-  /** The quorum override: the votes to expect instead of the sum of all. */
+  /** Set by `spec.quorumOverride`: corosync computes the majority from this number, instead of from all votes. */
   readonly expectedVotes?: number;
-  /** Removed nodes, sorted by id. Stored as comments in corosync.conf, so that they outlast the loss of the objects. */
+  /** Removed nodes, sorted by id. Stored as comments in corosync.conf, to survive a loss of the Kubernetes objects. */
   readonly formerNodes?: readonly FormerNode[];
 }
 
@@ -58,7 +55,7 @@ export interface ConfigQDevice {
   readonly host: string;
   readonly port: number;
   readonly algorithm: "ffsplit" | "lms";
-  /** `lowest`, `highest` or a node id. */
+  /** In an even split, the QDevice votes for the half with this node: `lowest` id, `highest` id, or a given id. */
   readonly tieBreaker: string;
   readonly votes: number;
 }
@@ -133,7 +130,6 @@ export function normalize(config: CorosyncConfig): CorosyncConfig {
   };
 }
 
-/** The parts of a configuration that determine the vote count. */
 export type VotingConfig = Pick<CorosyncConfig, "nodes" | "qdevice" | "expectedVotes">;
 
 /** Votes of all nodes and of the QDevice. */

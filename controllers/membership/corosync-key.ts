@@ -18,12 +18,12 @@ const KEY_BYTES = 256;
 export interface KeyFacts {
   /** The corosync keys of all clusters, from the Secret in the release namespace. */
   readonly keys: Keys;
-  /** The key in a previous release namespace, in base64; undefined if there is none. */
+  /** The corosync key (base64) left in the namespace where Quorate was installed before, if any. */
   readonly keyElsewhere: string | undefined;
   readonly formerKey: Secret | undefined;
   /** A newly generated random key, in base64. */
   readonly newKey: string;
-  /** The key pair to which members encrypt a lost corosync key. The private key never leaves this process. */
+  /** The key pair with which hosts send back a corosync key that its Secret lost. The private key stays in memory. */
   readonly recipient: Recipient;
   /** The decrypted corosync keys that hosts have reported. */
   readonly opened: OpenedKeys;
@@ -35,7 +35,7 @@ export type KeyDecision =
   | { readonly work: Work; readonly isTaken?: true }
   /** Fingerprints of the current key and, during a rotation, of the next key. */
   | { readonly fingerprint: string; readonly next?: string }
-  /** The stored key is wrong or missing. If `recipient` is set, members are asked to encrypt their key to it. */
+  /** The Secret's corosync key is wrong or missing. If `recipient` is set, hosts send theirs, encrypted to it. */
   | { readonly problem: QuorateError; readonly recipient?: Recipient };
 
 export interface KeyInput {
@@ -43,15 +43,15 @@ export interface KeyInput {
   readonly releaseNamespace: string;
   /** A key may be generated, because no host has one yet. */
   readonly mayCreate: boolean;
-  /** This controller has read the key for the first time. */
+  /** This process has not read the corosync key before, so it also checks for a legacy Secret to delete. */
   readonly isFirst: boolean;
   readonly published: PublishedKey | undefined;
-  /** All members run the published configuration, and so the published key. */
+  /** All corosync members have loaded the latest corosync.conf, and with it the latest key. */
   readonly isLoaded: boolean;
   /** `spec.crypto.keyGeneration` differs from the current key's generation, so a rotation is requested. */
   readonly isRotated: boolean;
   readonly members: KeyOfMembers | undefined;
-  /** The key pair to which the members have already been asked to encrypt a lost key. */
+  /** The key pair already offered to the hosts for sending back a corosync key that its Secret lost. */
   readonly recipient: Recipient | undefined;
 }
 
@@ -118,7 +118,7 @@ function rotate(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys, kept: str
   return { work: write(input, keys, { [entry]: facts.newKey }) };
 }
 
-/** Detects an outdated or wrong key in the Secret. The members' fingerprint takes precedence over the published one. */
+/** Whether the Secret's corosync key differs from the one that hosts report or, failing that, were told to use. */
 function differs({ published, members }: KeyInput, fingerprint: string): boolean {
   return published !== undefined && (members ?? published).fingerprint !== fingerprint;
 }

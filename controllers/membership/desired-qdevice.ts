@@ -11,7 +11,6 @@ export interface QDeviceInput {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
   readonly guests: readonly Pick<Guest, "metadata">[];
-  /** The published configuration. */
   readonly current: CorosyncConfig | undefined;
   /** The corosync-qnetd that runs in Kubernetes, if `spec.qdevice.managed` is set. */
   readonly qnetd: Qnetd | undefined;

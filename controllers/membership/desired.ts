@@ -21,31 +21,31 @@ export interface NodeFacts {
 export interface DesiredInput {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
-  /** The published configuration, from which members keep their addresses. */
+  /** The corosync.conf in force. Nodes that are already in it keep their addresses. */
   readonly current: CorosyncConfig | undefined;
   readonly facts: ReadonlyMap<string, NodeFacts>;
   readonly nodeIds: NodeIds;
   /** What host names in spec.links resolve to now. */
   readonly resolved: ReadonlyMap<string, string>;
-  /** Why the timings of the cluster are not safe. */
+  /** Why the cluster's timeout settings are unsafe for fencing. */
   readonly timingsProblem?: string;
   /** spec.quorumOverride is set and has not expired. */
   readonly overrideActive: boolean;
   readonly qdevice?: DesiredQDevice | undefined;
-  /** Fingerprint of the key that was made for a rotation. */
+  /** During a rotation of the corosync key, the fingerprint of the new key. */
   readonly nextKey?: string | undefined;
 }
 
 export interface DesiredOutput {
   readonly desired: Desired;
   readonly problems: readonly Problem[];
-  /** The addresses found, for ClusterNode.status.links: node name -> link number -> answer. */
+  /** Each node's address, or why it has none, by node name and then by corosync link number. */
   readonly addresses: ReadonlyMap<string, ReadonlyMap<number, LinkResult>>;
 }
 
 /** Set to "no" on a Cluster whose hosts have no real-time budget for corosync (containers). */
 export const SCHED_RR_ANNOTATION = "quorate.dev/corosync-sched-rr";
-/** Set to "no" on an adopted Cluster to drop the custom corosync settings that were preserved. */
+/** Set to "no" on a Cluster to drop the custom corosync settings that its hosts had before Quorate took over. */
 const TUNING_ANNOTATION = "quorate.dev/corosync-tuning";
 
 export function desiredFrom(input: DesiredInput): DesiredOutput {
@@ -94,7 +94,7 @@ export function desiredFrom(input: DesiredInput): DesiredOutput {
 }
 
 function cryptoObstacle(nodes: readonly ClusterNode[]): string | undefined {
-  // A timeout can be reported without the keeper's `armed` flag; the device may then be armed.
+  // A watchdog that reports a timeout may be armed even if `armed` is not set, so count it as armed.
   const armed = nodes.find(({ status }) => status?.watchdog?.armed || status?.watchdog?.timeoutSeconds !== undefined);
   if (armed === undefined) return undefined;
   return (
@@ -189,7 +189,7 @@ function desiredNode(
     const message = `ClusterNode "${name}" asks for node id ${node.spec.nodeId}, and its host runs with ${nodeId}; nothing is rolled out for it: take spec.nodeId out, or set it to ${nodeId}`;
     problems.push({ reason: "NodeIdDiffers", node: name, message });
     const inForce = current?.nodes.find((one) => one.name === name);
-    // Leave the running node unchanged, because this object may describe a different host.
+    // With a different node id, the ClusterNode may describe another host. Leave the running node unchanged.
     return inForce === undefined ? undefined : { name, nodeId, votes: inForce.votes, notReady: message };
   }
   const leaving = deletionTimestamp !== undefined || detach !== undefined;
@@ -205,7 +205,7 @@ function desiredNode(
   };
 }
 
-/** Reports addresses for links that the Cluster lacks. Not used for members, which may list a removed link. */
+/** Reports `spec.links` entries that the Cluster lacks. Only for joining nodes: others may list a removed link. */
 function unknownLinks({ metadata: { name }, spec }: ClusterNode, links: ReadonlyMap<number, unknown>): Problem[] {
   const unknown = (spec.links ?? []).filter(({ number }) => !links.has(number));
   return unknown.map(({ number }) => ({
@@ -228,6 +228,6 @@ function readiness({ metadata: { name }, spec, status }: ClusterNode, alive: boo
   // Prefer a failed check to a pending one, because its message is more useful.
   const failed = checks.find(({ reason }) => reason !== "Pending") ?? checks[0];
   if (failed !== undefined) return `${name} cannot join: ${failed.message ?? `the check ${failed.name} failed`}`;
-  // Wait for the first report, because the host may already run this cluster.
+  // Wait for the host's first corosync status: it may already run a cluster that must be taken over, not replaced.
   return status?.corosync === undefined ? `waiting for the agent of ${name} to report its host` : undefined;
 }

@@ -4,11 +4,11 @@ import type { ConfigNode } from "./corosync-config.ts";
 
 export interface DisconnectedPair {
   readonly names: readonly [string, string];
-  /** The hosts that reach both hosts of the pair. Never empty. */
+  /** The hosts that still reach both of the two disconnected hosts. Never empty. */
   readonly heardBy: readonly string[];
 }
 
-/** A pair is reported only after this delay, because hosts notice a powered-off host at different times. */
+/** How long two hosts must lack contact before a warning. Hosts notice a powered-off host at different times. */
 const SETTLED_MS = 10_000;
 
 /**
@@ -28,8 +28,8 @@ export function disconnectedPairs(
   type Host = (typeof hosts)[number];
   const misses = (one: Host, other: Host) => one.unreached?.has(other.nodeId) ?? false;
   const hears = (one: Host, other: Host) => one.unreached !== undefined && !misses(one, other);
-  // One host's report is enough if the other has none: the excluded host's corosync keeps trying to form a membership,
-  // and answers no queries meanwhile.
+  // Two hosts are disconnected if one says so and the other does not contradict it. The other may report nothing,
+  // because a corosync that is excluded from the membership answers no queries while it tries to rejoin.
   const isDeaf = (one: Host, other: Host) =>
     (misses(one, other) || misses(other, one)) && !hears(one, other) && !hears(other, one);
   return hosts.flatMap((one, index) =>
@@ -58,7 +58,8 @@ export interface LastingPair extends DisconnectedPair {
 }
 
 /**
- * @param before the memory from the previous reconcile; undefined after a controller restart
+ * Selects the pairs of hosts that have been disconnected for at least `SETTLED_MS`.
+ * @param before the `memory` returned by the previous call; undefined after a controller restart
  * @param said the message of the condition TopologySound, which names the pairs that were already reported
  */
 export function lastingPairs(

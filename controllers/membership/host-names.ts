@@ -6,10 +6,7 @@ import type { Clock } from "../../lib/clock.ts";
 
 export type Resolve = (name: string) => Promise<string | undefined>;
 
-/**
- * How long an answer is cached. This only delays the warning that an address has changed. Addresses in use stay as they
- * are.
- */
+/** How long a DNS answer is cached. It only delays the AddressDrift warning: addresses in use never follow DNS. */
 const TTL_MS = 60_000;
 
 export class HostNames {

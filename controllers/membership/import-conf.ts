@@ -1,4 +1,4 @@
-/** Converts the corosync.conf of a running cluster that Quorate did not create, for adoption. Pure. */
+/** Converts the corosync.conf of a running cluster that Quorate did not create, to take it over. Pure. */
 import { isIP } from "node:net";
 import { type ConfDescription, describeConf, isExample, readConf, tuningOf } from "../../lib/corosync/conf/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
@@ -8,13 +8,13 @@ export interface ForeignCluster {
   readonly clusterName: string;
   /** The `config_version` of the hosts' corosync.conf; 0 if it has none. */
   readonly version: number;
-  /** The same cluster as Quorate would write it. Undefined: there are obstacles. */
+  /** The imported corosync.conf as Quorate would write it. Undefined if the cluster cannot be taken over. */
   readonly config?: CorosyncConfig;
-  /** The cluster's QDevice server, if any. The device is removed, then added again with Quorate's certificate. */
+  /** The imported cluster's QDevice server. The import removes the device, to re-add it with Quorate's certificate. */
   readonly qnetd?: string;
-  /** Why the cluster cannot be adopted while it runs. Each message includes the remedy. */
+  /** Why Quorate cannot take over the running corosync cluster. Each message includes the remedy. */
   readonly obstacles: readonly string[];
-  /** A diff of the settings that adoption changes, as lines `- name: old` and `+ name: new`. */
+  /** What Quorate would change in the imported corosync.conf, as lines `- name: old` and `+ name: new`. */
   readonly differences: readonly string[];
 }
 
@@ -42,7 +42,7 @@ const AT_REST = "for that, all hosts must stop corosync at the same time";
 const ENCRYPTED =
   "write transport: knet, crypto_cipher: aes256 and crypto_hash: sha256, and give all hosts one key (corosync-keygen)";
 
-/** Lists why the cluster cannot be adopted while it runs. Each message includes the remedy. */
+/** Lists why Quorate cannot take over a running corosync cluster. Each message includes the remedy. */
 function obstaclesOf(description: ConfDescription): string[] {
   const { clusterName = "", nodes } = description;
   return [
@@ -59,19 +59,19 @@ function obstaclesOf(description: ConfDescription): string[] {
 }
 
 /**
- * The name that Kubernetes accepts for a cluster or a node. A node can be renamed while corosync runs, which then finds
- * it by its address.
+ * Converts a corosync cluster or node name to a valid Kubernetes name. Renaming a running node is safe, because
+ * corosync then finds it by its address.
  */
 export function objectName(name: string): string {
   return name.toLowerCase().replaceAll("_", "-");
 }
 
-/** Adoption obstacles in transport, encryption and ports, which must match for members to communicate. */
+/** Lists transport, encryption and port settings that differ from Quorate's, and so block importing the cluster. */
 function obstaclesOfTraffic({ transport, crypto, links, unknown }: ConfDescription): string[] {
   if (transport !== "knet") return [`its transport is ${transport}, and Quorate uses knet; ${ENCRYPTED}; ${AT_REST}`];
   const { cipher, hash, keyFile, keyInConf } = crypto;
   if (cipher === "none") return [`its traffic is not encrypted; ${ENCRYPTED}; ${AT_REST}`];
-  // Some tools spell the defaults out.
+  // Quorate supports only the defaults of these settings (nss, udp), which some tools write explicitly.
   const fixed = Object.entries(unknown)
     .filter(([name]) => /^totem\.(crypto_model|interface\.\d+\.knet_transport)$/.test(name))
     .flatMap(([name, value]) => (value === "nss" || value === "udp" ? [] : name));
@@ -90,7 +90,7 @@ function obstaclesOfTraffic({ transport, crypto, links, unknown }: ConfDescripti
 }
 
 function obstaclesOfQuorum({ quorum, unknown }: ConfDescription): string[] {
-  // Corosync reads these only when it starts. With them, a part of the cluster without a majority can be quorate.
+  // These options allow quorum without a majority, and a reload cannot turn them off, so they block the import.
   const exceptions = Object.entries({
     auto_tie_breaker: quorum.autoTieBreaker,
     last_man_standing: quorum.lastManStanding,

@@ -1,10 +1,10 @@
 /** Whether a namespace holds a cluster that must not be deleted by mistake. Pure. */
 import type { Cluster } from "../../crds/index.ts";
 
-/** Label of a namespace that holds a Cluster in use: "true". A policy refuses to delete such a namespace. */
+/** Set to "true" on a namespace whose Cluster is in use. An admission policy refuses to delete such a namespace. */
 export const IN_USE_LABEL = "quorate.dev/in-use";
 
-/** Whether the Cluster is configured and not disarmed. The policy quorate-cluster-deletion has the same rule. */
+/** Whether the Cluster is configured and HA is not disarmed. Must match admission policy quorate-cluster-deletion. */
 export function isInUse({ status, metadata }: Cluster): boolean {
   const isDisarmed = status?.conditions?.some(
     ({ type, status, reason }) => type === "Armed" && status === "False" && reason === "Disarmed",

@@ -25,9 +25,9 @@ export interface MembersInput {
 }
 
 /**
- * Returns the key that more than half of the members report, so one host can neither inject a key nor withhold it.
- * Members are the nodes of the quorate ring. If nothing is published, all nodes are members, but only the reports of
- * hosts that run a cluster of this name count.
+ * Returns the corosync key that more than half of the quorate members report, so one host can neither inject a key nor
+ * withhold it. If the ConfigMap with corosync.conf is missing too, more than half of all nodes must report the key, and
+ * run a cluster of this name.
  */
 export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
   const { nodes, alive, published, clusterName } = input;
@@ -47,7 +47,7 @@ export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
   return undefined;
 }
 
-/** Maps each ciphertext to its decrypted key, or to undefined if it was not encrypted to this recipient. */
+/** Maps each encrypted corosync key that a host sent to its plaintext, or to undefined if decryption failed. */
 export type OpenedKeys = ReadonlyMap<string, Buffer | undefined>;
 
 export async function openKeys(
@@ -60,7 +60,7 @@ export async function openKeys(
   );
 }
 
-/** @returns undefined until a member has encrypted its key to the controllers */
+/** The decrypted corosync key with the fingerprint that most members report; undefined until a host has sent it. */
 export function openedKey(members: KeyOfMembers, opened: OpenedKeys): Buffer | undefined {
   return members.sealed
     .map((text) => opened.get(text))
@@ -74,7 +74,7 @@ function membersOf({ config }: Published, { nodes, agreement }: MembersInput): r
   return nodes.filter(({ metadata }) => names.has(metadata.name));
 }
 
-/** The cluster name in a corosync.conf. Undefined if it cannot be adopted, so that its key is never taken. */
+/** The cluster name in a corosync.conf. Undefined if Quorate cannot import the file, so that host's key is ignored. */
 function nameIn(conf: string | undefined): string | undefined {
   if (conf === undefined) return undefined;
   return (parseCorosync(conf) ?? readForeignCluster(conf))?.config?.clusterName;

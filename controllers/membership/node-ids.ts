@@ -19,8 +19,8 @@ export interface NodeIds {
 }
 
 /**
- * A node that runs keeps its id. Others keep the one in their status, or get the one that they ask for, or the smallest
- * that no node ever had. No node gets the id of another one, nor of one that left: that host may come back with its old
+ * Assigns corosync node ids. In order of precedence: the id that the node runs with, `status.nodeId`, `spec.nodeId`,
+ * the smallest id never used. A removed node's id is not given to another, because that host may come back with its old
  * configuration.
  */
 export function nodeIdsOf({ nodes, running, former, awaitsHosts }: NodeIdsInput): NodeIds {

@@ -1,4 +1,4 @@
-/** The part of ClusterNode.status that membership owns. Pure. */
+/** Computes the fields of ClusterNode.status that the membership controller writes. Pure. */
 import {
   type ClusterNode,
   type ClusterNodeStatus,
@@ -27,7 +27,6 @@ export const NODE_CONDITIONS = ["Ready", "Member", "AgentReady", "Removable", "A
 
 export interface NodeStatusInput {
   readonly node: ClusterNode;
-  /** All ClusterNodes of the cluster. */
   readonly nodes: readonly ClusterNode[];
   /** The node's current or newly assigned corosync id. */
   readonly nodeId: number | undefined;
@@ -39,7 +38,7 @@ export interface NodeStatusInput {
   readonly problems: readonly Problem[];
   /** The results of checks of this node's fence devices, from agents that are alive. */
   readonly deviceChecks: readonly FenceDeviceCheck[];
-  /** What still needs the node, or why it is not proven off. */
+  /** What blocks the node's removal: guests or jobs that need it, or missing proof that its corosync has stopped. */
   readonly removal: { readonly neededBy?: string; readonly notOff?: string };
   /** RFC 3339. */
   readonly now: string;
@@ -218,7 +217,7 @@ function readyFinding(input: NodeStatusInput, others: readonly Finding[]): Findi
   return { type, status: "True", reason: "Ready", message: "a member, with a working agent" };
 }
 
-/** The condition Removable, with one reason for each step of a removal. It is also set before any removal. */
+/** The condition Removable: whether the node could leave the cluster or, if it is leaving, what it waits for. */
 function removableFinding({ node, published, decision, removal }: NodeStatusInput): Finding {
   const type = "Removable";
   const { name } = node.metadata;

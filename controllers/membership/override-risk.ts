@@ -1,14 +1,14 @@
 /**
- * Which hosts may still run a quorum override. A host that is cut off does not learn of its end, and stays quorate
- * alone. Pure.
+ * Tracks which hosts may still apply `spec.quorumOverride`, which lowers the votes needed for quorum. A host that is
+ * cut off does not learn that the override has ended, and stays quorate alone. Pure.
  */
 import type { ClusterNode, ConfigStatus, OverrideRisk } from "../../crds/index.ts";
 import type { Published } from "./rollout-types.ts";
 
 /**
- * Lists every node from the moment when an override is published: a host may load it and be cut off before it reports
- * anything. A node leaves the list when it reports a later version. It stays off the list when its corosync stops and
- * it reports no version.
+ * Lists the nodes that may still run a corosync.conf with `spec.quorumOverride`. At first that is all of them, since a
+ * host may load the file and be cut off before it can say so. A node leaves the list for good when it reports a later
+ * version of the file.
  * @param before the Cluster's `status.config`
  */
 export function overrideRisk(
@@ -27,8 +27,8 @@ export function overrideRisk(
 }
 
 /**
- * Any version that this status has not seen may have been an override: the store was restored, the Cluster was
- * recreated, a write of the status was lost, or an earlier release wrote the status without this record.
+ * The newest corosync.conf version that may contain a quorum override, or 0. A version that the Cluster's status never
+ * recorded counts as one: after an etcd restore, a recreated Cluster, a lost write, or an upgrade.
  */
 function newestAtRisk(before: ConfigStatus | undefined, { version, config }: Published): number {
   if (config.expectedVotes !== undefined) return version;

@@ -26,7 +26,7 @@ function formerNodesOf(text: string): FormerNode[] {
   return [...lines].map(([, nodeId, name = ""]) => ({ name, nodeId: Number(nodeId) }));
 }
 
-/** Values that Quorate does not write fail later: they are not rendered to the same text. */
+/** Validates nothing: `parseCorosync` renders the result again, and rejects the file if the text differs. */
 function configOf(description: ConfDescription): CorosyncConfig {
   const { clusterName = "", crypto, links, nodes, qdevice, quorum } = description;
   return {

@@ -1,4 +1,4 @@
-/** Plans all writes for one namespace, from a view of it. Pure. */
+/** Plans the membership controller's writes for one namespace: corosync.conf, statuses and node removals. Pure. */
 
 import {
   type Cluster,
@@ -40,21 +40,21 @@ export interface View {
   readonly resources: readonly HAResource[];
   readonly jobs: readonly ReplicationJob[];
   readonly published: Published | undefined;
-  /** The namespace is being deleted. A node that is deleted with it does not leave the cluster. */
+  /** The namespace is being deleted. Its ClusterNodes then go away without their hosts being removed from corosync. */
   readonly ends?: true;
   /** SHA-256 of the cluster's corosync key in the Secret; undefined when there is none. */
   readonly keyFingerprint?: string;
-  /** SHA-256 of the key that was made for a rotation. */
+  /** During a rotation of the corosync key, the SHA-256 of the new key. */
   readonly nextKey?: string;
-  /** Public key to which members encrypt a key that the controllers have lost. */
+  /** The public key with which hosts encrypt the corosync key to send it back, after its Secret lost it. */
   readonly keyRecipient?: string;
-  /** Why nothing can be published, for example because the key is gone or the ConfigMap is broken. */
+  /** Why corosync.conf cannot be updated, for example because the key is gone or the ConfigMap is corrupt. */
   readonly obstacle?: Problem;
   /** By node name. */
   readonly agents: ReadonlyMap<string, AgentReport>;
   /** Pairs of hosts that cannot reach each other, although a third host reaches both. */
   readonly disconnectedPairs: readonly LastingPair[];
-  /** What host names resolve to. */
+  /** The IP address of each host name in `ClusterNode.spec.links`. */
   readonly resolved: ReadonlyMap<string, string>;
   /** The corosync-qnetd that runs in Kubernetes, if `spec.qdevice.managed` is set. */
   readonly qnetd?: Qnetd;
@@ -72,8 +72,8 @@ export interface Plan {
   readonly decision: Decision;
   readonly clusterStatuses: ReadonlyMap<string, ClusterStatus>;
   /**
-   * The plan lowers `status.config.longestWatchdogTimeoutSeconds`. Such a plan is valid only if the view's nodes were
-   * read after its Cluster.
+   * The plan lowers `status.config.longestWatchdogTimeoutSeconds`. This is safe only if the ClusterNodes were read
+   * after the Cluster: a stale one could hide a host's longer timeout.
    */
   readonly shortensWatchdog: boolean;
   readonly nodeStatuses: ReadonlyMap<string, ClusterNodeStatus>;
@@ -81,7 +81,7 @@ export interface Plan {
   readonly jobsToRemove: readonly ReplicationJob[];
   /** Deleted nodes that nothing needs any more. Their finalizer is removed. */
   readonly released: readonly ClusterNode[];
-  /** The state that this Cluster adopts from the hosts. It is written before the configuration is published. */
+  /** The node ids and guest bindings that a new Cluster inherits from running hosts. Written before corosync.conf. */
   readonly takes?: Takeover;
 }
 
@@ -91,7 +91,7 @@ const LONGEST_OVERRIDE_MS = 86_400_000;
 export function planMembership(view: View): Plan {
   const now = rfc3339(view.wallMs);
   const declared = view.clusters.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  // If the Cluster that owns the published configuration is gone, the oldest other one may adopt it.
+  // If the Cluster object that configured the hosts is gone, the oldest remaining one may take them over.
   const cluster = theCluster(declared, view.published?.cluster) ?? theCluster(declared, undefined);
   if (cluster === undefined || view.ends) return withoutCluster(view);
 
@@ -119,7 +119,7 @@ export function planMembership(view: View): Plan {
   // The statuses describe the configuration as it will be after this plan.
   const published = decision.publish ?? view.published;
   const timings = judgeTimings(cluster, view.nodes, published);
-  // Only the Cluster that controls the hosts records watchdog timeouts. Adopted hosts may have any timeout.
+  // When running hosts are taken over, pass on their configuration: their watchdogs may already have any timeout.
   const running = takes?.published ?? view.published;
   const isOurs = held === undefined || takes !== undefined;
   const watchdog = isOurs ? watchdogTimeouts(cluster, view.nodes, running, timings.problem === undefined) : undefined;
@@ -169,7 +169,7 @@ function factsOf(
 
 type PendingAdoption = Extract<Adoption, { state: "Proposed" | "Blocked" }>;
 
-/** `held`: the pending adoption, which blocks all changes. `takes`: what it writes, once the user has confirmed. */
+/** `held`: a pending takeover of running hosts, which blocks all changes. `takes`: its writes, once confirmed. */
 function heldBy(adoption: Adoption): {
   readonly held: PendingAdoption | undefined;
   readonly takes: Takeover | undefined;
@@ -186,7 +186,10 @@ function isShorter(watchdog: WatchdogTimeouts | undefined, { status }: Cluster):
   );
 }
 
-/** The cleanup for leaving nodes. Before adoption no host is removed, and deleted ClusterNodes are released. */
+/**
+ * The replication jobs to delete and the ClusterNode finalizers to drop for leaving nodes. While the Cluster has yet to
+ * take over its hosts (`held`), deleted ClusterNodes lose their finalizer at once.
+ */
 function leaving(
   view: View,
   held: PendingAdoption | undefined,
@@ -219,7 +222,7 @@ function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   return { ...decision, publish: { ...publish, config, cluster: uid, ...(key === undefined ? {} : { key }) } };
 }
 
-/** The key record to publish: the existing one, unless it is missing or, outside a rotation, is not the Secret's. */
+/** The corosync key that hosts are told to use. Outside a key rotation, it follows the key in the Secret. */
 function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, published }: View): Published["key"] {
   const isSettled = published?.key === key && key?.replaces === undefined;
   if (keyFingerprint === undefined || (key !== undefined && !isSettled) || key?.fingerprint === keyFingerprint)
@@ -227,7 +230,7 @@ function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, publishe
   return { fingerprint: keyFingerprint, revision: (key?.revision ?? 0) + 1, generation: spec.crypto.keyGeneration };
 }
 
-/** Until a person consents to an adoption, no node gets an id. */
+/** Used until the user confirms the takeover of running hosts, which already have corosync ids of their own. */
 const NO_IDS: NodeIds = { ids: new Map(), problems: [] };
 
 function idsOf(view: View, { status }: Cluster, agreement: Agreement | undefined): NodeIds {
@@ -239,7 +242,7 @@ function idsOf(view: View, { status }: Cluster, agreement: Agreement | undefined
   });
 }
 
-/** Whether to keep waiting: some host lacks a renewed Lease or a report, and the forming timeout has not passed. */
+/** Whether a new cluster still waits for some host's agent to report. It waits at most `FORMING_PATIENCE_MS`. */
 export function awaitsHosts(view: Pick<View, "nodes" | "agents" | "agentsForMs">): boolean {
   const isHeard = ({ metadata, status }: ClusterNode) => isAlive(view, metadata.name) && status?.corosync !== undefined;
   return view.agentsForMs < FORMING_PATIENCE_MS && !view.nodes.every(isHeard);
@@ -247,19 +250,19 @@ export function awaitsHosts(view: Pick<View, "nodes" | "agents" | "agentsForMs">
 
 function judge(view: View, cluster: Cluster, alive: ReadonlySet<string>): Adoption {
   const adoption = judgeAdoption({ ...view, cluster, alive, keyFingerprint: view.keyFingerprint });
-  // Without the key, or with an unreadable ConfigMap, consent is not possible.
+  // A missing corosync key or an unreadable ConfigMap blocks the takeover of running hosts, even if confirmed.
   const isHeld = adoption.state === "Proposed" || adoption.state === "Blocked";
   return isHeld && view.obstacle !== undefined ? { ...view.obstacle, state: "Blocked" } : adoption;
 }
 
-/** The decision during an adoption: wait for the user's confirmation, then publish the hosts' configuration. */
+/** Takes over a running cluster: waits for the user's confirmation, then publishes the hosts' own corosync.conf. */
 function adopting(adoption: Extract<Adoption, { message: string }>, takes: Takeover | undefined): Decision {
   if (takes === undefined)
     return { step: adoption.state === "Blocked" ? adoption.reason : "Adopt", reason: adoption.message };
   return { step: "Adopt", reason: "the cluster that the hosts run was adopted", publish: takes.published };
 }
 
-/** The plan for a namespace without a Cluster: deleted nodes are released at once, without a removal procedure. */
+/** The plan for a namespace without a Cluster: deleted ClusterNodes lose their finalizer at once. */
 function withoutCluster({ nodes, agents, ends, wallMs }: View): Plan {
   // No statuses are written in a namespace that is being deleted.
   const staying = ends ? [] : nodes.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
@@ -308,7 +311,7 @@ function overrideState({ spec: { quorumOverride } }: Cluster, wallMs: number): O
   return leftMs > 0 ? "Active" : "Expired";
 }
 
-/** The node ids in use, by name. Published ids override reported ones, which may be from an older configuration. */
+/** The corosync node ids in use, by name. The ConfigMap overrides the agents, which may run an older corosync.conf. */
 function runningIdsOf({ agents, published }: View, agreement: Agreement | undefined): Map<string, number> {
   const ids = new Map<string, number>();
   const ring = [...agents.values()]

@@ -13,9 +13,9 @@ import { renderCorosync } from "./render.ts";
 import type { Published } from "./rollout-types.ts";
 
 /**
- * The ConfigMap `quorate-corosync`. For agents: `corosync.conf`, `version`, `admitted` (JSON: names of the nodes whose
- * corosync may run), `members` (JSON: name and nodeId of each), `clusterUid` (of the Cluster object), `keysNamespace`
- * (where the key is) and `key` (JSON of `WantedKey`). For the controller itself: `state`.
+ * Labels of the ConfigMap `quorate-corosync`. Agents read its entries `corosync.conf`, `version`, `admitted` (nodes
+ * whose corosync may run), `members` (names and ids), `clusterUid`, `keysNamespace` (of the key Secret) and `key` (a
+ * `WantedKey`). Only the controller reads the entry `state`.
  */
 const LABELS = { "app.kubernetes.io/managed-by": "quorate" };
 
@@ -32,7 +32,7 @@ export function readPublished(map: ConfigMap | undefined): Published | undefined
     )
       return published;
   } catch {
-    // Reported by the error below.
+    // Invalid JSON falls through to the ConfigMapBroken error.
   }
   throw new QuorateError(
     "ConfigMapBroken",

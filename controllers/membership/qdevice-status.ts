@@ -12,7 +12,7 @@ export interface QDeviceView {
   readonly published: Published | undefined;
   readonly agreement: Agreement | undefined;
   readonly decision: Decision;
-  /** See `DesiredQDevice.held`. */
+  /** Why the QDevice (corosync's external vote) cannot be added yet. */
   readonly qdeviceHeld?: string | undefined;
 }
 
@@ -50,7 +50,7 @@ export function deviceVotes({ published, agreement, nodes }: QDeviceView): boole
   );
 }
 
-/** The members' flags: `A` (the local daemon is alive, even without its server), `V` (the server votes), `NMW`. */
+/** Each member's QDevice flags from corosync, such as `A,V,NMW`. A: the local daemon is alive. V: the server votes. */
 function memberFlags(
   config: CorosyncConfig,
   agreement: Agreement | undefined,

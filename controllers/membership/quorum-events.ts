@@ -11,8 +11,8 @@ export interface QuorumEvent {
 }
 
 /**
- * The state of the quorum, from the condition `Quorate`. With `isolation: Reset`, agents without quorum do not renew
- * their Leases. So without any report, the last corosync status in the ClusterNodes decides.
+ * Derives the quorum state from the condition `Quorate`. If no agent renews its Lease, the ClusterNodes' last corosync
+ * status decides, because with `spec.ha.isolation: Reset` agents stop renewing when they lose quorum.
  * @returns undefined before the cluster is formed, or while only a minority reports
  */
 export function quorumState(status: ClusterStatus | undefined, nodes: readonly ClusterNode[]): QuorumState | undefined {
@@ -53,7 +53,7 @@ export function quorumTransition(
   return { told: { uid, standing: after }, ...(news === undefined ? {} : { news }) };
 }
 
-/** A cluster that never had quorum cannot lose it. After a loss, silence means that it is still lost. */
+/** The next quorum state. A cluster that never had quorum cannot lose it; Lost stays Lost while no agent reports. */
 function next(before: QuorumState | undefined, now: QuorumState | undefined): QuorumState | undefined {
   if (now === undefined || (before === undefined && now !== "Quorate")) return before;
   return before === "Lost" && now === "Silent" ? before : now;

@@ -39,7 +39,7 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   if (nobodyStays) return { jobsToRemove: [], neededBy: NOBODY_STAYS };
   const guests = guestsOf(name, input);
   const drains = node.spec.removalPolicy === "Drain";
-  // Policies replace their jobs themselves, so that no guest is without a copy meanwhile.
+  // Keep a ReplicationPolicy's jobs to this node: the policy deletes them once the guest has a copy elsewhere.
   const ofPolicies = drains ? jobs.filter((job) => isOfPolicy(job) && copiesTo(job) === name) : [];
   const toHere = jobs.filter((job) => job.spec.targetNodeName === name && !ofPolicies.includes(job));
   const jobsToRemove =

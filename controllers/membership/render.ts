@@ -12,7 +12,9 @@ export const FIRST_LINK_PORT = 5405;
  * long: a corosync restarted by a package update must rejoin before its host's watchdog expires.
  */
 const PING_INTERVAL_MS = 300;
-/** Later ping replies are ignored: the keeper counts timely replies as proof that other hosts reach this one. */
+/**
+ * Corosync ignores ping replies slower than this, so the keeper can take a counted reply as proof of recent contact.
+ */
 const PING_TIMEOUT_MS = 1000;
 /** Corosync's counter of ping replies saturates at this value. The keeper needs a counter that keeps growing. */
 const UNLIMITED_ANSWERS = 1_000_000_000;

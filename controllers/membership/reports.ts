@@ -13,14 +13,14 @@ export interface Agreement {
 }
 
 /**
- * The membership that the most votes report. Undefined when nobody reports one.
- * @param reports of agents that are alive, by node id
+ * Picks the corosync membership whose reporting nodes hold the most votes, preferring a quorate one.
+ * @param reports the membership that each live agent sees, by node id
  */
 export function agree(reports: ReadonlyMap<number, NodeMembership>, config: VotingConfig): Agreement | undefined {
   const votesOf = (id: number) => config.nodes.find(({ nodeId }) => nodeId === id)?.votes ?? 0;
   const groups = new Map<string, { report: NodeMembership; votes: number; reporters: number }>();
   for (const report of reports.values()) {
-    // A node that sees other members than its ring's other reporters is between two rings. It counts for neither.
+    // Group by member list as well as ring id: during a membership change, a node's list may not match its ring id.
     const key = JSON.stringify([report.ringId, report.quorate, [...report.members].sort((a, b) => a - b)]);
     const group = groups.get(key) ?? { report, votes: 0, reporters: 0 };
     groups.set(key, { report, votes: group.votes + votesOf(report.nodeId), reporters: group.reporters + 1 });

@@ -22,7 +22,7 @@ import {
   type Step,
 } from "./rollout-types.ts";
 
-/** A step and its change. Without `config` and `admitted`, the step waits. */
+/** One step of a corosync.conf rollout. If it sets neither `config` nor `admitted`, it only says why it waits. */
 export interface Change extends Step {
   readonly config?: CorosyncConfig;
   readonly admitted?: readonly string[];
@@ -32,8 +32,8 @@ export interface Change extends Step {
 const STABLE: Change = { step: "Stable", reason: "all members run what the objects ask for" };
 
 /**
- * Nodes leave first, then settings of the whole cluster change, then nodes join. One change at a time. A change that
- * has to wait does not hold up the next one.
+ * Picks the next single change to corosync.conf: removals of nodes first, then cluster-wide settings, then joins. A
+ * change that has to wait does not block later ones.
  */
 export function nextChange(published: Published, desired: Desired, observed: Observed): Change {
   const { config } = published;
@@ -52,7 +52,7 @@ export function nextChange(published: Published, desired: Desired, observed: Obs
   return (device && held(device, published, observed)) ?? possible ?? changes[0] ?? STABLE;
 }
 
-/** Returns the change, or a waiting step if it was recently reverted or would end the quorum. */
+/** Returns `change`, or only a reason to wait if it was recently reverted or would end the quorum. */
 function held(change: Change, { config: now, refused }: Published, observed: Observed): Change {
   if (change.config === undefined) return change;
   const { step, node, reason } = change;
@@ -73,7 +73,7 @@ function held(change: Change, { config: now, refused }: Published, observed: Obs
 /** Whether the present members also have the majority in the next configuration. */
 function staysQuorate(now: CorosyncConfig, next: CorosyncConfig, { membership }: Observed): boolean {
   const isMember = ({ nodeId }: ConfigNode) => membership?.has(nodeId) ?? false;
-  // The QDevice certainly votes only when the cluster is quorate and the nodes alone would not be.
+  // Count the QDevice's votes only when they are proven: the cluster is quorate, but its nodes alone would not be.
   const deviceVotes = presentVotes(now, isMember) < neededVotes(now) ? (now.qdevice?.votes ?? 0) : 0;
   const deviceStays = next.qdevice !== undefined && next.qdevice.votes === deviceVotes;
   return presentVotes(next, isMember) + (deviceStays ? deviceVotes : 0) >= neededVotes(next);
@@ -90,14 +90,11 @@ function isNew(config: CorosyncConfig, node: DesiredNode): boolean {
   return node.leaving === undefined && !config.nodes.some(({ name }) => name === node.name);
 }
 
-/**
- * A node leaves in steps: its votes go down to 0, its corosync stops, it is proven off, and it leaves the
- * configuration.
- */
+/** The next step of removing a node: lower its votes to 0, stop its corosync, then drop it from corosync.conf. */
 function leave(published: Published, desired: Desired, observed: Observed, node: ConfigNode): Change {
   const { config, admitted } = published;
   const { name, nodeId } = node;
-  // A ClusterNode deleted despite its finalizer has no entry. The node then only has to be out of the membership.
+  // If the ClusterNode was force-deleted, the removal waits only for the host to leave the corosync membership.
   const leaving = desired.nodes.find((one) => one.name === name)?.leaving ?? {};
   const step = { step: "Leave", node: name };
   if (leaving.neededBy !== undefined) return { ...step, reason: leaving.neededBy };
@@ -157,9 +154,8 @@ function settings(config: CorosyncConfig, desired: Desired): Change | undefined 
 }
 
 /**
- * Corosync cannot change the address of a link. It can only drop and add links while another link works. So a link is
- * dropped and added again with its new address. If it is the only link that must be up, a spare one is added first. The
- * membership is never interrupted.
+ * The next change to corosync's links (networks). Corosync cannot change a link's addresses, so the link is dropped and
+ * added again. If no other link can carry the traffic meanwhile, a temporary one is added first.
  */
 function links(config: CorosyncConfig, desired: Desired, observed: Observed): Change | undefined {
   const present = config.links.map(({ number }) => number);
@@ -214,7 +210,6 @@ function addLink(
   return { step, reason, config: { ...config, links, nodes }, addedLinks: [number] };
 }
 
-/** Whether a link connects all members. */
 function connectsAllMembers(config: CorosyncConfig, link: number, { membership, nodes }: Observed): boolean {
   const members = config.nodes.filter(({ nodeId }) => membership?.has(nodeId));
   return members.length < 2 || members.every(({ name }) => nodes.get(name)?.linksUp.has(link));
@@ -242,7 +237,7 @@ function dropLink(
   return { step, reason, config: { ...config, links, nodes } };
 }
 
-/** Votes are given one at a time, and only to members: the vote of an absent node would only make a majority harder. */
+/** Changes one node's votes by one. Only present members gain votes: an absent node's would just raise the quorum. */
 function votes(config: CorosyncConfig, desired: Desired, observed: Observed): Change | undefined {
   const desiredVotes = (name: string) =>
     desired.nodes.find((node) => node.name === name && node.leaving === undefined)?.votes;
@@ -252,7 +247,7 @@ function votes(config: CorosyncConfig, desired: Desired, observed: Observed): Ch
   const node = more ?? fewer;
   if (node === undefined) return undefined;
   const next = withVotes(config, node.name, node.votes + (node === more ? 1 : -1));
-  // Do not even begin a change to zero votes in total: it would stop with one arbitrary node holding the only vote.
+  // Refuse specs that give every node 0 votes: the rollout would stall with an arbitrary node holding the last one.
   const endsWithNone = !desired.nodes.some(({ leaving, votes }) => leaving === undefined && votes > 0);
   if (endsWithNone || totalVotes(next) === 0)
     return { step: "ChangeVotes", node: node.name, reason: "no node would have a vote; give at least one node a vote" };

@@ -81,7 +81,7 @@ function obstacleOf(
 export function continueRotation(published: Published, observed: Observed): KeyStep | undefined {
   const { key, config, admitted } = published;
   if (key?.replaces === undefined || observed.membership === undefined) return undefined;
-  // With a QDevice, absent hosts must have the new key too; see `obstacleOf`.
+  // With a QDevice, absent hosts need the new key too: it could give its vote to a host that the old key cuts off.
   const isNeeded = key.rotatesTo !== undefined && config.qdevice !== undefined;
   const late = config.nodes.find(({ name, nodeId }) => {
     const node = observed.nodes.get(name);

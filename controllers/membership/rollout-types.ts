@@ -3,7 +3,7 @@ import type { WantedKey } from "../../crds/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
 import type { DesiredQDevice } from "./qdevice.ts";
 
-/** The published configuration, and what must survive a restart of the controllers. */
+/** The corosync configuration that a ConfigMap publishes to the agents, with the state of its rollout. */
 export interface Published {
   /** The uid of the owning Cluster. Absent if an earlier release published the configuration. */
   readonly cluster?: string;
@@ -15,11 +15,11 @@ export interface Published {
   readonly formed: boolean;
   /** The previous configuration. The rollout goes back to it when a member does not load the change. */
   readonly before?: CorosyncConfig;
-  /** Links that the change added. The change is complete when they are up on all members. */
+  /** The corosync links that this version added. Its rollout is complete when they are up on all members. */
   readonly addedLinks?: readonly number[];
-  /** A change that was reverted. It is tried again when the settings change, or after a while. */
+  /** A corosync.conf that was reverted because `node` failed to apply it. It is retried after `REFUSED_FOR_MS`. */
   readonly refused?: { readonly config: CorosyncConfig; readonly node: string; readonly reason: string };
-  /** Absent until the cluster's key is known, and if an earlier release published the configuration. */
+  /** The corosync key that hosts should use. Absent until it is known, or if an older Quorate wrote the ConfigMap. */
   readonly key?: PublishedKey;
 }
 
@@ -27,7 +27,7 @@ export interface Published {
 export interface PublishedKey extends WantedKey {
   /** The `spec.crypto.keyGeneration` that the running key was made for. */
   readonly generation: number;
-  /** The generation of the new key, while hosts replace the running one. */
+  /** During a rotation of the corosync key, the `spec.crypto.keyGeneration` of the new key. */
   readonly rotatesTo?: number;
   /** A rotation that was rolled back. It is retried for another generation, or after `REFUSED_FOR_MS`. */
   readonly refused?: { readonly generation: number; readonly node: string; readonly reason: string };
@@ -41,7 +41,7 @@ export interface Desired {
   readonly tokenMilliseconds: number;
   readonly tokenCoefficientMilliseconds: number;
   readonly realtime: boolean;
-  /** Remove the custom corosync settings that were preserved at adoption. */
+  /** Remove the custom corosync settings that the hosts had before Quorate took them over. */
   readonly dropsTuning?: true;
   readonly links: readonly DesiredLink[];
   /** The nodes, in the order in which they should join. */
@@ -57,7 +57,7 @@ export interface Desired {
    * watchdog could reset a host during that brief loss of quorum.
    */
   readonly cryptoHeld?: string;
-  /** `next` is the fingerprint of the new key, when one has been made for this generation. */
+  /** The requested `spec.crypto.keyGeneration`, and the fingerprint of the new corosync key once it is generated. */
   readonly key?: { readonly generation: number; readonly next?: string };
 }
 
@@ -92,7 +92,7 @@ export interface Observed {
   readonly membership: ReadonlySet<number> | undefined;
   /** How long this controller has seen the published configuration unchanged. */
   readonly publishedForMs: number;
-  /** How long a live member has lagged behind the published version. A returning host may lag for seconds. */
+  /** How long a live member has run an outdated corosync.conf. A few seconds are normal for a returning host. */
   readonly behindForMs: number;
   /** The time since this controller first saw a live agent. Used when forming a cluster. */
   readonly agentsForMs: number;
@@ -116,13 +116,13 @@ export interface NodeObserved {
 }
 
 export interface Step {
-  /** CamelCase; `Stable` when nothing is to be done. */
+  /** The CamelCase name shown in `Cluster.status.rollout.step`; `Stable` when nothing is to be done. */
   readonly step: string;
   readonly node?: string;
   readonly reason: string;
 }
 
-/** A change is reverted when members have been behind for this long. */
+/** A change to corosync.conf is reverted when a live member has not loaded it for this long. */
 export const LOAD_DEADLINE_MS = 30_000;
 /** A reverted change is tried once more after this long. */
 export const REFUSED_FOR_MS = 600_000;

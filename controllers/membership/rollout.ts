@@ -33,7 +33,6 @@ export function decideRollout(published: Published | undefined, desired: Desired
   const decision = decide(published, desired, observed);
   const { publish } = decision;
   if (published?.key === undefined || publish === undefined || publish.key !== undefined) return decision;
-  // Carry the published key over to the new configuration.
   return { ...decision, publish: { ...publish, key: published.key } };
 }
 
@@ -41,8 +40,7 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
   if (published === undefined) return form(desired, observed);
   const newest = newestVersion(observed, published.admitted);
   if (newest > published.version) {
-    // Somebody restored an older copy of the published configuration. Its version must still grow, or nodes would
-    // refuse it.
+    // The ConfigMap was restored from a backup. Republish it with a higher version, or the nodes would refuse it.
     return publishing("Recover", `nodes run version ${newest}, newer than the published ${published.version}`, {
       ...published,
       version: newest + 1,
@@ -160,9 +158,7 @@ function form(desired: Desired, observed: Observed): Decision {
   );
 }
 
-/**
- * The cluster has never been quorate. Changes of the objects are published at once, so that mistakes can be corrected.
- */
+/** Updates corosync.conf of a cluster that was never quorate. Edits apply at once, so mistakes can be corrected. */
 function reform(published: Published, desired: Desired, observed: Observed): Decision {
   const known = new Set(published.config.nodes.map(({ name }) => name));
   const wanted = desired.nodes.filter(
@@ -224,7 +220,7 @@ function applyOverride(published: Published, desired: Desired): Decision | undef
   return publishing("Override", reason, { version, config, admitted, formed });
 }
 
-/** The first member that does not run the published version as it should, or undefined when all do. */
+/** The first member that has not loaded the latest corosync.conf, or on which a newly added link is down. */
 function checkSync(
   { config, version, admitted, addedLinks = [] }: Published,
   desired: Desired,
@@ -258,7 +254,7 @@ function checkSync(
 function awaitSync(published: Published, observed: Observed, behind: { node: string; reason: string }): Decision {
   const { before } = published;
   const alive = observed.nodes.get(behind.node)?.alive ?? false;
-  // A silent agent is no failure of this change. A revert would not reach it either.
+  // Do not revert corosync.conf for a node whose agent is down: it would not load the reverted file either.
   if (before === undefined || !alive || observed.behindForMs < LOAD_DEADLINE_MS) return { step: "Load", ...behind };
   const { version, config, admitted, formed } = published;
   const names = new Set(before.nodes.map(({ name }) => name));

@@ -1,4 +1,4 @@
-/** The writes of an adoption, made before the configuration is published. They can be interrupted and repeated. */
+/** Writes the node ids and guest bindings that a new Cluster inherits from running hosts. Safe to repeat. */
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -41,8 +41,8 @@ export function takeOver(
 }
 
 /**
- * Binds an adopted guest to its node, and marks it as provisioned. The binding comes first, conditional on the revision
- * that was read. The annotation needs no such condition: no guest starts until the configuration is published.
+ * Binds a Guest to the node where it was found, then annotates it as having disks. Only the binding is conditional on
+ * the resourceVersion. The annotation need not be: no guest starts until corosync.conf is published, which comes later.
  */
 function takeGuest(guest: Guest, adoption: GuestAdoption): Work {
   const { node, vmid, uids } = adoption;

@@ -1,4 +1,4 @@
-/** The timings of a cluster, from its objects. Pure. */
+/** Derives `Cluster.status.timings`, the delays that fencing relies on, from the cluster's settings. Pure. */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { corosyncDelay } from "../ha/step/index.ts";
 import { runningDelay, slowestPublished, timingsInForce } from "../timings-in-force.ts";
@@ -25,8 +25,8 @@ export function judgeTimings(
 }
 
 /**
- * A host may load a configuration and be cut off before it can report that. It then never sees later ones. So every
- * published configuration counts until every node reports that it runs the newest.
+ * The longest time in ms that corosync may need to form a new membership. A host that is cut off may keep any earlier
+ * corosync.conf, so the slowest one counts until every node reports that it runs the newest.
  */
 function publishedDelay(
   cluster: Cluster,

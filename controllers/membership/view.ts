@@ -28,7 +28,7 @@ const KEY_TTL_MS = 30_000;
 export interface Memory {
   readonly published: string;
   readonly publishedSinceMs: number;
-  /** A live member that has not loaded the published version, and since when. Time spent offline does not count. */
+  /** A live member that has not loaded the latest corosync.conf, and since when. Time spent offline does not count. */
   readonly behind?: { readonly node: string; readonly sinceMs: number };
   readonly agentsSinceMs: number | undefined;
   /** Names of the ClusterNodes. */
@@ -41,7 +41,7 @@ export interface Memory {
   readonly nextKey?: string | undefined;
   /** The key pair for recovering the corosync key from the members. Set only while that key is lost. */
   readonly keyRecipient?: Recipient | undefined;
-  /** The uids of the Clusters. When they change, the wait for agents restarts. */
+  /** The uids of the namespace's Clusters, joined. A recreated Cluster restarts the wait for the agents' reports. */
   readonly clusters: string;
   readonly quorum?: LastQuorumEvent;
   readonly deaf?: DisconnectedPairMemory;
@@ -51,7 +51,7 @@ export interface Memory {
 export interface ViewFacts extends KeyFacts {
   /** The namespace is being deleted or its Cluster is gone, according to an uncached read. */
   readonly ends: boolean;
-  /** What host names resolve to. */
+  /** The IP address of each host name in `ClusterNode.spec.links`. */
   readonly addresses: ReadonlyMap<string, string>;
   /** The corosync-qnetd in Kubernetes. */
   readonly qnetd: Qnetd;
@@ -226,7 +226,7 @@ function since(memory: Memory, published: Published | undefined, nodes: readonly
   };
 }
 
-/** An error that a user has to repair becomes an obstacle, and is shown in the status. */
+/** Calls `read`. An error that the user must repair is returned as `obstacle`, for the status; others are thrown. */
 function tryRead(read: () => Published | undefined): {
   readonly published: Published | undefined;
   readonly obstacle: QuorateError | undefined;

@@ -1,8 +1,8 @@
 /**
- * Rolls out a new watchdog timeout. No host may have a longer timeout than the leader's fence delay covers, in whatever
- * order settings, statuses and reports arrive. An increase is first recorded in `longestWatchdogTimeoutSeconds`, then
- * confirmed by the leader, then given to the hosts. A decrease goes to the hosts first, and the recorded maximum is
- * lowered once every host has reported that it has no longer timeout. Pure.
+ * Rolls out a new watchdog timeout, so that no host ever has a longer one than the CRM waits for when fencing. An
+ * increase is first recorded in `longestWatchdogTimeoutSeconds`, then acknowledged by the CRM, then given to the hosts.
+ * A decrease goes to the hosts first, and the recorded maximum is lowered once every host has reported the shorter
+ * timeout. Pure.
  */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { reportedWatchdog } from "../timings-in-force.ts";
@@ -19,11 +19,10 @@ export interface WatchdogTimeouts {
 export const LONGEST_WATCHDOG_SECONDS = 300;
 
 /**
- * Returns the next step of the rollout. Call it again after the result is written.
- *
- * @param accepted whether the settings give safe timings; if not, hosts keep their timeout
- * @param nodes if the result lowers the recorded maximum, these must be read from the API server after `cluster`,
- * because a host announces a longer timeout before its last check of the Cluster
+ * Computes the next watchdog timeouts for `Cluster.status.config`. Call it again after they are written.
+ * @param accepted whether the settings are safe for fencing; if not, hosts keep their timeout
+ * @param nodes must be read after `cluster` if the result lowers `longestWatchdogTimeoutSeconds`; a stale ClusterNode
+ * could hide that its host is about to set a longer timeout
  */
 export function watchdogTimeouts(
   cluster: Cluster,
@@ -40,13 +39,14 @@ export function watchdogTimeouts(
     longestWatchdogTimeoutSeconds: longest,
   });
   if (noted === undefined) {
-    // Fall back to `status.timings`, as earlier releases wrote it. Without that too, hosts may have any timeout.
+    // Older releases recorded the watchdog timeout only in `status.timings`. If that is missing too, assume the worst.
     const shown = Math.floor((timings?.watchdog?.milliseconds ?? 0) / 1000);
     const lost = shown === 0 && published !== undefined ? LONGEST_WATCHDOG_SECONDS : 0;
     return stay(Math.max(wanted ?? cluster.spec.ha.watchdogTimeoutSeconds, given ?? 0, said, shown, lost));
   }
   if (wanted === undefined) return stay(Math.max(noted, said));
-  // The leader's confirmation of an earlier maximum must not count for the new one.
+  // Before raising the maximum timeout, wait for the CRM's acknowledgement (`awaited`) of an earlier, higher maximum to
+  // be withdrawn. It would be mistaken for an acknowledgement of the new one.
   if (wanted > noted) return stay(awaited >= wanted ? noted : wanted);
   if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, said));
   if (wanted !== given) return { watchdogTimeoutSeconds: wanted, longestWatchdogTimeoutSeconds: Math.max(noted, said) };
@@ -54,13 +54,13 @@ export function watchdogTimeouts(
   return stay(longest < noted && !allHaveReported(nodes, published) ? noted : longest);
 }
 
-/** Every host that may follow the published configuration has reported its time-out, or that its device is closed. */
+/** Whether every host in corosync.conf has reported its watchdog timeout, or that its watchdog is disarmed. */
 function allHaveReported(nodes: readonly ClusterNode[], published: Published | undefined): boolean {
   return (published?.config.nodes ?? []).every(({ name }) => {
     const { watchdog } = nodes.find(({ metadata }) => metadata.name === name)?.status ?? {};
     if (watchdog === undefined) return false;
     if (watchdog.longestTimeoutSeconds !== undefined || watchdog.timeoutSeconds !== undefined) return true;
-    // An agent of an earlier release reports a device only after its keeper has answered.
+    // Trust an older agent's `armed: false` only with `device`, which it sets once the keeper has answered.
     return watchdog.armed === false && watchdog.device !== undefined;
   });
 }

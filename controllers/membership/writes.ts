@@ -1,4 +1,4 @@
-/** Turns a plan into writes, in their order. Pure. */
+/** Turns the membership controller's plan into an ordered list of API writes. Pure. */
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -27,7 +27,7 @@ export interface Place {
   readonly config: ConfigMap | undefined;
 }
 
-/** Finalizers are written first, then the configuration, then statuses and events. Finalizers are removed last. */
+/** Orders the writes: add the ClusterNodes' finalizers, publish corosync.conf, update statuses, remove finalizers. */
 export function workOf(view: View, plan: Plan, place: Place): Work {
   const { cluster, takes } = plan;
   return inOrder(
@@ -70,7 +70,7 @@ function rolloutEvent(cluster: Cluster, { decision }: Plan, before: Published | 
   const { step, reason, publish: now, node } = decision;
   const { namespace } = cluster.metadata;
   const details = { namespace, step, node, version: now?.version, admitted: now?.admitted };
-  // Only the Cluster's uid was added.
+  // Only the ConfigMap's bookkeeping changed, such as the Cluster's uid, so log it without a Kubernetes event.
   if (step === "Stable") return recordEvent(reason, undefined, details);
   const isWarning = ["Revert", "Override", "Recover"].includes(step);
   const version = now?.version === before?.version ? "" : ` (version ${now?.version})`;
