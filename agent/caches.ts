@@ -46,7 +46,7 @@ export class NodeCaches {
   readonly #jobs: WatchCache<ReplicationJob>;
   readonly #config: WatchCache<ConfigMap>;
   readonly #catchingUp = new Set<object>();
-  /** Memoized by the identity of the Guest list, which the cache keeps until a Guest changes. */
+  /** Which Guest owns each systemd unit. Recomputed when the cache returns a new list of Guests. */
   #unitOwners: { readonly guests: readonly Guest[]; readonly byUnit: Map<string | undefined, string> } | undefined;
   #distinctJobs: { readonly all: readonly ReplicationJob[]; readonly jobs: readonly ReplicationJob[] } | undefined;
 
@@ -86,7 +86,7 @@ export class NodeCaches {
     };
   }
 
-  /** The caches themselves, because admission of a request must check their age. */
+  /** The caches for authorizing other nodes' requests. That check also needs to know how old they are. */
   get admission(): { readonly nodes: WatchCache<ClusterNode>; readonly guests: WatchCache<Guest> } {
     return { nodes: this.#nodes, guests: this.#guests };
   }
@@ -157,7 +157,7 @@ export class NodeCaches {
     return this.#resources.get(`${this.#namespace}/${name}`);
   }
 
-  /** The CRM's record of a guest, with or without HA. */
+  /** The CRM's state and command for a guest: `HAResource.status`, or `Guest.status.lifecycle` without HA. */
   record(name: string): HAResource["status"] {
     const resource = this.resource(name);
     return resource === undefined ? this.guest(name)?.status?.lifecycle : resource.status;
@@ -169,7 +169,7 @@ export class NodeCaches {
 
   jobs(): readonly ReplicationJob[] {
     const all = this.#jobs.list(this.#namespace);
-    // A duplicate job takes over the copy once the original job is gone, so its snapshots must stay.
+    // Ignore a duplicate ReplicationJob only while the original exists. It then inherits the copy and its snapshots.
     const counts = (job: ReplicationJob) => !isDuplicateJob(job) || twinOf(job, all) === undefined;
     if (this.#distinctJobs?.all !== all) this.#distinctJobs = { all, jobs: all.filter(counts) };
     return this.#distinctJobs.jobs;
@@ -188,7 +188,7 @@ export class NodeCaches {
     return this.cluster() !== undefined && this.corosyncConfig() !== undefined;
   }
 
-  /** This host's Cluster or, if that is gone, the oldest Cluster, which may adopt the host after confirmation. */
+  /** This host's Cluster or, if that was deleted, the oldest one, which a user may allow to take over the host. */
   claimant(): Cluster | undefined {
     return this.cluster() ?? theCluster(this.#clusters.list(this.#namespace), undefined);
   }

@@ -13,8 +13,8 @@ export interface NodeContext
   readonly storages: Storages;
 }
 
-/** The dependencies of a part that the context provides. */
+/** The constructor dependencies of an agent component that `NodeContext` provides. */
 export type ContextOf<Dependencies> = Pick<Dependencies, keyof Dependencies & keyof NodeContext>;
 
-/** The remaining dependencies of a part, which the wiring passes by name. */
+/** The constructor dependencies of an agent component that `NodeContext` does not provide. */
 export type Collaborators<Dependencies> = Omit<Dependencies, keyof NodeContext>;

@@ -39,7 +39,7 @@ import { StorageTrials } from "./storage/drivers/index.ts";
 import { Inventory } from "./storage/inventory/index.ts";
 import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./storage/volume-moves/index.ts";
 
-/** The parts that the agent's loops and reports use. A simulated host lacks the optional ones. */
+/** The agent's components that run, move and protect guests. A simulated host lacks the optional ones. */
 export interface GuestParts {
   readonly trials?: StorageTrials | undefined;
   readonly drivers: Pick<Guests, "close" | "confinement" | "containers" | "remaining" | "resumeForgotten" | "upkeep">;
@@ -120,7 +120,7 @@ export function guestParts(wiring: Wiring): GuestParts {
   const recoveryPoints = points(context, {
     stopped,
     finalSync,
-    // Recovery points are made when a copy is received, and when a guest starts from copies.
+    // A change in these values may mean new recovery points: replication, restores and guest starts create them.
     news: () => [replication.recoveryPointsCreated, snapshots.restores(), guests.here()],
     hasNoRecoveryPoints: (storage) => inventory.hasNoRecoveryPoints(storage),
     standbys: () => mirrors?.standbyUids() ?? [],
@@ -174,7 +174,7 @@ function driverParts({ context, options, substitutes }: Wiring) {
 
 const TO_START: ReadonlySet<string> = new Set(["Queued", "RequestStart", "Started", "Fence", "Recovery"]);
 
-/** With `rebalanceOnStart`, the CRM waits for a new guest's first status, so that must not wait for the start. */
+/** Whether the CRM will start the guest without first waiting for its status, as `rebalanceOnStart` makes it do. */
 function startsWithoutReport(name: string, caches: NodeCaches): boolean {
   const isAwaited = caches.cluster()?.spec.ha?.scheduler?.rebalanceOnStart && !caches.guest(name)?.status?.state;
   return !isAwaited && TO_START.has(caches.record(name)?.state ?? "Queued");
@@ -244,7 +244,7 @@ function transferParts(wiring: Wiring, { drivers, memory }: DriverParts, { guest
   const { replication: newReplication = (...args) => new NodeReplication(...args), peers } = substitutes;
   const replication = newReplication(context, { ledger, drivers, guests, slots, isAtRest, report });
   const finalSync = (cached: Guest, signal: AbortSignal) => replication.finalSync(guests.latest(cached), signal);
-  // A simulated host has no sockets, so it has peers only with a simulated network.
+  // A simulated host has no sockets, so it can mirror to peer clusters only over a simulated network.
   const hasPeers = substitutes.replication === undefined || peers !== undefined;
   const mirrors = hasPeers
     ? new NodeMirrors(context, { ledger, drivers, replication, shutdown, slots, isAtRest, report }, peers)
@@ -318,7 +318,7 @@ function snapshotParts(
     volumeFromBackup: (order) => backups.fillVolume(order),
   });
   const run = async (signal: AbortSignal) => {
-    // A shutdown kills restic and unmounts shares. That must not count as a failure: the next agent resumes the work.
+    // A host shutdown kills restic and unmounts shares. Abort first, so that backups resume later instead of failing.
     const whileUp = AbortSignal.any([signal, shutdown.begun]);
     await Promise.all([snapshots.run(signal, whileUp), backups.run(whileUp), watchDrills(context, drivers, signal)]);
   };

@@ -11,8 +11,8 @@ export interface ImportParts {
 }
 
 /**
- * Creates the volumes that have an image, and adopts the other disks in place. Changes nothing until all disks have
- * passed their checks, and never writes or destroys one. Safe to interrupt and repeat.
+ * Prepares the disks of a guest imported from other software: creates the volumes that have an image, and takes over
+ * existing disks in place, with their data untouched. Checks all disks first. Safe to interrupt and repeat.
  * @returns the names of the volumes
  * @throws NothingToAdopt, NotSupported, DataMissing, OtherGuest, Locked, InvalidSize, and `Guests.provision`'s errors
  */
@@ -21,7 +21,7 @@ export async function importDisks(
   { node, namespace, storages, drivers }: ImportParts,
 ): Promise<string[]> {
   const { name, uid } = guest.metadata;
-  // Controllers of an earlier release bind a guest without waiting for this confirmation.
+  // A user must confirm that the imported guest is off elsewhere. Older controllers bind it without checking that.
   if (decidedOf(guest) !== "Adopt")
     throw new QuorateError(
       "NothingToAdopt",
@@ -59,7 +59,7 @@ export async function importDisks(
   for (const ref of existing) await requireAdoptable(ref);
   const fromImages = volumes.flatMap(({ volume, image }) => (image === undefined ? [] : volume));
   await drivers.provision(definition, new Set(fromImages));
-  // Check again, because provisioning may have taken hours.
+  // Check the existing disks again: creating the other volumes from images may have taken hours.
   if (fromImages.length > 0) for (const ref of existing) await requireAdoptable(ref);
   for (const ref of existing) await storages.of(ref.storage)?.activate(ref, uid, ref.fileSystem);
   return volumes.map(({ volume }) => volume);

@@ -1,2 +1,2 @@
-/** Adopts the disks of a guest from other software (`spec.source.importedFrom`), without changing their data. */
+/** Takes over the disks of a guest from another hypervisor (`spec.source.importedFrom`), leaving their data as is. */
 export { importDisks } from "./import-disks.ts";

@@ -14,7 +14,7 @@ const END_OF_CHAIN = 0xfff;
 const ATTRIBUTES = { label: 0x08, longName: 0x0f, file: 0x20 };
 /** The byte offsets of the characters in a long-name directory entry. */
 const NAME_OFFSETS = [1, 3, 5, 7, 9, 14, 16, 18, 20, 22, 24, 28, 30];
-/** 1 January 1980: the same files give the same image. */
+/** The date of every file, 1 January 1980 in FAT encoding. It is fixed, so that the image is reproducible. */
 const DATE = (1 << 5) | 1;
 
 /** @throws RangeError if the files do not fit */

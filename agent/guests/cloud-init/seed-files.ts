@@ -1,11 +1,8 @@
-/**
- * The files of a NoCloud seed. They are written as JSON, which is YAML too and keeps users' text from becoming
- * structure. Pure.
- */
+/** Builds the files of a cloud-init NoCloud seed. They are JSON, which is valid YAML and prevents injection. */
 import { type Guest, type GuestNetwork, instanceIdOf } from "../../../crds/index.ts";
 import { macAddressOf, StartRefused, vmidOf } from "../drivers/index.ts";
 
-/** The seed is a floppy of 1.44 MB. */
+/** The size limit of all cloud-init files together, which must fit on a floppy image of 1.44 MB. */
 const MAX_BYTES = 1024 * 1024;
 
 /** What the guest's Secrets and ConfigMaps hold. */
@@ -35,7 +32,7 @@ export function seedFiles(guest: Guest, namespace: string, inputs: SeedInputs): 
     subnets: [subnetOf(network, cloudInit?.nameservers ?? [])],
   }));
   if (inputs.networkData !== undefined) files.set("network-config", cleaned(inputs.networkData));
-  // Version 1 is the one that every renderer of cloud-init can match by hardware address.
+  // Use network-config version 1, in which every cloud-init backend can match an interface by MAC address.
   else if (config.length > 0) files.set("network-config", Buffer.from(json({ version: 1, config })));
   const bytes = [...files.values()].reduce((sum, file) => sum + file.length, 0);
   if (bytes > MAX_BYTES)
@@ -48,7 +45,7 @@ export function seedFiles(guest: Guest, namespace: string, inputs: SeedInputs): 
 
 function cloudConfig(guest: Guest, password: Buffer | undefined): object {
   const { user, sshKeys = [] } = guest.spec.machine?.cloudInit ?? {};
-  // An entry may be a whole file of keys.
+  // An entry of `sshKeys` may be a whole authorized_keys file, with several lines and comments.
   const keys = sshKeys
     .flatMap((text) => text.split(/[\r\n]+/).map((line) => line.trim()))
     .filter((key) => /^[^#]/.test(key));

@@ -7,7 +7,7 @@ import { guestId, StartRefused } from "../drivers/index.ts";
 import { floppyOf } from "./floppy.ts";
 import { type SeedInputs, seedFiles } from "./seed-files.ts";
 
-/** The folder is in memory, because seeds hold passwords. They are rebuilt at each start. */
+/** The folder of cloud-init seed disks. It is in memory, since they hold passwords. Each guest start rebuilds one. */
 const SEEDS = PATHS.seeds;
 const FIELDS = ["password", "userData", "networkData"] as const;
 
@@ -33,12 +33,12 @@ export class Seeds {
     return this.put(guest.metadata.name, floppyOf("CIDATA", await this.#files(guest)));
   }
 
-  /** The seed that the guest runs with. */
+  /** Reads the cloud-init seed disk that the guest was started with. */
   read(name: string): Promise<Buffer | undefined> {
     return this.#options.host.readFile(`${this.#folderOf(name)}/seed.raw`);
   }
 
-  /** Stores a seed and returns its path. A migrating guest brings its own, since a rebuilt seed could differ. */
+  /** Stores a seed disk and returns its path. A live migration stores the source's, as a rebuilt one could differ. */
   async put(name: string, seed: Buffer): Promise<string> {
     const { host } = this.#options;
     const folder = this.#folderOf(name);
@@ -57,8 +57,8 @@ export class Seeds {
   }
 
   /**
-   * Builds the seed's files. A guest that has run before starts without missing or invalid inputs: cloud-init has
-   * already applied them for this instance id, and a deleted Secret must not block a failover.
+   * Builds the cloud-init files. For a guest that has run before, missing or invalid inputs are skipped: cloud-init has
+   * already applied them, and a deleted Secret must not block a failover.
    */
   async #files(guest: Guest): Promise<Map<string, Buffer>> {
     const { namespace, events } = this.#options;

@@ -8,7 +8,7 @@ import type { ConsoleAccess, Execution } from "../drivers/index.ts";
 type Request = Execution & { readonly followsSize: boolean };
 type Start = (execution: Execution) => ReturnType<NonNullable<ConsoleAccess["exec"]>>;
 
-/** Runs the command that the user sends. It is not in the session's object, because its arguments may be secret. */
+/** Runs a user's command in a guest. It may hold secrets, so it comes over the tunnel, not in the ConsoleSession. */
 export async function serveExec(tunnel: Duplex, start: Start): Promise<void> {
   const { followsSize, ...execution } = executionOf((await readFrame(tunnel)).data);
   const child = await start(execution);

@@ -13,7 +13,6 @@ interface Parts {
   readonly inventory: Inventory;
 }
 
-/** Wires this node's console sessions to the drivers, images and usage history. */
 export function nodeConsoles(
   { client, clock, log, namespace, node, random, caches, storages }: NodeContext,
   { drivers, images, history, inventory }: Parts,
@@ -30,7 +29,7 @@ export function nodeConsoles(
     namespace,
     node,
     random,
-    // The relay runs in the release's namespace, which also holds the keys.
+    // The relay, which connects users to agents, runs in the same namespace that holds the cluster's keys.
     relayNamespace: () => caches.corosyncConfig()?.data?.[KEYS_NAMESPACE],
     guest: (name) => caches.guest(name),
     console: (guest) => {

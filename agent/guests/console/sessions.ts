@@ -14,33 +14,30 @@ import { type WatchParts, watchOf, writeStatus } from "../../runtime/index.ts";
 import { closed, Targets, type TargetsOptions } from "./targets.ts";
 
 const MAX_SESSIONS = 64;
-/** How long a user has to read the last answer. */
+/** How long a finished or refused ConsoleSession is kept, so that the client can read the last output or error. */
 const LINGER_MS = 30_000;
 
 export interface ConsoleSessionsOptions
   extends Omit<TargetsOptions, "events">,
     Pick<WatchParts, "random">,
     Pick<NodeContext, "client" | "log"> {
-  /** Where Quorate is installed. Undefined while the cluster's configuration is not published. */
+  /** The namespace of the relay that connects users to agents. Undefined until the controllers publish it. */
   readonly relayNamespace: () => string | undefined;
 }
 
-/**
- * Serves each ConsoleSession of this node once, and deletes it afterwards. Admission has checked its user's name and
- * rights.
- */
+/** Serves each ConsoleSession of this node once, then deletes it. The API server has already authorized its user. */
 export class ConsoleSessions {
   readonly #options: ConsoleSessionsOptions;
   readonly #events: EventRecorder;
   readonly #targets: Targets;
-  /** The sessions already picked up, by uid. An entry lasts as long as its object. */
+  /** The ConsoleSessions that were already served or begun, by uid. An entry lasts as long as its object. */
   readonly #taken = new Map<string, AbortController>();
   readonly #serving = new Set<Promise<void>>();
 
   constructor(options: ConsoleSessionsOptions) {
     const { client, clock, log, node } = options;
     this.#options = options;
-    // No rate limit: every opened session must leave an event.
+    // The events are an audit trail of console access, so no rate limit may drop one.
     const burst = Number.POSITIVE_INFINITY;
     this.#events = new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log, burst });
     this.#targets = new Targets({ ...options, events: this.#events });
@@ -84,7 +81,7 @@ export class ConsoleSessions {
       () => end.abort(),
       () => {},
     );
-    // A session with a status was answered by an earlier agent process, whose key is lost.
+    // A ConsoleSession with a status was accepted before the agent restarted. Its key is lost, so it is only deleted.
     if (session.status === undefined)
       await this.#serve(session, log, end.signal).catch((error: unknown) => end.signal.aborted || warn(error));
     end.abort();

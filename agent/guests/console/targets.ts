@@ -10,9 +10,7 @@ import { serveUsage, type UsageSources } from "../usage/index.ts";
 import { serveExec } from "./exec.ts";
 
 const FOLLOW_MS = 500;
-/**
- * A serial port that nobody reads can stall its guest. So a user who falls behind by more than this is disconnected.
- */
+/** A user with this much unread serial output is disconnected, because backpressure could stall the guest. */
 const BACKLOG_BYTES = 1024 * 1024;
 /** How much of the log is replayed when a serial console opens. */
 const REPLAY_BYTES = 64 * 1024;
@@ -34,7 +32,7 @@ export interface TargetsOptions extends Pick<NodeContext, "node" | "namespace" |
   readonly usage: UsageSources;
 }
 
-/** Connects a session's tunnel to the requested console, log or upload. `controllers/relay/messages.ts` has the protocol. */
+/** Connects a user to the console, log or upload of a ConsoleSession. Protocol: `controllers/relay/messages.ts`. */
 export class Targets {
   readonly #options: TargetsOptions;
   /** The session on each guest's serial console. QEMU serves one client, and would silently block a second. */
@@ -48,7 +46,7 @@ export class Targets {
   async serve(session: ConsoleSession, tunnel: Duplex, log: Logger, signal: AbortSignal): Promise<void> {
     const { events, namespace, node } = this.#options;
     const { type, targetName: name, user } = session.spec;
-    // A usage session gives no access to a guest, so it emits no event.
+    // A request for resource usage graphs gives no access to a guest, so it emits no audit event.
     if (type === "Usage") {
       sendMessage(tunnel, {});
       return serveUsage(tunnel, this.#options.usage);

@@ -15,10 +15,10 @@ import { CRASH_LOOP, ENABLED, UNIT_ENABLED, UNIT_FAILED, UNIT_IS_ALIAS } from ".
 export interface GuestFacts extends Health {
   readonly node: string;
   readonly state: GuestState;
-  /** The driver's explanation of the state. */
+  /** Details of the guest's state from its driver, such as how it exited. */
   readonly message?: string | undefined;
   readonly fault?: GuestFault | undefined;
-  /** Why the guest can never run on this node: its systemd unit is taken. */
+  /** Why a service guest can never run on this node: its systemd unit belongs to another Guest. */
   readonly conflict?: string | undefined;
   readonly startProblem?: GuestFault | undefined;
 }
@@ -40,7 +40,10 @@ export function newFault(guest: Guest, { conditions }: GuestStatus): GuestFault 
     : undefined;
 }
 
-/** Whether the guest has just halted. Copies age until then, so it is a transition even if Ready was False. */
+/**
+ * Whether the guest has just ceased to run. Ready then gets a new transition time even if it was already False, because
+ * the copies fall behind the guest's disks only until that time.
+ */
 export function beginsHalt(guest: Guest, state: GuestStatus["state"], { type, reason }: Finding): boolean {
   return (
     type === "Ready" && isHalted(state, reason) && !isHalted(guest.status?.state, findCondition(guest, type)?.reason)
@@ -55,12 +58,13 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
   const { node, state, conflict, details, notServing } = facts;
   const not = (reason: string, message: string): Finding => ({ type: "Ready", status: "False", reason, message });
   if (conflict !== undefined) return not("UnitTaken", conflict);
-  // These faults only extend the message: an enabled unit still works, and a failed one is simply stopped.
+  // These faults of a service's systemd unit are only appended to the Ready message: a unit that is enabled at boot
+  // still works, and a failed one is simply stopped.
   const isRemark = facts.fault?.reason === UNIT_ENABLED || facts.fault?.reason === UNIT_FAILED;
   const [own, remark] = isRemark ? [undefined, `; ${facts.fault?.message}`] : [facts.fault, ""];
   if (own?.reason === UNRESPONSIVE) return not(own.reason, `on ${node}, ${own.message}`);
   if (state === "Running") {
-    // A volume that does not grow leaves the guest working.
+    // A failed volume resize leaves the guest working, so it stays Ready.
     const fault = own ?? (details?.fault?.reason === NOT_GROWN ? undefined : details?.fault);
     if (fault !== undefined) return not(fault.reason, `on ${node}, ${fault.message}`);
     if (notServing !== undefined) return not("ProbeFailed", `runs on ${node}, but ${notServing}`);
@@ -69,7 +73,7 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
   if (state === "Stopped" && facts.startProblem !== undefined)
     return not(facts.startProblem.reason, `could not start on ${node}: ${facts.startProblem.message}`);
   const where = `${state === "Unknown" ? "has an unknown state" : `is ${state.toLowerCase()}`} on ${node}`;
-  // A failure counts only if it ended the guest's last run.
+  // Report a fault that this node saw, such as a crash, only if the guest has not run on another node since.
   if (own !== undefined && guest.status?.lastNodeName === node) return not(own.reason, `${where}: ${own.message}`);
   const more = state === "Unknown" && facts.message !== undefined ? `: ${facts.message}` : "";
   return not(state, `${where}${more}${remark}`);
@@ -82,7 +86,7 @@ function notReplicated({ spec }: Guest): string {
 
 const NOT_GROWN = "VolumeNotGrown";
 
-/** The condition is absent until first true. It then stays, because another node's agent cannot remove it. */
+/** Computes RestartRequired. Once set, it turns False instead of vanishing: another node's agent cannot remove it. */
 function restartRequired(guest: Guest, { state, details }: GuestFacts): Finding[] {
   const type = "RestartRequired";
   const before = findCondition(guest, type);

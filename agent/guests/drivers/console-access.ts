@@ -2,7 +2,6 @@ import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import type { Duplex } from "node:stream";
 import type { GuestKey } from "./names.ts";
 
-/** A command to execute inside a guest. */
 export interface Execution {
   readonly command: readonly string[];
   /** If set, the command gets a terminal of this type and size. */
@@ -10,7 +9,6 @@ export interface Execution {
 }
 
 export interface Executed extends ChildProcessWithoutNullStreams {
-  /** Resizes the command's terminal, if it has one. */
   resize?(rows: number, columns: number): void;
 }
 
@@ -20,8 +18,6 @@ export interface ConsoleAccess {
   connect(guest: GuestKey, kind: "Serial" | "VNC"): Promise<Duplex>;
   /** What the serial console printed on this host, as far as it is kept. Empty if the guest never ran here. */
   log(guest: GuestKey): Promise<Buffer>;
-  /**
-   * Starts a command as the guest's root. The caller listens for `error`, and ends the process. Errors: `NotStarted`.
-   */
+  /** Runs a command as the guest's root. The caller handles `error` and ends the process. @throws NotStarted */
   exec?(guest: GuestKey, execution: Execution): Promise<Executed>;
 }

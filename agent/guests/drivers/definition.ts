@@ -21,7 +21,7 @@ export function guestProcess(guest: Guest, namespace: string): GuestProcess | un
   return undefined;
 }
 
-/** Converts a Guest for the drivers. @throws QuorateError NotSupported if no driver of this release runs it */
+/** Builds the definition from which a driver runs a Guest. @throws QuorateError NotSupported if none can */
 export function guestDefinition(guest: Guest, namespace: string): GuestDefinition {
   const { machine, container, resources } = guest.spec;
   const { name, uid } = guest.metadata;

@@ -9,7 +9,7 @@ export function notChanged(cause: string): GuestFault {
   return { reason: "DeviceNotChanged", message: `${cause}. Correct that, or stop and start the guest`.slice(0, 2000) };
 }
 
-/** @param outcome such as "is not added" */
+/** The fault shown for a failed hot-plug. @param outcome follows the device in the message, such as "is not added" */
 export function failedChange(device: string, outcome: string, error: unknown): GuestFault {
   const { reason, message } = classify(error);
   const cause = `${device} ${outcome}: ${message.replace(`${device}: `, "")}`;
@@ -24,7 +24,7 @@ export function notReleased(device: string): GuestFault {
   return { reason: "DeviceNotReleased", message: `waiting for the guest to release ${device}. ${remedy}` };
 }
 
-/** The fault shown for a device that is kept after an etcd restore. See `GuestRecords.keepsDevices`. */
+/** The fault shown for a device that is not unplugged, because a spec restored with etcd may predate its hot-plug. */
 export function keptAfterRestore(device: string): GuestFault {
   return notChanged(
     `${device} is not removed: etcd was restored, and the Guest's spec may be from before it was added`,

@@ -7,7 +7,6 @@ export type { GuestKey } from "./names.ts";
 
 /** The data needed to find a guest on a host. */
 export interface GuestProcess extends GuestKey {
-  /** The name of the guest's driver. */
   readonly driver: string;
   /** The systemd unit that contains the guest's processes. */
   readonly unit: string;
@@ -17,7 +16,7 @@ export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrde
   readonly sizeBytes: number;
   /** The volume holds UEFI variables or TPM state. The guest sees no disk, and the content determines the size. */
   readonly isState?: true;
-  /** The volume may be a clone of its image, because other guests probably use the same image. */
+  /** The volume may be a copy-on-write clone of its image. Set for guests of a template, which share images. */
   readonly mayClone?: true;
   /** Set if the volume is a container's file system instead of a disk. */
   readonly fileSystem?: FileSystem;
@@ -31,7 +30,7 @@ export interface GuestDefinition<Spec = unknown> extends GuestProcess {
   readonly cpus: number;
   readonly memoryBytes: number;
   readonly cpuWeight?: number;
-  /** The guest has a limit or CPU weight. A start record keeps the flag, since a removed limit may still apply. */
+  /** The guest has an I/O limit or CPU weight, or had one since its start, which may still need to be undone. */
   readonly hasLimits?: true;
   readonly volumes: readonly VolumeDefinition[];
   readonly spec: Spec;
@@ -74,13 +73,13 @@ export interface GuestDetails {
   readonly addresses: readonly string[];
   /** Whether the QEMU guest agent responds. Absent if none is configured. */
   readonly agentAnswers?: boolean;
-  /** What is wrong on the host, and could not be repaired. */
+  /** A problem with the guest's host-side setup, such as a missing bridge, that could not be repaired. */
   readonly fault?: GuestFault;
-  /** Why a change that needs no restart is not in effect. The guest works. */
+  /** Why a live change of the spec, such as a hot-plug, is not in effect. The guest still works. */
   readonly obstacle?: GuestFault;
   /** The virtual hardware, if it changed while the guest ran and is not recorded yet. */
   readonly hardware?: GuestHardware;
-  /** Absent if the guest's volumes can only change at a start. */
+  /** The volumes to hot-plug. Absent if the guest's volumes can only change at a start. */
   readonly volumes?: VolumeChanges;
 }
 
@@ -92,8 +91,8 @@ export interface VolumeChanges {
 }
 
 /**
- * Carries out `VolumeChanges`. Call it with the guest's lock held. A call does nothing during a snapshot, so repeat it
- * while the change is listed.
+ * Attaches and detaches a running guest's volumes. Call it with the guest's lock held. A call does nothing during a
+ * snapshot, so repeat it until `GuestDriver.reconcile` stops listing the change.
  */
 export interface HotPlug<Spec = unknown> {
   attach(guest: GuestDefinition<Spec>, disk: Disk): Promise<void>;
@@ -101,12 +100,12 @@ export interface HotPlug<Spec = unknown> {
   detach(guest: GuestDefinition<Spec>, volume: string): Promise<boolean>;
 }
 
-/** Mirrors of a running machine's disks to other disks of its host. */
+/** The QEMU block jobs that copy a running machine's disks to another storage of the same host. */
 export interface DiskMirrors extends Disposable {
-  /** Begins to track which blocks the guest writes, so that `start` copies only these blocks. */
+  /** Starts tracking the blocks that the guest writes, so that the later disk copy (`start`) needs only those. */
   hold(volumes: readonly string[], signal: AbortSignal): Promise<void>;
   start(disks: readonly Disk[]): Promise<void>;
-  /** Each volume's mirror progress. @throws QuorateError if a mirror has failed */
+  /** How far each volume is copied to its new disk. @throws QuorateError if a copy job has failed */
   progress(): Promise<ReadonlyMap<string, { readonly leftBytes: number; readonly totalBytes: number }>>;
   /** Resolves when the new disks equal the old ones. The machine must be paused. */
   drain(signal: AbortSignal): Promise<void>;
@@ -116,13 +115,13 @@ export interface DiskMirrors extends Disposable {
 
 /** Switches a running machine to other disks. Call it with the guest's lock held. */
 export interface DiskSwitcher {
-  /** The volumes that the running machine can switch, with their present sizes in bytes. */
+  /** The volumes that can move to another storage while the machine runs, with their present sizes in bytes. */
   volumes(guest: GuestKey): Promise<ReadonlyMap<string, number>>;
-  /** @param id identifies this attempt: up to ten lower-case letters and digits */
+  /** Begins a live move of disks. @param id identifies the attempt: up to ten lower-case letters and digits */
   open(guest: GuestKey, id: string): Promise<DiskMirrors>;
-  /** Removes the mirrors. Idempotent. @returns whether the machine uses the new disks of attempt `id` */
+  /** Removes the copy jobs of disk move `id`. Idempotent. @returns whether the machine uses the new disks */
   settle(guest: GuestKey, id: string): Promise<boolean>;
-  /** Resumes the machine if `switchOver` paused it. @param storages the new storage of each switched volume */
+  /** Resumes a machine that was paused to switch disks. @param storages the new storage of each switched volume */
   resume(guest: GuestKey, storages: Readonly<Record<string, string>>): Promise<void>;
 }
 
@@ -168,7 +167,7 @@ export interface ReconcileOptions {
   readonly image: (name: string) => Promise<string>;
   /** Reset a failed guest instead of killing it, because HA would not restart it. */
   readonly resetsFailed: boolean;
-  /** Do not remove network cards or interfaces. See `GuestRecords.keepsDevices`. */
+  /** Do not unplug network interfaces: etcd was restored, so the spec may predate their hot-plug. */
   readonly keepsDevices?: boolean;
 }
 
@@ -184,7 +183,6 @@ export interface Suspects {
 export interface QuiesceResult {
   /** `Frozen`: its file systems are clean. `Crash`: the disks are as after a power cut. */
   readonly consistency: "Frozen" | "Crash" | "Stopped";
-  /** A sentence for the log. */
   readonly note?: string;
 }
 
@@ -194,10 +192,9 @@ export type ReleaseHold = () => Promise<QuiesceResult | undefined> | Promise<voi
 /** Pauses or freezes running guests for snapshots. */
 export interface Quiescer<Spec> {
   /**
-   * Blocks the guest's writes until the returned function is called, or for about a second. Waits for other holds of
-   * the guest. Does nothing for a stopped guest.
-   * @param level `Freeze` is best effort, to improve one atomic snapshot. `Pause` is guaranteed: otherwise this or the
-   * returned function throws.
+   * Blocks the guest's writes for a snapshot, until the returned function is called or about a second has passed. Calls
+   * for one guest take turns. Does nothing for a stopped guest.
+   * @param level `Freeze` is best effort. With `Pause`, this or the returned function throws if the guest could write.
    */
   hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<ReleaseHold>;
   /** Resumes the guest if a snapshot left it paused or frozen. Returns whether it did. */
@@ -224,10 +221,7 @@ export interface GuestDriver<Spec = unknown> {
    */
   suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects>;
 
-  /**
-   * The states of the guests, in their order, from a single query. Never throws: a state that can't be determined is
-   * `Unknown`.
-   */
+  /** The guests' states, in order, from one query. Never throws: an undetermined state is `Unknown`. */
   states(guests: readonly GuestProcess[]): Promise<GuestStatus[]>;
 
   /**
@@ -239,7 +233,7 @@ export interface GuestDriver<Spec = unknown> {
   /** Resolves only when the guest is certainly gone. Errors: `StopFailed`, `UnitUnknown`. */
   stop(guest: GuestProcess, options: StopOptions): Promise<void>;
 
-  /** Absent if the driver cannot quiesce guests. Their volumes then need one atomic snapshot. */
+  /** Pauses or freezes guests for snapshots. Without it, a guest's volumes must be snapshotted atomically. */
   readonly quiesce?: Quiescer<Spec>;
 
   readonly console?: ConsoleAccess;

@@ -18,17 +18,17 @@ export interface GuestPollOptions extends Pick<NodeContext, "node" | "namespace"
   /** Called when a guest on this host appears, disappears or changes state. */
   readonly onChange: () => void;
   /**
-   * A migrating guest (`has`) gets no new run number here, because the migration has reserved it. While `isUnsettled`,
-   * the local process does not indicate the guest's state.
+   * Live migrations on this host. `has`: the guest is in one, which has already reserved its next run number.
+   * `isUnsettled`: the guest may be running on the other host, whatever the local process does.
    */
   readonly migrations: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
   /** Why a hung guest must not be killed. */
   readonly whySpared: (guest: Guest) => string | undefined;
 }
 
-/** Guest states from an older poll of the host count as unknown. */
+/** How long a poll of the host's guests stays valid. After that, their states count as unknown. */
 export const FRESH_MS = 5_000;
-/** A longer pause is reported as a fault, since no snapshot takes this long. */
+/** A guest that is paused for longer is reported as faulty, since no snapshot takes this long. */
 const PAUSED_MS = 30_000;
 const PAUSED: GuestFault = {
   reason: "Paused",
@@ -62,7 +62,7 @@ export class GuestPoll {
     return state !== undefined && state !== "Stopped";
   }
 
-  /** Whether the guest failed or runs stably, for HA. Empty around a start, when the last poll may predate it. */
+  /** Whether the guest failed or runs stably, for HA. Empty from a start until the host is polled again. */
   lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
     const reported = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
     if (reported === undefined) return {};
@@ -172,7 +172,7 @@ export class GuestPoll {
         .catch((error: unknown) => log.warn({ guest: name }, `not killed: ${classify(error).message}`))
         .finally(() => this.#killing.delete(name));
     }
-    // A stop takes no lock, so its cleanup would remove the network and the TPM of a machine that is started meanwhile.
+    // Show a killed guest as Stopping until its cleanup ends, which would remove a restarted guest's network and TPM.
     for (const name of this.#killing)
       if (states.get(name)?.state === "Stopped") states.set(name, { state: "Stopping" });
     return states;

@@ -24,13 +24,13 @@ export interface HostGuestRecord {
   readonly uids: readonly string[];
   /** `Guest.status.volumes` as of the last start, hot-plug or incoming migration here. Absent if unknown. */
   readonly volumes?: readonly GuestVolumeStatus[];
-  /** See `templateRecord`. */
+  /** Identifies the GuestTemplate that the guest was created from. See `templateRecord`. */
   readonly template?: string;
   /** The highest `metadata.generation` that the newest Guest object has had since the last start here. */
   readonly generation?: number;
 }
 
-/** A damaged record is replaced from the Guest's status. The disks carry their guest's uid themselves. */
+/** The file with a guest's vmid and uids. A damaged one reads as absent, and is rewritten from the Guest's status. */
 const RECORD = new StateFile<HostGuestRecord>(record({ guest: text, vmid: count, uids: list(text) }), {
   use: undefined,
 });
@@ -40,7 +40,7 @@ const DETAILS = record({
   generation: optional(count),
 });
 
-/** The vmid is what finds the disks, so a record whose other fields are invalid still counts. */
+/** Reads a guest's file on this host. Drops invalid optional fields, since the vmid suffices to find the disks. */
 async function read(host: Host, path: string): Promise<HostGuestRecord | undefined> {
   const stored = await RECORD.read(host, path);
   if (stored === undefined || DETAILS.invalidField(stored) === undefined) return stored;
@@ -52,7 +52,7 @@ function fileOf(namespace: string, guest: string): string {
   return `${PATHS.guestRecords}/${namespace}.${guest}.json`;
 }
 
-/** The record to store on the host for a Guest. Undefined until it has a vmid. */
+/** The ids and volumes of a Guest that a host saves, to find its disks without Kubernetes. Needs a vmid. */
 export function recordOf(guest: Guest): HostGuestRecord | undefined {
   const { metadata, status } = guest;
   const template = templateRecord(guest);
@@ -67,7 +67,7 @@ export async function writeGuestRecord(host: Host, namespace: string, stored: Ho
   await RECORD.write(host, fileOf(namespace, stored.guest), stored);
 }
 
-/** Removes the record of a guest whose disks are destroyed, and whose name is not reused. */
+/** Deletes this host's file about a guest. Only for a guest whose disks are destroyed and whose name is not reused. */
 export function forgetGuest(host: Host, namespace: string, guest: string): Promise<void> {
   return host.removeFile(fileOf(namespace, guest));
 }
@@ -92,7 +92,7 @@ export class GuestRecords {
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, HostGuestRecord | undefined>();
-  /** The result of `keepRunning` for each Guest revision, to skip repeated work. */
+  /** What was last saved on this host for each version of a Guest object, so that it is not computed again. */
   readonly #kept = new WeakMap<Guest, HostGuestRecord | undefined>();
   readonly #mutex = new KeyedMutex();
 
@@ -117,7 +117,7 @@ export class GuestRecords {
     this.#known.set(stored.guest, stored);
   }
 
-  /** Updates a running guest's record, from which its status derives. Calls are serialized, so no edit is lost. */
+  /** Saves a running guest's volume list on this host, after applying `edit`. Serialized, so no edit is lost. */
   async keepRunning(guest: Guest, edit = unedited): Promise<void> {
     const { name } = guest.metadata;
     const isKept = this.#kept.has(guest) && this.#kept.get(guest) === this.#known.get(name);
@@ -129,7 +129,7 @@ export class GuestRecords {
     });
   }
 
-  /** Records that volumes have moved to other storages. `complete` carries that into the Guest's status. */
+  /** Saves on this host that volumes have moved to other storages. The next Guest status write includes it. */
   moved(name: string, moved: readonly GuestVolumeStatus[]): Promise<void> {
     return this.#mutex.run(name, async () => {
       const before = await this.#read(name);
@@ -140,7 +140,7 @@ export class GuestRecords {
     });
   }
 
-  /** Adds an adopting Guest's uid to the record. A later adoption needs it, even if the guest never runs here again. */
+  /** Saves the uid of a recreated Guest that took over existing disks, in case the Guest is recreated once more. */
   adopted(guest: Guest): Promise<void> {
     const { name, uid } = guest.metadata;
     return this.#mutex.run(name, async () => {
@@ -153,12 +153,12 @@ export class GuestRecords {
     });
   }
 
-  /** Updates the record of a guest that runs elsewhere from its status. Creates none if it never ran here. */
+  /** Refreshes this host's file about a guest that runs elsewhere from Guest.status. Never creates the file. */
   async update(guest: Guest): Promise<void> {
     if ((await this.#of(guest)) !== undefined) await this.keep(await this.complete(guest, false));
   }
 
-  /** Removes the records of a guest whose disks are removed. For disks without a uid, the vmid alone matches. */
+  /** Deletes this host's files about a guest whose disks were removed. Without a `uid`, the vmid alone matches. */
   async forget({ vmid, uid }: DiskRemoval): Promise<void> {
     for (const known of await readGuestRecords(this.#host, this.#namespace)) {
       if (known.vmid !== vmid || (uid !== undefined && !known.uids.includes(uid))) continue;
@@ -177,7 +177,7 @@ export class GuestRecords {
     const said = guest.status?.volumes ?? [];
     const here = (await this.#of(guest))?.volumes ?? (runs && said.length === 0 ? presumed(guest) : []);
     const [best, other] = runs ? [here, said] : [said, here];
-    // A volume never becomes unused again.
+    // If either Guest.status or this host's file says that the guest has used a volume, it counts as used.
     const isUsed = ({ name }: GuestVolumeStatus) => other.some((each) => each.name === name && each.unused === false);
     const placed = runs ? best : said.map((volume) => withLaterMove(volume, here, guest.status?.run?.number ?? 0));
     const volumes = [
@@ -214,7 +214,8 @@ export class GuestRecords {
 }
 
 /**
- * Applies a recorded volume move that the status lacks, unless the guest has since run elsewhere on the old storage.
+ * Corrects a volume's status (`said`) with a move to another storage that only this host has saved (`here`), unless the
+ * guest has since run elsewhere on the old storage.
  */
 function withLaterMove(said: GuestVolumeStatus, here: readonly GuestVolumeStatus[], run: number): GuestVolumeStatus {
   const { storageName, moveCount = 0, movedInRun = 0 } = here.find(({ name }) => name === said.name) ?? {};
@@ -222,7 +223,7 @@ function withLaterMove(said: GuestVolumeStatus, here: readonly GuestVolumeStatus
   return isLater ? { ...said, storageName, moveCount, movedInRun } : said;
 }
 
-/** Assumes that a running guest without a record has all volumes of its spec, so that none is treated as new. */
+/** The volumes assumed for a running guest whose list was lost: all of its spec, so none is recreated empty. */
 function presumed(guest: Guest): GuestVolumeStatus[] {
   return volumesOf(guest).map(({ name }) => ({ name }));
 }

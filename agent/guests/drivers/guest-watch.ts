@@ -35,7 +35,6 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly isToStart: (guest: string) => boolean;
   /** Supplies the status fields and conditions of volume moves. */
   readonly moveReports: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };
-  /** Called when a guest has a new fault. */
   readonly onFault: (guest: Guest, fault: GuestFault) => void;
 }
 
@@ -64,7 +63,7 @@ export class GuestWatch extends GuestPoll {
     return isNewer && this.#options.clock.elapsedMs() - own.at <= OWN_WRITE_MS ? own.guest : guest;
   }
 
-  /** Call this after an etcd restore, which may have undone any write. */
+  /** Forgets which Guest statuses this agent has written. Call it after an etcd restore, which may undo any write. */
   forgetWrites(): void {
     this.#own.clear();
     this.#written.clear();
@@ -103,8 +102,8 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Updates this host's record of the guest's volumes before an incoming migration. The record is authoritative once
-   * the guest runs here, and no start will refresh it.
+   * Refreshes this host's saved list of a guest's volumes before an incoming live migration. Once the guest runs here,
+   * that list overrides Guest.status, so a stale one would corrupt the status.
    */
   prepareArrival(guest: Guest): Promise<void> {
     return this.#options.memory.update(guest);
@@ -133,8 +132,8 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Computes `status.run`. The number increases if the last start was not counted: it was manual, by an earlier
-   * release, or the status was lost.
+   * Computes `status.run`. Raises the run number if the guest's last start has none, because it bypassed the agent, an
+   * earlier release made it, or the status was lost.
    */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
     const { node, runOnDisks } = this.#options;
@@ -142,7 +141,8 @@ export class GuestWatch extends GuestPoll {
     const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
     if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
     const onDisks = runOnDisks(guest);
-    // The status was restored from a backup. A new run number would outrank newer disks on another node.
+    // Disks with a higher run number than the status mean that the status was restored from a backup. Do not raise the
+    // number: this node's disks could then outrank newer ones on another node.
     if (!running && run !== undefined && onDisks > run.number) return { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
@@ -182,9 +182,7 @@ export class GuestWatch extends GuestPoll {
     }
   }
 
-  /**
-   * Reports one guest at once. After a start, that precedes the command's result, so the CRM records both in one write.
-   */
+  /** Writes one Guest's status at once, so that the CRM sees it no later than the result of its start command. */
   async reportNow(name: string): Promise<void> {
     const { guests, node } = this.#options;
     await this.observe();
@@ -201,13 +199,13 @@ export class GuestWatch extends GuestPoll {
     if (migrations.isUnsettled(name)) return;
     const status = await this.#status(guest, this.stateOf(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
-    // A condition that the controllers have overridden gets a new transition time in every report.
+    // While the controllers override Ready, each computed status has a new transition time. That is not a change.
     const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
     if (isToStart(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
     try {
-      // The resourceVersion precondition ensures that a start is counted once, despite concurrent writers.
+      // Write a new run number only if the Guest is unchanged, so that concurrent writers count a start once.
       const isCounted = status.run?.number !== guest.status?.run?.number;
       await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
       this.#written.set(name, text);
@@ -278,7 +276,7 @@ export class GuestWatch extends GuestPoll {
     const { clock } = this.#options;
     const written = await writeStatus(this.#options, GUESTS, guest, status, only);
     this.#own.set(guest.metadata.name, { guest: written, at: clock.elapsedMs() });
-    // Only a patch removes a field that the manager of another node has written too.
+    // Server-side apply cannot remove a volume's `lastNodeName` that another node also wrote, so patch it away.
     const isStale = ({ name, lastNodeName }: GuestVolumeStatus) =>
       lastNodeName === undefined &&
       volumesOf(written).some((volume) => volume.name === name) &&
@@ -304,7 +302,7 @@ function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
   const { volumes: known = [], lastNodeName } = guest.status ?? {};
   const given = volumesOf(guest).map(({ name, storageName, size }): GuestVolumeStatus => {
     const { lastNodeName: _, ...before } = known.find((volume) => volume.name === name) ?? { name };
-    // Write `false` explicitly: omitting the field would keep the value of another node's field manager.
+    // Set `unused` and `detached` to false: if omitted, server-side apply would keep another node's `true`.
     return {
       storageName,
       size,

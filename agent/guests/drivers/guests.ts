@@ -24,7 +24,6 @@ import { type DriversOptions, openDrivers } from "./registry.ts";
 import { storageOf } from "./volumes.ts";
 
 export interface GuestsOptions extends DriversOptions {
-  /** The storages this node has. */
   readonly storage: (name: string) => StorageDriver | undefined;
   /**
    * The path of the raw disk or tar archive of an image. Default: the file of that name in the image folder.
@@ -81,14 +80,12 @@ export class Guests {
     return guests.map((guest) => states.get(guest) ?? { state: "Unknown" });
   }
 
-  /** See `GuestDriver.start`. */
   async start(guest: GuestDefinition, options: StartOptions): Promise<void> {
     const earlier = await this.#earlier(guest);
     if (earlier !== undefined) throw stillRuns(earlier);
     await this.#driver(guest).start(guest, options);
   }
 
-  /** See `GuestDriver.stop`. */
   async stop(guest: GuestProcess, options: StopOptions): Promise<void> {
     await this.#driver(guest).stop(guest, options);
     for (const earlier of await this.#ofOtherDrivers(guest)) await this.#driver(earlier).stop(earlier, options);
@@ -100,10 +97,10 @@ export class Guests {
       if (guest.namespace === namespace && guest.name === name) await this.stop(guest, { timeoutSeconds: 0 });
   }
 
-  /** See `Quiescer.hold`. @throws QuorateError CannotPause for a running guest whose driver cannot hold it */
+  /** Blocks a guest's writes for a snapshot. @throws QuorateError CannotPause if its driver cannot do a `Pause` */
   async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const { quiesce } = this.#driver(guest);
-    // An error is ignored here, because the guest's own driver will run into it too.
+    // Check whether another driver still runs the guest. If the host cannot be queried, the calls below fail too.
     const earlier = await this.#earlier(guest).catch(() => undefined);
     if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
     if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;
@@ -124,7 +121,7 @@ export class Guests {
     return this.#driver(guest).quiesce !== undefined;
   }
 
-  /** Only machines migrate live. */
+  /** The live migration operations of the QEMU and libvirt drivers. Other guests cannot migrate live. */
   get live(): Live {
     const live = this.#drivers.find((driver) => driver instanceof QemuDriver)?.live;
     if (live === undefined) throw invalid("this host has no driver QEMU");
@@ -142,7 +139,7 @@ export class Guests {
     return this.#drivers.find((driver) => driver instanceof LibvirtDriver);
   }
 
-  /** See `ContainerDriver.offer`. */
+  /** The host's LXC version, for `ClusterNode.status.containers`. Null without LXC. */
   get containers(): ContainerDriver["offer"] {
     return this.#drivers.find((driver) => driver instanceof ContainerDriver)?.offer;
   }
@@ -159,14 +156,14 @@ export class Guests {
     return hotPlug;
   }
 
-  /** See `GuestDriver.switcher`. */
+  /** Moves a running guest's volumes to another storage. Undefined if its driver cannot. */
   switcher(guest: GuestProcess): DiskSwitcher | undefined {
     return this.#driver(guest).switcher;
   }
 
   /**
-   * See `GuestDriver.reconcile`. Call it every few seconds for each guest that this node owns and that has a process,
-   * and not during its start.
+   * Applies spec changes that need no restart, and repairs the guest's host-side setup. Call it every few seconds for
+   * each running guest that is bound to this node, but not during its start.
    */
   async reconcile(guest: GuestDefinition, { resetsFailed = false, keepsDevices = false } = {}): Promise<GuestDetails> {
     const grow = async (ref: VolumeDefinition) => {
@@ -209,7 +206,7 @@ export class Guests {
     return here;
   }
 
-  /** See `GuestDriver.confinement`. */
+  /** Whether the guests' sandbox on this host is weaker than intended, and why. */
   get confinement(): GuestDriver["confinement"] {
     return this.#drivers.find(({ confinement }) => confinement !== undefined)?.confinement;
   }
@@ -226,9 +223,7 @@ export class Guests {
     return (await this.#running(this.#drivers)).map(labelOf);
   }
 
-  /**
-   * Stops all guests that would not end by themselves with the host. Tries all of them, then throws the first failure.
-   */
+  /** Stops the guests that a host shutdown would not stop gracefully. Tries all, then throws the first failure. */
   async stopMachines(timeoutSeconds: number): Promise<void> {
     const running = await this.#running(this.#drivers.filter(({ stopsWithHost }) => stopsWithHost !== true));
     await eachOf(running, (guest) => this.stop(guest, { timeoutSeconds }));
@@ -282,23 +277,21 @@ export class Guests {
     return new Map([...named, ...((await this.#libvirt?.loads(guests)) ?? [])]);
   }
 
-  /** See `GuestDriver.upkeep`. */
   async upkeep(): Promise<void> {
     await eachOf(this.#drivers, async (driver) => driver.upkeep?.());
   }
 
-  /** See `GuestDriver.close`. */
   close(): void {
     for (const driver of this.#drivers) driver.close?.();
   }
 
-  /** Finds same-named processes of other drivers. A deleted Guest keeps running, and may be recreated with another. */
+  /** Finds the guest under other drivers. A deleted Guest keeps running, and may be recreated with a new driver. */
   async #ofOtherDrivers({ namespace, name, driver }: GuestProcess): Promise<GuestProcess[]> {
     const running = await this.#running(this.#drivers.filter((other) => other.name !== driver));
     return running.filter((other) => other.namespace === namespace && other.name === name);
   }
 
-  /** The process that another driver runs in place of the guest's own. */
+  /** The process that is left over from before the Guest changed its driver, unless the new driver runs one too. */
   async #earlier(guest: GuestProcess): Promise<GuestProcess | undefined> {
     const [other] = await this.#ofOtherDrivers(guest);
     return other && (await this.#states([guest]))[0]?.state === "Stopped" ? other : undefined;

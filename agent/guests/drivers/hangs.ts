@@ -6,9 +6,9 @@ export const UNRESPONSIVE = "Unresponsive";
 export const HUNG = "Hung";
 
 const LIMIT_MS = 180_000;
-/** Longer than every timeout of a live migration, whose end releases a QEMU that waits for the other host. */
+/** How long a migrating QEMU may hang before it is killed. It exceeds the migration timeouts, which may unblock it. */
 const MIGRATION_LIMIT_MS = 600_000;
-/** At most this much of a gap between polls counts as hanging: a longer gap means the agent or host stalled. */
+/** The most that one poll adds to a guest's hang time. A longer gap means that the agent or the host stalled. */
 const MAX_GAP_MS = 5_000;
 
 const KILLED: GuestFault = { reason: HUNG, message: "its QEMU hung and was killed; see the kernel log of the host" };
@@ -25,7 +25,7 @@ export class Hangs {
   readonly #killed = new Set<string>();
   #observedAt = Number.NEGATIVE_INFINITY;
 
-  /** @returns the states with their faults, and the guests to kill */
+  /** Updates the hang timers from a poll. @returns the states with hang faults added, and the guests to kill */
   observe(
     told: ReadonlyMap<string, GuestStatus>,
     now: number,

@@ -11,7 +11,7 @@ interface HardwareRecord {
   readonly hardware: GuestHardware;
 }
 
-/** A damaged record is replaced from the Guest's status. */
+/** The host's file with a machine's virtual hardware. A damaged one is rewritten from the Guest's status. */
 export const RECORD = new StateFile<HardwareRecord>(
   record({ vmid: number, uid: text, hardware: record({ devices: list(record({})) }) }),
   { use: undefined },
@@ -65,13 +65,14 @@ export class HardwareRecords {
   }
 
   async #write({ metadata: { name, uid, labels }, status }: Guest, hardware: GuestHardware | undefined): Promise<void> {
-    // The clone of a drill starts only once, and nothing would remove its record.
+    // The temporary clone of a FailoverTest starts only once, and nothing would delete its hardware file.
     if (labels?.[DRILL_LABEL] !== undefined) return;
     if (uid === undefined || status?.vmid === undefined || hardware === undefined) return;
     const record = { vmid: status.vmid, uid, hardware };
     const before = await this.#read(name);
     if (isDeepStrictEqual(record, before)) return;
-    // A recreated Guest has no `status.hardware` until it is adopted, so it cannot overwrite the record it needs.
+    // A recreated Guest cannot overwrite its predecessor's file early: it has no `status.hardware` until it takes over
+    // the old disks.
     await RECORD.write(this.#host, this.#file(name), record);
     this.#known.set(name, record);
   }

@@ -11,7 +11,7 @@ import { StartRefused } from "./start-refused.ts";
 
 const RECONCILE_MS = 2_000;
 const CONNECT_WITHIN_MS = 2_000;
-/** How long a refused start is shown. A start that is still requested is retried within seconds. */
+/** How long Guest.status shows why a start was refused. A start that is still requested is retried within seconds. */
 const REFUSAL_MS = 20_000;
 /** Start refusals that may need a person's action. The others are transient, and are not shown. */
 const SHOWN_REFUSAL = /^(Image|Source|Restoring|CloudInit|MirrorMissing|WaitsForPeer|StaleEpoch|HostsNotHeard)/;
@@ -21,7 +21,7 @@ export interface GuestHealthOptions extends Pick<NodeContext, "namespace" | "clo
   readonly memory: Pick<GuestRecords, "complete" | "hardware">;
   /** Hot-plugs volumes; see `HotVolumes.change`. */
   readonly volumes: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
-  /** See `GuestRecords.keepsDevices`. */
+  /** Whether devices must stay plugged in, because a spec restored with etcd may predate their hot-plug. */
   readonly keepsDevices: (guest: Guest) => Promise<boolean>;
   /** Whether HA restarts the guest when it exits. */
   readonly isKeptRunning: (guest: string) => boolean;
@@ -57,10 +57,7 @@ export class GuestHealth {
     this.#options = { ...context, ...collaborators };
   }
 
-  /**
-   * Starts the checks that are due in the background, so that no guest delays another.
-   * @param guests this node's running guests
-   */
+  /** Reconciles and probes the running guests that are due, in the background, so that none delays another. */
   check(guests: readonly Guest[]): void {
     const { clock, log } = this.#options;
     const names = new Set(guests.map(({ metadata }) => metadata.name));
@@ -79,7 +76,7 @@ export class GuestHealth {
     }
   }
 
-  /** The latest results for a running guest. */
+  /** The results of a running guest's latest reconciliation and readiness probe. */
   of(guest: Guest): Health {
     const { details: found, volumeObstacle: obstacle, failures, why } = this.#runOf(guest);
     const details = found && { ...(obstacle && { obstacle }), ...found };
@@ -140,7 +137,7 @@ export class GuestHealth {
     run.why = why ?? "";
   }
 
-  /** Hot-plugs volumes concurrently with the checks, since filling a disk may take long. Never throws. */
+  /** Hot-plugs volumes in the background, since writing an image to a new disk may take long. Never throws. */
   async #changeVolumes(guest: string, changes: VolumeChanges, run: Run): Promise<void> {
     if (run.isChangingVolumes) return;
     run.isChangingVolumes = true;

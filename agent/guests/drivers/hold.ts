@@ -6,8 +6,8 @@ const TIMEOUT_MS = 10_000;
 const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.(service|scope)$/;
 
 /**
- * Freezes the units of guests until it is certain that they may continue. A file lists the frozen units; it survives an
- * agent restart, but not a reboot.
+ * Freezes guests' systemd units after the host has slept, until it is certain that they were not failed over. A file
+ * lists the frozen units; it survives an agent restart, but not a reboot.
  */
 export class UnitFreezer {
   readonly #host: Host;

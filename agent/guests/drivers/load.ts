@@ -82,7 +82,7 @@ export async function processLoad(host: Host, pid: number, withCpu = true): Prom
   const read = async (name: string) => (await host.readFile(`/proc/${pid}/${name}`).catch(() => undefined))?.toString();
   const [stat, status] = [withCpu ? await read("stat") : "", await read("status")];
   if (stat === undefined || status === undefined) return undefined;
-  // The program name, in parentheses, may contain any character.
+  // Split /proc/PID/stat after the last ")", because the program name before it may contain any character.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const kibibytes = (name: string) => Number(new RegExp(`^${name}:\\s+([0-9]+) kB$`, "m").exec(status)?.[1] ?? 0);
   return {

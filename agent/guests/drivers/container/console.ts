@@ -12,7 +12,6 @@ const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /** lxc-console parses this as key code 0, which disables its escape key: all bytes reach the container. */
 const NO_ESCAPE = "`";
 
-/** Console access, console logs and command execution for containers. */
 export function containerConsole(host: Host): ConsoleAccess {
   const requireRunning = async (guest: GuestKey) => {
     if ((await initPid(host, guest)) === undefined)
@@ -42,7 +41,7 @@ export function containerConsole(host: Host): ConsoleAccess {
       const [attach = "lxc-attach"] = await programPaths(host, "lxc-attach");
       const variables = [`PATH=${PATH}`, "HOME=/root", "USER=root", ...(terminal ? [`TERM=${terminal.name}`] : [])];
       const words = [
-        // An unusable PATH hides newuidmap from LXC. It would refuse ids that /etc/subuid does not list.
+        // An unusable PATH keeps LXC from finding newuidmap, which refuses ids that /etc/subuid does not list.
         ...["env", "PATH=/nonexistent", attach, ...named(guest), "--clear-env"],
         ...variables.map((variable) => `--set-var=${variable}`),
         ...["--", ...command],

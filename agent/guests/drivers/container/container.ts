@@ -35,7 +35,7 @@ const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 export interface ContainerOptions {
   readonly host: Host;
   readonly clock?: Clock;
-  /** Returns `Cluster.spec.containers`. By default, nothing is allowed. */
+  /** Returns `Cluster.spec.containers`, which permits privileged features. Without it, none is permitted. */
   readonly allowedToContainers?: () => ClusterContainers | undefined;
 }
 
@@ -73,7 +73,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     return (await this.#units.containers()).map(containerProcess);
   }
 
-  /** Lists this host's running containers, even if their Guest has since become another kind. */
+  /** Lists this host's running containers, even those whose Guest was recreated as a machine or a service. */
   async suspects(guests: readonly Guest[], namespace: string): Promise<Suspects> {
     const running = (await this.running()).filter((guest) => guest.namespace === namespace);
     const known = new Set(guests.map(({ metadata }) => metadata.name));
@@ -111,7 +111,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     const deadline = beganAt + timeoutSeconds * 1000;
     // Poll quickly at first: most containers exit within seconds, and any delay adds to a relocation's downtime.
     const pauseMs = () => (this.#clock.elapsedMs() - beganAt < ASK_AGAIN_MS ? 25 : 200);
-    // Repeated, because an init that is starting misses the first signal.
+    // Repeat the shutdown request, because an init that is still booting misses the signal.
     while (this.#clock.elapsedMs() < deadline && !(await gone())) {
       await lxc(this.#host, "stop", guest, "--nowait").catch(() => {});
       const withinMs = Math.min(ASK_AGAIN_MS, deadline - this.#clock.elapsedMs());

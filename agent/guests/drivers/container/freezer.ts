@@ -16,8 +16,8 @@ export class Freezer implements Quiescer<ContainerSpec> {
   readonly #hasEnded: (guest: GuestProcess) => Promise<boolean>;
   readonly #mutex = new KeyedMutex();
   /**
-   * Each container's time limit for its next `Pause`, in ms. It adapts to the duration of snapshots, so that
-   * replication also succeeds on a slow pool.
+   * How long each container may stay frozen for its next snapshots, in ms. The limit adapts to the duration of earlier
+   * snapshots, so that replication also succeeds on a slow pool.
    */
   readonly #limits = new Map<string, number>();
 
@@ -78,7 +78,7 @@ export class Freezer implements Quiescer<ContainerSpec> {
         await this.#thaw(guest).finally(unlock);
         return { isEarly, afterMs: heldMs() };
       });
-    // A failed thaw is thrown when the caller releases the hold.
+    // Avoid an unhandled rejection. The function returned below rethrows a failed thaw.
     ended.catch(() => {});
     return async (): Promise<QuiesceResult> => {
       done.abort();

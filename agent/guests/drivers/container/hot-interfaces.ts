@@ -1,6 +1,6 @@
 /**
- * Adds and removes the interfaces of a running container. The start record lists only fully configured interfaces, so
- * each step is repeatable. A reboot from inside restores the initial interfaces, and is corrected the same way.
+ * Adds and removes the network interfaces of a running container. An interface is saved in started.json only once it is
+ * fully configured, so an interrupted change is repeated. So are the changes that a reboot of the container undoes.
  */
 import type { GuestContainerNetwork } from "../../../../crds/index.ts";
 import type { Host } from "../../../host/index.ts";
@@ -22,7 +22,7 @@ interface Interface {
   readonly number: number;
 }
 
-/** Matches the interfaces to the spec; runs no program if they match. Returns the new record and first failure. */
+/** Adds and removes a running container's interfaces to match its spec. `obstacle` is the first failure. */
 export async function changeInterfaces(
   host: Host,
   before: Started,
@@ -85,7 +85,7 @@ async function create(host: Host, guest: Container): Promise<void> {
     if (fault !== undefined) throw invalid(fault.message);
     await inside("link", "set", "dev", name, "up");
     for (const own of [address, ipv6Address]) if (own !== undefined) await inside("address", "add", own, "dev", name);
-    // An existing default route stays the preferred one.
+    // Append the route with a high metric, so that an existing default route stays the preferred one.
     for (const via of [gateway, ipv6Gateway])
       if (via !== undefined)
         await inside("route", "append", "default", "via", via, "dev", name, "onlink", "metric", "2048");
@@ -95,7 +95,7 @@ async function create(host: Host, guest: Container): Promise<void> {
   }
 }
 
-/** Returns the start record with these interfaces, in the order of the spec. */
+/** Returns a running container's saved configuration with its interfaces replaced, in the order of the spec. */
 function recordWith(started: Started, { spec }: Container, interfaces: readonly Interface[]): Started {
   const place = ({ network }: Interface) => spec.networks?.findIndex(({ name }) => name === network.name) ?? 0;
   const sorted = interfaces.toSorted((a, b) => place(a) - place(b));

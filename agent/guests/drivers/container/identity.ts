@@ -8,7 +8,7 @@ import { type Container, folderOf, hostnameOf } from "./shape.ts";
 const MACHINE_IDS = ["/etc/machine-id", "/var/lib/dbus/machine-id"];
 const KEY_TYPES = ["ed25519", "ecdsa", "rsa"];
 
-/** @returns a message for each failure. The renewal is retried at the next start */
+/** Replaces the machine id and SSH host keys from the image. Returns error messages; the next start then retries. */
 export async function renewIdentity(host: Host, root: UntrustedTree, guest: Container): Promise<string[]> {
   if (!(await root.has(NEW_ROOT_MARK))) return [];
   try {

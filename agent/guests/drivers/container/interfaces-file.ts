@@ -12,7 +12,7 @@ export function asksDhcp({ address, dhcp = true }: GuestContainerNetwork): boole
   return address === undefined && dhcp;
 }
 
-/** Rewrites the stanzas of these interfaces and of Quorate's block. Keeps added options and other stanzas. */
+/** Returns /etc/network/interfaces with new stanzas for `networks`. Keeps the user's own options and stanzas. */
 export function interfacesFile(present: string, networks: readonly GuestContainerNetwork[]): string {
   const text = present || "auto lo\niface lo inet loopback\n";
   const options: Options = new Map();

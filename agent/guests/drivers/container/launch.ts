@@ -48,7 +48,7 @@ export async function launchContainer(
   await unplug(host, vethsOf(guest));
   await options.beforeLaunch?.();
   options.signal?.throwIfAborted();
-  // These are the first writes to the volumes, so the start must already be recorded.
+  // This writes to the volumes, so it must follow `options.launch`, which records the new guest run.
   const problems = await prepareVolumes(host, guest, mounts);
   await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();
@@ -89,7 +89,7 @@ async function requireLxc(host: Host, { name, spec: { config } }: Container): Pr
       "ImageMissing",
       `guest "${name}": no ${imageFile(config)} on this node; put it there on every node`,
     );
-  // Hooks in the config file run as root on the host.
+  // Only root may be able to edit a custom LXC config, because its hooks run as root on the host.
   if (config !== undefined && (await changeableByOthers(host, [imageFile(config)])) !== undefined)
     throw invalid(
       `guest "${name}": others than root can change ${imageFile(config)}; chown it to root, and chmod it to 644`,
@@ -106,7 +106,8 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
   if (!isVolume) {
     if ((await ask("realpath", "-e", "--", `${source}/`)) !== source)
       throw refuse(`${source} is not a folder on this node, or has a symbolic link in its path; make it on every node`);
-    // The folder is mounted later and at each reboot. Replacing it with a symlink would expose any host folder.
+    // Only root may write to the parents of a mounted host folder. Anyone else could replace it with a symlink, and
+    // expose any host folder to the container at its next reboot.
     const parents = source
       .split("/")
       .slice(1)
@@ -118,7 +119,7 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
     );
   }
   if (path !== "/") return;
-  // A Guest that was recreated for existing disks may have a different id map.
+  // Check the owner of the root directory: a Guest that was recreated for existing disks may have another id map.
   const owner = Number(await ask("stat", "-c", "%u", "--", source));
   const ranges = idMapOf(spec) === undefined ? [{ hostId: 0, count: 65_536 }] : rangesOf(spec, "User");
   if (!ranges.some(({ hostId, count }) => owner >= hostId && owner < hostId + count))

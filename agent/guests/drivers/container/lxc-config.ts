@@ -16,7 +16,7 @@ const [ENOTTY, ENOSYS] = [25, 38];
 export interface Mount {
   /** The path on the host. */
   readonly source: string;
-  /** A bind mount of `source` in the unit's mount namespace. The container's root user cannot reach `source`. */
+  /** Where the host path is bind-mounted for LXC, since the container's root user cannot reach the original path. */
   readonly staged: string;
   /** The path inside the container. */
   readonly path: string;
@@ -80,7 +80,7 @@ export function lxcFiles(guest: Container, mounts: readonly Mount[], host: LxcHo
   const seccomp = [
     host.seccomp.trimEnd(),
     "[all]",
-    // Namespaces do not isolate kernel keyrings.
+    // Block keyctl unless the spec allows it, because namespaces do not isolate kernel keyrings.
     ...(guest.spec.keyctl === true ? [] : [`keyctl errno ${ENOSYS}`]),
     ...BTRFS_IOCTLS.map((request) => `ioctl errno ${ENOTTY} [1,${request},SCMP_CMP_MASKED_EQ,0xFFFFFFFF]`),
   ];
@@ -112,8 +112,8 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
   const unprivileged = [
     `lxc.include = ${LXC_DEFAULTS}/userns.conf`,
     ...ids,
-    // With a writable /sys, systemd-networkd would wait for udev. With these capabilities, systemd would start units
-    // that fail.
+    // Keep /sys read-only, or systemd-networkd would wait for udev. Drop the capabilities for which the container's
+    // systemd would start units that fail.
     "lxc.mount.auto = sys:mixed",
     "lxc.cap.drop = sys_module sys_rawio sys_time",
   ];

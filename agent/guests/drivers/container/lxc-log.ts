@@ -1,7 +1,7 @@
 /** With cgroup v2, LXC logs this at every start: it enables controllers before leaving the unit's cgroup. */
 const HARMLESS = /^Device or resource busy - Could not enable "[^"]*" controllers/;
 
-/** LXC's first errors, without its source positions. The later ones only follow from them. */
+/** The first two errors of an LXC log, without C source positions. Later errors are only their consequences. */
 export function firstErrors(log: string): string {
   const errors = log
     .split("\n")

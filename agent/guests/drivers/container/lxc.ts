@@ -31,7 +31,6 @@ export async function lxcVersion(host: Host): Promise<string | undefined> {
   return (await host.run("lxc-start", ["--version"], { timeoutMs: TIMEOUT_MS })).stdout.trim().slice(0, 64);
 }
 
-/** The paths at which a program is installed on the host. */
 export async function programPaths(host: Host, name: string): Promise<string[]> {
   const paths = ["/usr/local/bin", "/usr/bin"].map((folder) => `${folder}/${name}`);
   const areThere = await Promise.all(paths.map((path) => host.folders.isThere(path)));

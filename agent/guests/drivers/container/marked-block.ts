@@ -1,4 +1,4 @@
-/** The part of a container's file that Quorate owns. Pure. */
+/** Edits the lines between "# BEGIN Quorate" and "# END Quorate" in a container's file, such as /etc/hosts. Pure. */
 
 const [BEGIN, END] = ["# BEGIN Quorate: rewritten at each start", "# END Quorate"];
 

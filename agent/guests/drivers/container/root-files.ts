@@ -33,7 +33,7 @@ export async function writeRootFiles(root: UntrustedTree, guest: Container): Pro
       const wanted = isWhole ? content : content(present ?? "");
       if (wanted !== present) await root.write(path, wanted, mode);
     } catch (error) {
-      // If the spec has no SSH keys, at most a removal has failed.
+      // Ignore an unwritable authorized_keys if the spec has no SSH keys to put there.
       if (path.endsWith("authorized_keys") && !guest.spec.sshKeys?.length) continue;
       problems.push(`${path} was not written (${(error as NodeJS.ErrnoException).code ?? (error as Error).message})`);
     }

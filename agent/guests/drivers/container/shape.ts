@@ -14,11 +14,11 @@ export interface ContainerSpec extends GuestContainer {
 }
 
 export interface Container extends GuestDefinition<ContainerSpec> {
-  /** The index in each veth's name; by default its position in `networks`. Set only in the start record. */
+  /** The number in each interface's veth name, saved after a hot-plug. Default: its position in `networks`. */
   readonly vethNumbers?: readonly number[];
 }
 
-/** The unit name has the same prefix as a machine's, so one drop-in orders both in the host's shutdown. */
+/** Names a container's unit with the same prefix as a VM's, so one systemd drop-in sets both shutdown orders. */
 export function containerProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "LXC", unit: `quorate-guest-${guestId({ namespace, name })}.container.service` };
 }

@@ -90,8 +90,8 @@ function labelOf(device: Tag): string {
 }
 
 /**
- * Refuses a domain that boots from a host disk instead of its boot volume, which would leave the system unreplicated.
- * Being first does not make a volume the boot volume: it may hold data.
+ * Refuses a domain whose XML boots from a host disk although the Guest has a boot volume: its system would not be
+ * replicated. A boot volume has an image, a `bootOrder`, or the name root or rootfs.
  */
 function requireBootVolume(devices: Tag, guest: DomainGuest): void {
   const { name, spec } = guest;
@@ -147,8 +147,8 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
 
 export function setSource(drive: Tag, { path, device }: Pick<Disk, "path" | "device">): void {
   drive.attributes.type = device === undefined ? "file" : "block";
-  // Relabeling would store the file's owner in extended attributes, which get replicated, and would revoke a migration
-  // target's access to a shared file.
+  // Keep libvirt from relabeling the file. It would store the owner in extended attributes, which get replicated, and
+  // would revoke a migration target's access to a shared file.
   if (device === undefined) drive.set("source", { file: path }, new Tag("seclabel", { model: "dac", relabel: "no" }));
   else drive.set("source", { dev: path });
 }

@@ -19,12 +19,12 @@ const MIB = 1024 * 1024;
 
 export interface DomainSetup extends Backends {
   readonly accelerator: MachineAccelerator;
-  /** See `mayUseIoThreads`. */
+  /** Whether disks may use QEMU I/O threads on this host. See `mayUseIoThreads`. */
   readonly ioThreads: boolean;
-  /** A file without which QEMU does not start. */
+  /** A file that QEMU needs to start. It exists only while the agent starts the domain, so nobody else can. */
   readonly permit: string;
   readonly uefi?: Uefi | undefined;
-  /** See `paddedMemory`. */
+  /** A slightly larger memory size that avoids a QEMU live migration bug. See `paddedMemory`. */
   readonly paddedBytes?: number | undefined;
   /** Whether the domain starts as the target of a live migration. */
   readonly isIncoming?: boolean;
@@ -45,7 +45,7 @@ export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup):
   fitCpus(domain, guest);
   // Only the agent may restart a guest, after its start checks.
   domain.set("on_poweroff", {}, "destroy");
-  // A guest in S3 ignores the power button.
+  // Disable suspend-to-RAM by default: a suspended guest ignores the power button, and cannot be shut down.
   domain.ensure("pm").ensure("suspend-to-mem").attributes.enabled ??= "no";
   const permit = new Tag("entry", { name: "opt/dev.quorate/permit", file: setup.permit });
   domain.add("sysinfo", { type: "fwcfg" }, permit);
@@ -121,7 +121,7 @@ function variablesOf({ uefi }: DomainSetup): string[] {
   return ["-blockdev", JSON.stringify(node), "-machine", "pflash1=uefi-vars"];
 }
 
-/** QEMU arguments for the exact size of `paddedMemory`, which libvirt would round to MiB. */
+/** QEMU arguments that set the memory to exactly `paddedBytes`, which libvirt would round to MiB. */
 function padding(domain: Tag, { paddedBytes }: DomainSetup): string[] {
   const isPlain = domain.all("memoryBacking", "maxMemory").length === 0 && !domain.one("cpu")?.one("numa");
   if (paddedBytes === undefined || !isPlain) return [];

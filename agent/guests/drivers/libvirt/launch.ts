@@ -63,7 +63,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
   }
   const pid = await pidOf(host, guest);
   if (pid !== undefined) return writeRecord(host, { ...started, pid, startedAt: rfc3339(clock.wallMs()) });
-  // Without a pid, the domain could run unnoticed.
+  // No QEMU pid was found. Destroy the domain, because the agent could not detect that it runs.
   await domain.destroy().catch(() => {});
   throw new QuorateError("StartFailed", `guest "${guest.name}" ended at once; see /var/log/libvirt/qemu on its node`);
 }
@@ -120,7 +120,7 @@ async function readXml(host: Host, { name, spec }: DomainGuest): Promise<string>
   return String(text);
 }
 
-/** Whether the file differs from the one that the domain was started with. */
+/** Whether the `machine.xml` file has changed since the domain was started. */
 export async function hasOtherXml(host: Host, { spec }: DomainGuest): Promise<boolean> {
   if (spec.xml === undefined) return false;
   const text = await host.readFile(imageFile(spec.xml), { maxBytes: MOST_BYTES }).catch(() => undefined);
@@ -138,7 +138,7 @@ async function prepareFiles(
   { uid, gid }: { uid: number; gid: number },
   { host, tpms, confinement }: LaunchParts,
 ): Promise<void> {
-  // A network share may refuse these commands. QEMU then reports it if it cannot open the file.
+  // Tolerate a network share that refuses chown or chmod. QEMU reports it if it then cannot open a disk.
   const run = (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   const folder = await makeRuntimeFolder(host, guest);

@@ -47,9 +47,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return running;
   }
 
-  /**
-   * Lists running domains, even if their Guest has become another kind, and this node's failed ones, for their fault.
-   */
+  /** Lists running domains, even if their Guest has changed drivers, and failed ones, whose fault must be reported. */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const ofCluster = (keys: GuestKey[]) => keys.filter((key) => key.namespace === namespace).map(({ name }) => name);
     const [started, running] = [ofCluster(await tracedGuests(this.host, "Records")), ofCluster(await this.running())];
@@ -109,7 +107,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return pidOf(this.host, key);
   }
 
-  /** Checks the permit file before the process, because a start creates the process before removing the file. */
+  /** Whether the domain is neither starting nor running. Checks in that order, so no concurrent start is missed. */
   protected async isGone(key: GuestKey): Promise<boolean> {
     return (await this.host.readFile(permitFileOf(key))) === undefined && (await this.pidOf(key)) === undefined;
   }

@@ -73,7 +73,6 @@ export class Domain implements Disposable {
     await this.#wire.call(CALLS.capabilities, [], TIMEOUT_MS);
   }
 
-  /** Starts a transient domain. */
   async create(xml: string, isPaused: boolean): Promise<void> {
     this.#reference = (
       await this.#wire.call(CALLS.create, [xml, isPaused ? START_PAUSED : 0], SLOW_TIMEOUT_MS)

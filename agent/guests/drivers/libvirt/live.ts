@@ -56,7 +56,7 @@ export function nodesOf({ spec }: DomainGuest, blocks: readonly Block[]): BlockN
   return nodes;
 }
 
-/** @throws QuorateError LiveUnavailable */
+/** Describes a running domain for the target of a live migration. @throws QuorateError LiveUnavailable */
 export async function describeDomain(host: Host, qmp: MigrationMonitor, key: GuestKey): Promise<RunningMachine> {
   const refusal = (why: string) => new QuorateError("LiveUnavailable", `${why}; move it with a restart`);
   const record = await readRecord(host, key);
@@ -69,7 +69,7 @@ export async function describeDomain(host: Host, qmp: MigrationMonitor, key: Gue
   const { tpm } = stateVolumes(guest.spec);
   const lost = guest.volumes.find(({ volume }) => volume !== tpm && !nodes.has(`volume/${volume}`));
   if (lost !== undefined) throw refusal(`volume "${lost.volume}" was detached from the domain`);
-  // Nodes advertise only q35 machine types. Each has an i440fx type of the same version.
+  // Nodes advertise only q35 machine types. One that has a q35 version also has the same i440fx version.
   const hardware = { revision: 0, machineType: machineType.replace("i440fx", "q35"), cpuModel, devices: [] };
   const started = { ...record.guest.spec.started, machineType };
   const definition: DomainGuest = { ...guest, spec: { ...guest.spec, hardware, started } };

@@ -59,8 +59,8 @@ export class DomainMonitors extends MonitorAccess<Domain> {
 }
 
 /**
- * libvirt's folder for the domain: the only one in which AppArmor and SELinux let QEMU use sockets. QEMU is not trusted
- * to name any other.
+ * libvirt's folder for the domain: the only one in which AppArmor and SELinux let QEMU use sockets. The path comes from
+ * QEMU, which may be compromised, so it must be below /var/lib/libvirt/qemu.
  */
 export async function folderOf(qmp: Commands): Promise<string> {
   const devices = (await qmp.command("query-chardev")) as { label: string; filename: string }[];

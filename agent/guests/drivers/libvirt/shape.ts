@@ -18,7 +18,7 @@ export function domainName(key: GuestKey): string {
   return `quorate-${guestId(key)}`;
 }
 
-/** `unit` is a placeholder, since libvirt names the scope at the start. The driver's `running` has the real name. */
+/** Identifies a libvirt guest. `unit` is a placeholder, since libvirt names the systemd scope only at the start. */
 export function domainProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "Libvirt", unit: `${domainName({ namespace, name })}.scope` };
 }

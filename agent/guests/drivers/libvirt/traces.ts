@@ -1,4 +1,4 @@
-/** Finds domains without libvirtd, from Quorate's start records and the host's processes. */
+/** Finds domains even while libvirtd is down, from the files written at their start and the host's processes. */
 import type { Host } from "../../../host/index.ts";
 import { number, optional, PATHS, record, StateFile } from "../../../runtime/index.ts";
 import type { GuestKey } from "../driver.ts";
@@ -35,7 +35,7 @@ export async function removeRecord(host: Host, key: GuestKey): Promise<void> {
   await host.removeFile(recordOf(key));
 }
 
-/** The guests that have a start record or a libvirt pid file. They may have exited. */
+/** The guests with a file from Quorate's start of a domain or, unless `only`, a pid file. They may have exited. */
 export async function tracedGuests({ folders }: Host, only?: "Records"): Promise<GuestKey[]> {
   const files = (await Promise.all([folders.list(PATHS.libvirt), only ? [] : folders.list(PID_FILES)])).flat();
   const keys = files.flatMap((file) => {

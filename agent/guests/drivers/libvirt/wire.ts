@@ -1,6 +1,4 @@
-/**
- * libvirt's remote protocol (https://libvirt.org/kbase/internals/rpc.html): numbered procedures with arguments in XDR.
- */
+/** libvirt's remote protocol: numbered procedures with XDR arguments. https://libvirt.org/kbase/internals/rpc.html */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { QuorateError } from "../../../../lib/errors.ts";
@@ -13,7 +11,7 @@ const MOST_BYTES = 32 * 1024 * 1024;
 const [REPLY, EVENT] = [1, 2];
 
 export type Procedure = readonly [program: number, number: number];
-/** A Buffer is encoded already. An optional value is 0, or 1 and the value. */
+/** An XDR argument of a libvirt call. A Buffer is sent as is. Pass an optional value as 0, or as 1 and the value. */
 export type Argument = number | string | Buffer;
 
 /** An error response from libvirtd. */

@@ -30,7 +30,6 @@ export class Tag {
     return this.all(name)[0];
   }
 
-  /** Returns the child with this name, creating it if necessary. */
   ensure(name: string, attributes: Attributes = {}): Tag {
     return this.one(name) ?? this.add(name, attributes);
   }
