@@ -25,5 +25,5 @@ export {
 } from "./schema.ts";
 export { sharedCall } from "./shared-call.ts";
 export { StateFile } from "./state-file.ts";
-export { patchStatus, writeStatus } from "./status-writer.ts";
+export { patchStatus, writeStatus, writeStatusByUid } from "./status-writer.ts";
 export { type WatchParts, watchOf } from "./watch.ts";

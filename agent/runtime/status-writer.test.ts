@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { agentManager, GUESTS, type Guest } from "../../crds/index.ts";
-import { patchStatus, writeStatus } from "./index.ts";
+import { ConflictError } from "../../lib/kube/index.ts";
+import { patchStatus, writeStatus, writeStatusByUid } from "./index.ts";
 
 const identity = { name: "web", namespace: "lab", uid: "u1" };
 const guest = { metadata: { ...identity, resourceVersion: "7", labels: { a: "b" } } } as unknown as Guest;
@@ -17,6 +18,24 @@ function recording() {
 }
 
 describe("the status writer", () => {
+  it("writes by uid to an edited object, but not to a recreated one", async () => {
+    const writeTo = (uid) => {
+      const stored = { metadata: { ...identity, uid, resourceVersion: "9" } };
+      const applyStatus = async (_type, { metadata: { resourceVersion = "9" }, status }) => {
+        if (resourceVersion !== "9") throw new ConflictError("Conflict", "modified", []);
+        return { ...stored, status };
+      };
+      return writeStatusByUid(
+        { node: "n1", client: { applyStatus, get: async () => stored } as never },
+        GUESTS,
+        guest,
+        status,
+      );
+    };
+    assert.deepEqual((await writeTo("u1")).status, status);
+    await assert.rejects(writeTo("u2"), ConflictError);
+  });
+
   it("skips an unchanged status", async () => {
     const { calls, parts } = recording();
     assert.equal(await writeStatus(parts, GUESTS, guest, status, { current: { ...status } }), guest);

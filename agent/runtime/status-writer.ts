@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { agentManager } from "../../crds/index.ts";
 import type { Applied, KubeApi, KubeObject, ResourceType } from "../../lib/kube/index.ts";
-import { applyStatus, executeApply, identityOf } from "../../lib/kube/index.ts";
+import { applyStatus, ConflictError, executeApply, identityOf } from "../../lib/kube/index.ts";
 
 interface WriteOptions {
   /** The owned fields as last observed. If they equal the new ones, nothing is written. */
@@ -28,6 +28,33 @@ export async function writeStatus<T extends KubeObject & { status?: unknown }>(
   const metadata = { ...identityOf(object), ...(resourceVersion !== undefined && { resourceVersion }) };
   const owner = manager === "" || manager.startsWith("/") ? agentManager(node) + manager : manager;
   return executeApply(client, applyStatus(type, { metadata, status } as Applied<T>, owner), signal && { signal });
+}
+
+const MAX_ATTEMPTS = 5;
+
+/**
+ * Like `writeStatus`, but never writes to a recreated object. Use it for a result that vouches for data.
+ * @throws ConflictError if the object was deleted, or keeps changing
+ */
+export async function writeStatusByUid<T extends KubeObject & { status?: unknown }>(
+  context: { readonly client: Pick<KubeApi, "apply" | "applyStatus" | "get">; readonly node: string },
+  type: ResourceType<T>,
+  object: T,
+  status: NonNullable<T["status"]>,
+  options: Omit<WriteOptions, "resourceVersion"> = {},
+): Promise<T> {
+  const { uid, ...key } = identityOf(object);
+  let { resourceVersion } = object.metadata;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await writeStatus(context, type, object, status, { ...options, resourceVersion });
+    } catch (error) {
+      const mayRetry = error instanceof ConflictError && attempt < MAX_ATTEMPTS;
+      const latest = mayRetry ? await context.client.get(type, key) : undefined;
+      if (latest === undefined || latest.metadata.uid !== uid) throw error;
+      resourceVersion = latest.metadata.resourceVersion;
+    }
+  }
 }
 
 /** Changes only the given fields, for a status that several components write in turn. `null` removes a field. */

@@ -15,7 +15,7 @@ import {
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { isEarlierVersion, rfc3339 } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
-import { KeyedMutex, patchStatus, writeStatus } from "../../runtime/index.ts";
+import { KeyedMutex, patchStatus, writeStatus, writeStatusByUid } from "../../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import type { GuestFault } from "./driver.ts";
 import { FRESH_MS, GuestPoll, type GuestPollOptions } from "./guest-poll.ts";
@@ -274,7 +274,9 @@ export class GuestWatch extends GuestPoll {
 
   async #write(guest: Guest, status: GuestStatus, only: { resourceVersion?: string | undefined } = {}): Promise<void> {
     const { clock } = this.#options;
-    const written = await writeStatus(this.#options, GUESTS, guest, status, only);
+    const written = await (only.resourceVersion === undefined
+      ? writeStatusByUid(this.#options, GUESTS, guest, status)
+      : writeStatus(this.#options, GUESTS, guest, status, only));
     this.#own.set(guest.metadata.name, { guest: written, at: clock.elapsedMs() });
     // Server-side apply cannot remove a volume's `lastNodeName` that another node also wrote, so patch it away.
     const isStale = ({ name, lastNodeName }: GuestVolumeStatus) =>

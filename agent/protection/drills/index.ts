@@ -10,7 +10,7 @@ import {
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
 import { type Guests, guestDefinition } from "../../guests/drivers/index.ts";
-import { runReconciler, writeStatus } from "../../runtime/index.ts";
+import { runReconciler, writeStatusByUid } from "../../runtime/index.ts";
 
 const POLL_MS = 500;
 
@@ -41,7 +41,7 @@ export function watchDrills(
       message: "the text has appeared",
     } as const;
     const conditions = [conditionOf(finding, [], guest.metadata.generation, rfc3339(clock.wallMs()))];
-    await writeStatus(context, GUESTS, guest, { conditions }, { manager: "/drill" });
+    await writeStatusByUid(context, GUESTS, guest, { conditions }, { manager: "/drill" });
     return undefined;
   };
   return runReconciler(context, { name: "drills", fingerprints, reconcile }, signal);

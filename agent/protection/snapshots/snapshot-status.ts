@@ -9,7 +9,7 @@ import {
   type SnapshotVolume,
 } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import { writeStatus } from "../../runtime/index.ts";
+import { writeStatus, writeStatusByUid } from "../../runtime/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import type { ConsistentSet } from "./sets.ts";
 
@@ -29,8 +29,9 @@ export async function updateStatus(
   // Guard against a concurrent failover: the new node may lack the snapshot, and a restore here fails because of it.
   const isReady = found.some((each) => each.type === "Ready" && each.status === "True");
   const mayBeStale = isReady || fields.restore?.state === "Failed";
-  const resourceVersion = mayBeStale ? object.metadata.resourceVersion : undefined;
+  const { resourceVersion } = object.metadata;
   const current = { ...own, conditions: before };
+  if (!mayBeStale) return writeStatusByUid({ client, node }, GUEST_SNAPSHOTS, object, status, { current });
   return writeStatus({ client, node }, GUEST_SNAPSHOTS, object, status, { current, resourceVersion });
 }
 

@@ -21,7 +21,7 @@ import {
   StartRefused,
   vmidOf,
 } from "../../guests/drivers/index.ts";
-import { boolean, list, PATHS, record, runReconciler, StateFile, text, writeStatus } from "../../runtime/index.ts";
+import { boolean, list, PATHS, record, runReconciler, StateFile, text, writeStatusByUid } from "../../runtime/index.ts";
 import type { StorageDriver, VolumeRef } from "../../storage/drivers/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import { vmidOfSet } from "./records.ts";
@@ -180,7 +180,7 @@ export class GuestSources {
       const fill = await this.#keep({ ...begun, filled: [], from: [] });
       const id = missing.length < volumes.length ? guest.status?.sourceBackupId : undefined;
       const record = (sourceBackupId: string) =>
-        writeStatus(this.#options, GUESTS, guest, { sourceBackupId }, { manager: "/source-backup" });
+        writeStatusByUid(this.#options, GUESTS, guest, { sourceBackupId }, { manager: "/source-backup" });
       return this.#keep({ ...fill, ...(await fromBackup(guest, signal, { id, record })), isDone: true });
     }
     const set = await this.#setOf(guest);
@@ -327,7 +327,7 @@ export class GuestSources {
   }
 
   #updateStatus(guest: Guest, source: GuestSourceStatus): Promise<Guest> {
-    return writeStatus(this.#options, GUESTS, guest, { source }, { manager: "/source" });
+    return writeStatusByUid(this.#options, GUESTS, guest, { source }, { manager: "/source" });
   }
 }
 

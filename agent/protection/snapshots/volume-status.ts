@@ -9,7 +9,7 @@ import {
   wasNeverUsed,
 } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import { writeStatus } from "../../runtime/index.ts";
+import { writeStatusByUid } from "../../runtime/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 
 type Parts = Pick<SnapshotParts, "client" | "clock" | "node" | "storages">;
@@ -63,7 +63,7 @@ export class SourcesStatus {
         conditions: status.conditions?.filter(({ type }) => type === filled.type),
       };
       const next = { volumeSources: this.#entries, conditions: [filled] };
-      this.#guest = await writeStatus(this.#options, GUESTS, this.#guest, next, {
+      this.#guest = await writeStatusByUid(this.#options, GUESTS, this.#guest, next, {
         manager: "/volume-sources",
         current,
       });
