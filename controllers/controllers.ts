@@ -2,6 +2,7 @@ import { isStandby, type ReplicationJob } from "../crds/index.ts";
 import type { Clock } from "../lib/clock.ts";
 import { EventRecorder, type KubeApi } from "../lib/kube/index.ts";
 import type { Logger } from "../lib/log.ts";
+import { hostClock } from "../lib/remote-clock.ts";
 import { backupsController, showBackups } from "./backups/index.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
 import { cloudInitController } from "./cloud-init/index.ts";
@@ -122,6 +123,8 @@ export class Controllers {
     await this.#caches.relist();
     if (signal.aborted) return;
     const { client, clock } = parts;
+    // TLS checks a certificate against the host's clock.
+    const signing = { ...parts, clock: hostClock(clock) };
     const hideCopies = showCopies({
       clock,
       jobs: () => this.#caches.jobs.list().filter((job) => !this.#isOfStandby(job)),
@@ -157,9 +160,9 @@ export class Controllers {
         : []),
       ...(only.includes("certificates")
         ? [
-            runController(authorityController(parts), parts),
-            runController(certificateController(parts), parts),
-            runController(qdeviceController(parts), parts),
+            runController(authorityController(parts), signing),
+            runController(certificateController(parts), signing),
+            runController(qdeviceController(parts), signing),
           ]
         : []),
     ]);

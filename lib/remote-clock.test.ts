@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RemoteClock } from "./remote-clock.ts";
+import { expiryTimeMs, RemoteClock } from "./remote-clock.ts";
 
 /** The remote clock shows `elapsed`, and the local one is wrong by `error`. */
 function clocks(error) {
@@ -31,4 +31,21 @@ for (const error of [-120_000, 120_000])
     assert.ok(errorMs() < 1_000);
     host.error = 0;
     assert.equal(errorMs(), 0);
+  });
+
+for (const error of [-86_400_000, 86_400_000])
+  test(`a server that is wrong by ${error} ms is followed only as the sole source, and expires nothing`, () => {
+    const { host, clock, ask, errorMs } = clocks(0);
+    const askWrong = () => {
+      host.elapsed += 400_000;
+      clock.observe(new Date(host.elapsed + error).toUTCString(), host.elapsed);
+    };
+    askWrong();
+    for (const reply of [ask, askWrong, ask, askWrong]) {
+      reply();
+      assert.equal(errorMs(), 0);
+    }
+    askWrong();
+    assert.ok(errorMs() > 86_000_000);
+    assert.ok(expiryTimeMs(clock) <= host.elapsed);
   });

@@ -4,6 +4,7 @@ import { type Clock, systemClock } from "./clock.ts";
 const RESOLUTION_MS = 1_000;
 /** A smaller error is not corrected, so a synchronized host keeps its own time. */
 const TOLERATED_MS = 2_000;
+const TRUSTED_MS = 600_000;
 
 /**
  * A clock with the wall time of another machine, taken from its replies. Between replies it counts on by `elapsedMs`,
@@ -14,9 +15,16 @@ export class RemoteClock implements Clock {
   /** The remote time at which `elapsedMs` was 0. */
   #originMs: number | undefined;
   #aheadMs = 0;
+  readonly #trustedMs: number;
+  #trustedUntil = -Infinity;
 
-  constructor(local: Clock) {
+  /**
+   * @param trustedMs how long the local clock, once a reply has confirmed it, outvotes replies that differ. Otherwise
+   * one wrong server behind a load balancer would move the time back and forth.
+   */
+  constructor(local: Clock, trustedMs: number = TRUSTED_MS) {
     this.local = local;
+    this.#trustedMs = trustedMs;
   }
 
   /**
@@ -30,7 +38,11 @@ export class RemoteClock implements Clock {
     if (Number.isNaN(remoteMs)) return;
     const now = this.elapsedMs();
     const estimate = this.#originMs ?? this.local.wallMs() - now;
-    this.#originMs = Math.min(Math.max(estimate, remoteMs - now), remoteMs + RESOLUTION_MS - askedAt);
+    const originMs = Math.min(Math.max(estimate, remoteMs - now), remoteMs + RESOLUTION_MS - askedAt);
+    const isLocal = (origin: number) => Math.abs(origin + now - this.local.wallMs()) <= TOLERATED_MS;
+    if (now < this.#trustedUntil && isLocal(estimate) && !isLocal(originMs)) return;
+    if (isLocal(originMs) && now - askedAt <= TOLERATED_MS) this.#trustedUntil = now + this.#trustedMs;
+    this.#originMs = originMs;
   }
 
   /** By how much the remote clock is ahead of the local one. */
@@ -61,7 +73,12 @@ export class RemoteClock implements Clock {
  */
 export const clusterClock: Clock = new RemoteClock(systemClock);
 
-/** The uncorrected clock, for comparisons with times that the host's own software reports. */
+/** The uncorrected clock, for times that the host's own software reports or checks, as TLS does. */
 export function hostClock(clock: Clock): Clock {
   return clock instanceof RemoteClock ? clock.local : clock;
+}
+
+/** The time by which data expires: the earlier of both clocks, so that one that is ahead deletes nothing. */
+export function expiryTimeMs(clock: Clock): number {
+  return Math.min(clock.wallMs(), hostClock(clock).wallMs());
 }

@@ -6,8 +6,7 @@ import { outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
 async function withClockAhead(site) {
-  const sites = await TwoSites.mirrored();
-  sites[site].wallOffset = 300_000;
+  const sites = await TwoSites.mirrored({ clockAhead: site });
   await sites.run(35);
   return sites;
 }

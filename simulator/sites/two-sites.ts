@@ -25,6 +25,8 @@ import { Site } from "./site.ts";
 export const GUEST = "m100";
 
 export interface TwoSitesOptions {
+  /** The site whose API server is five minutes ahead. */
+  readonly clockAhead?: "a" | "b";
   /** Fields of the guest, as in a scenario. */
   readonly service?: object;
   /** The number of hosts at each site. Defaults to 1. */
@@ -99,6 +101,7 @@ export class TwoSites {
   static async mirrored(options: TwoSitesOptions = {}): Promise<TwoSites> {
     const sites = new TwoSites(options);
     const { a, b } = sites;
+    if (options.clockAhead !== undefined) sites[options.clockAhead].wallOffset = 300_000;
     await a.begin("b");
     await b.begin("a");
     const accept = { copies: options.copies ?? 2 };

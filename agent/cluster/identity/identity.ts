@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { AGENT_SIGNER } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { CERTIFICATE_SIGNING_REQUESTS, CONFIG_MAPS, type KubeApi } from "../../../lib/kube/index.ts";
+import { hostClock } from "../../../lib/remote-clock.ts";
 import type { NodeContext } from "../../context.ts";
 import type { TlsIdentity } from "../../peer/index.ts";
 import { PATHS, record, StateFile, text } from "../../runtime/index.ts";
@@ -81,7 +82,7 @@ export class Identity {
     }
     this.#held ??= await this.#load(authority);
     const held = this.#held;
-    const now = clock.wallMs();
+    const now = hostClock(clock).wallMs();
     if (
       held !== undefined &&
       held.authority === authority &&

@@ -12,6 +12,7 @@ import {
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { execute, remove, rfc3339 } from "../../../lib/kube/index.ts";
+import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import { patchStatus } from "../../runtime/index.ts";
 import { isForeign, isInUse, objectsOf } from "./catalog.ts";
 import { expirable, expired } from "./expiry.ts";
@@ -81,7 +82,7 @@ async function unwantedIds(
     policies: policies.filter(({ spec }) => spec.storeName === store.metadata.name),
     guests: new Set(caches.guests().map(stableUid)),
     isPaused,
-    wallMs: clock.wallMs(),
+    wallMs: expiryTimeMs(clock),
   }).map(({ id }) => id);
 }
 

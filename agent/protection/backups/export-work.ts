@@ -10,6 +10,7 @@ import {
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { NamespaceTerminatingError, rfc3339 } from "../../../lib/kube/index.ts";
+import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import { patchStatus } from "../../runtime/index.ts";
 import { expirable } from "./expiry.ts";
 import { expiredExports } from "./exports.ts";
@@ -47,7 +48,12 @@ export async function forgetOldExports(parts: BackupParts, store: BackupStore, r
   if (store.status?.exportedScheduleTime === undefined) return;
   const ours = (await repository.exports(parts.namespace)).filter(({ cluster }) => cluster === clusterUidOf(parts));
   const stored = expirable(ours, parts.caches.cluster()?.metadata);
-  const expired = expiredExports(stored, clusterUidOf(parts), await policiesOf(parts, store), parts.clock.wallMs());
+  const expired = expiredExports(
+    stored,
+    clusterUidOf(parts),
+    await policiesOf(parts, store),
+    expiryTimeMs(parts.clock),
+  );
   await repository.forget(expired.map(({ id }) => id));
 }
 

@@ -100,7 +100,7 @@ export class Exchange {
   constructor(parts: MirrorParts, peer: string) {
     this.#parts = parts;
     this.#peer = peer;
-    this.peerClock = new RemoteClock(parts.clock);
+    this.peerClock = new RemoteClock(parts.clock, 0);
   }
 
   /** Answers a peer's poll from a new quorum read, so that the response is never older than the request. */

@@ -1,5 +1,6 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
+import { hostClock } from "../../../lib/remote-clock.ts";
 import { messageIn, SILENCE_MS } from "../../peer/index.ts";
 import { KeyedMutex, number, record, text } from "../../runtime/index.ts";
 import {
@@ -189,7 +190,9 @@ export class Receiver {
         if (present.some(({ id }) => id === state.versions.at(-1)?.id)) throw refused("remove the newest snapshot");
         // Keep snapshots within `minimumRetention`. The sender repeats the request in each run, so they expire later.
         const history = state.versions.filter((snapshot) => snapshot.job === job);
-        const kept = keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", this.#parts.clock.wallMs());
+        const kept = [this.#parts.clock, hostClock(this.#parts.clock)].flatMap((clock) => [
+          ...keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", clock.wallMs()),
+        ]);
         // Keep the newest common snapshot: another peer host may have rolled volumes back since they were listed.
         const whole = latestSet(context.states)?.name;
         const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));

@@ -17,6 +17,7 @@ import {
   remove,
   type WatchCache,
 } from "../../../lib/kube/index.ts";
+import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { PATHS, Recheck, watchOf, writeStatus } from "../../runtime/index.ts";
@@ -140,7 +141,7 @@ export class RecoveryPoints {
     const points = await this.#pointsIn(storage, self);
     const weighed = points.map((point) => ({ ...point.stored, isExempt: exemption(point) !== undefined }));
     const poolBytes = points.length === 0 ? 0 : await storage.recoveryPoints.poolBytes();
-    const excess = inExcess(weighed, limits, poolBytes, clock.wallMs());
+    const excess = inExcess(weighed, limits, poolBytes, expiryTimeMs(clock));
     const labels = { namespace, storage: storage.name };
     keptBytes.set(
       labels,
@@ -177,7 +178,7 @@ export class RecoveryPoints {
       const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, stored.volume)) || (await this.#hasMoved(found));
       const isOfStandby = this.#options.standbys().includes(stored.guest ?? "");
       const retainedMs = this.#options.retainedMs(stored.volume.vmid);
-      const isRetained = retainedMs > 0 && this.#options.clock.wallMs() < stored.keptAt + retainedMs;
+      const isRetained = retainedMs > 0 && expiryTimeMs(this.#options.clock) < stored.keptAt + retainedMs;
       const readerName = this.#readers().get(object.metadata.name);
       points.push({ ...found, object, isPinned, hasVolume, isOfStandby, isRetained, readerName });
     }

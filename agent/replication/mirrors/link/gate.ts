@@ -2,6 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { connect, createSecureContext, createServer, type SecureContext, type TLSSocket } from "node:tls";
 import { MIRROR_PORT } from "../../../../crds/index.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
+import { hostClock } from "../../../../lib/remote-clock.ts";
 import type { NodeContext } from "../../../context.ts";
 import {
   Connection,
@@ -89,7 +90,7 @@ export class Gate {
     }
     for (const [socket, { peer, leaf }] of this.#open) {
       const isRevoked = isNew && agentOf(leaf, this.#trust.roots)?.peer !== peer;
-      if (isRevoked || leaf.validToDate.getTime() < this.#options.clock.wallMs()) socket.destroy();
+      if (isRevoked || leaf.validToDate.getTime() < hostClock(this.#options.clock).wallMs()) socket.destroy();
     }
   }
 
