@@ -44,12 +44,11 @@ export class DeviceChecks {
     this.#options = options;
   }
 
-  /** The latest check results, for this node's status. */
   get results(): readonly FenceDeviceCheck[] {
     return [...this.#checked.values()].flatMap(({ checks }) => checks);
   }
 
-  /** Begins the next check when it is due. Does not wait for devices. */
+  /** Starts the next due check of a node's fence devices in the background. */
   reconcile(): void {
     const { clock, nodes, quorate } = this.#options;
     if (this.#underWay || !quorate()) return;
@@ -66,7 +65,7 @@ export class DeviceChecks {
     });
   }
 
-  /** Drops results that this agent is not responsible for. Keeps a lost node's results, which fencing needs. */
+  /** Drops check results that another agent now provides. Keeps a lost node's results, which fencing needs. */
   #forget(): void {
     const { namespace, nodes, members } = this.#options;
     const withDevices = nodes().filter(({ spec }) => (spec.fencing.devices ?? []).length > 0);

@@ -14,7 +14,6 @@ import { switchOff } from "./switch-off.ts";
 export interface FenceWorkOptions extends Pick<NodeContext, "node" | "namespace" | "clock" | "log"> {
   readonly devices: Pick<DeviceOpener, "open">;
   readonly client: Pick<KubeApi, "get">;
-  /** All ClusterNodes, from the cache. */
   readonly nodes: () => readonly ClusterNode[];
   /** Whether the local corosync has recently reported quorum. */
   readonly quorate: () => boolean;
@@ -36,9 +35,7 @@ export class FenceWork {
     this.#options = options;
   }
 
-  /**
-   * Results of the fence orders that are still open, for this node's status. Includes results from before a restart.
-   */
+  /** The results of fence orders that are still open, including those from before an agent restart. */
   get answers(): readonly FenceAnswer[] {
     const { node, nodes } = this.#options;
     const all = nodes();
@@ -49,7 +46,7 @@ export class FenceWork {
     return [...answers.values()].filter(({ uid }) => asked.has(uid));
   }
 
-  /** Starts the fence orders assigned to this node. Does not wait for devices. */
+  /** Starts, in the background, each power-off of another host that the CRM has assigned to this node. */
   reconcile(): void {
     const { node, nodes } = this.#options;
     const answered = new Set(this.answers.map(({ uid }) => uid));
@@ -80,7 +77,7 @@ export class FenceWork {
     await report().catch((error: unknown) => log.warn({ reason: classify(error).reason }, "the answer waits"));
   }
 
-  /** @returns names of the devices */
+  /** Powers the lost host off. @returns the names of the fence devices that confirmed it */
   async #switchOff(lost: ClusterNode, order: FenceOrder): Promise<string> {
     const { name } = lost.metadata;
     const devices = (lost.spec.fencing.devices ?? []).filter(({ level }) => level === order.level);

@@ -18,13 +18,12 @@ export class Fencing {
     this.#checks = new DeviceChecks({ ...options, devices });
   }
 
-  /** To be called after each change, and about once a second. Does not wait for devices. */
+  /** Starts due fence orders and device checks in the background. Call it after each change, and every second. */
   reconcile(): void {
     this.#work.reconcile();
     this.#checks.reconcile();
   }
 
-  /** The fencing fields of this node's status. */
   get status(): Pick<ClusterNodeStatus, "fenceAnswers" | "fenceDeviceChecks"> {
     const [answers, checks] = [this.#work.answers, this.#checks.results];
     return {

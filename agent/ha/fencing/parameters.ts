@@ -20,7 +20,7 @@ const FORBIDDEN =
   /^(action|option|missing[-_]as[-_]off|verbose.*|debug.*|ssh[-_]options|.*[-_](script|path)|passwd|password)$/;
 const MAX_DELAY_SECONDS = 7;
 const NAME = /^[a-z][a-z0-9_-]{0,62}$/;
-/** A line break would begin another parameter. */
+/** Rejects line breaks in a value: a fence agent reads one parameter per line, so they could inject another. */
 const ONE_LINE = /^[^\p{Cc}\u2028\u2029]*$/u;
 
 /**
@@ -36,7 +36,7 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
         "InvalidDevice",
         `fence device ${device.name} of ${node}: parameter ${name.slice(0, 63)} cannot be set like this; correct spec.fencing.devices`,
       );
-  // A long delay would make every fence time out, unnoticed by the periodic check, which is not delayed.
+  // A long `delay` would make every power-off time out. Periodic status checks skip it, and would still pass.
   if (Number(values.get("delay")) > MAX_DELAY_SECONDS)
     throw new QuorateError(
       "InvalidDevice",
@@ -46,12 +46,12 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
   const secrets = [...values].flatMap(([name, value]) =>
     CREDENTIAL.test(name) && !/^(username|login)$/.test(name) ? value : [],
   );
-  // The node-specific key is applied last, so it wins.
+  // A Secret key for this node is applied last, so it overrides the key that all nodes share.
   for (const prefix of [`${device.name}.`, `${node}.${device.name}.`])
     for (const [key, data] of Object.entries(secret?.data ?? {})) {
       const name = key.startsWith(prefix) ? key.slice(prefix.length) : "";
       if (name === "" || name.includes(".")) continue;
-      // Files end with a line break, and Secrets are often made from files.
+      // Strip a final newline, which a Secret that was created from a file usually has.
       const value = Buffer.from(data, "base64")
         .toString("utf8")
         .replace(/\r?\n$/, "");
@@ -66,7 +66,7 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
   return { values, secrets: secrets.filter((value) => value !== "") };
 }
 
-/** One `name=value` a line. Fence agents remove spaces around a value, and quotes around all of it. */
+/** Formats a fence agent's stdin. Values with outer spaces or quotes are quoted, or it would strip those. */
 export function formatInput(action: string, values: ReadonlyMap<string, string>): string {
   const lines = [...values].map(([name, value]) => {
     const isKept = value === value.trim() && !/^".*"$/.test(value);

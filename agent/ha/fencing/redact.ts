@@ -25,8 +25,8 @@ function lettersOf(text: string): string {
 }
 
 function formsOf(secret: string): string[] {
-  // In base64, what a text becomes depends on how many bytes are before it. The first and last characters also depend
-  // on its neighbours.
+  // Inside a longer base64 text, a secret has three possible encodings, depending on its byte offset. The first and
+  // last characters are dropped, because they also depend on the adjacent bytes.
   const encoded = [0, 1, 2].map((before) =>
     Buffer.concat([Buffer.alloc(before), Buffer.from(secret)])
       .toString("base64")

@@ -1,4 +1,4 @@
-/** Updates ledger entries from Guests. A Guest from an etcd backup never moves an entry back. Pure. */
+/** Updates the host's on-disk memory of each Guest's run number and mirror. An etcd restore never rolls it back. */
 import {
   type Guest,
   type LedgerEntry,
@@ -41,7 +41,10 @@ export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {
   };
 }
 
-/** The entry as published in the Lease. Of the used release annotations, it lists only those still on the Guest. */
+/**
+ * Trims an entry for publication in the Lease. Annotations that release a guest from its mirror are valid once; of the
+ * used ones (`spent`), only those still on the Guest are listed.
+ */
 export function published({ releases: _, spent = [], ...entry }: LedgerEntry, guest: Guest): LedgerEntry {
   const present = releasesOf(guest).filter((release) => spent.includes(release));
   return { ...entry, ...(present.length > 0 && { spent: present }) };

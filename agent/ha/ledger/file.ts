@@ -1,14 +1,14 @@
-/** The stored form of the ledger. */
+/** Reads and writes the ledger: the file in which a host remembers enough to detect an etcd restore. */
 import { type LedgerEntry, releaseName } from "../../../crds/index.ts";
 import type { Host } from "../../host/index.ts";
 import { count, list, longText, optional, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 
 export interface StoredLedger {
-  /** The highest renewal count seen in this node's Lease; see `RENEWALS_ANNOTATION`. */
+  /** The highest write count seen in this node's Lease. A Lease with a lower count proves an etcd restore. */
   readonly renewals: number;
-  /** The boot in which enough hosts have ruled out an etcd restore. */
+  /** This host's boot id at the time when enough hosts had confirmed that etcd was not restored from a backup. */
   readonly verifiedBootId?: string | undefined;
-  /** The nodes outside the membership when this host last had quorum. Unset until its first verification. */
+  /** The nodes missing from corosync when this host last had quorum. Unset until the first etcd restore check. */
   readonly absent?: readonly string[] | undefined;
   /** One entry per Guest, least recently changed first. */
   readonly guests: readonly LedgerEntry[];
@@ -28,7 +28,10 @@ const LEDGER = new StateFile<StoredLedger>(
   ON_DAMAGE,
 );
 
-/** Release 0.2.0's file of used mirror release annotations. Kept current for a downgrade, and merged after one. */
+/**
+ * The file in which version 0.2.0 tracks the single-use annotations that release a guest from its mirror. It is still
+ * written and read, so that a downgrade and a later upgrade lose nothing.
+ */
 export const SPENT_RELEASES = new StateFile<{
   releases: readonly { uid: string; key: string; value: string; isSpent?: true }[];
 }>(record({ releases: list(record({ uid: text, key: text, value: longText(256 * 1024) })) }), ON_DAMAGE);

@@ -27,16 +27,19 @@ interface LedgerOptions extends Pick<NodeContext, "namespace" | "host" | "clock"
 
 type Verification = Pick<StoredLedger, "verifiedBootId" | "absent">;
 
-/** While nothing changes, the count of renewals is stored this often. */
+/** How often the Lease's renewal count is saved to disk while nothing else changes. */
 const IDLE_MS = 60_000;
 /** How many entries of deleted Guests are kept, because an etcd restore can bring those Guests back. */
 const MOST_DELETED = 1_000;
-/** Size limit of the ledger annotation; an object may have 256 KiB. Omitted entries follow as Guests are repaired. */
+/**
+ * Size limit of the Lease annotation that lists Guests outdated by an etcd restore; Kubernetes allows 256 KiB. Entries
+ * that do not fit are published once the controllers have corrected the first ones.
+ */
 const LONGEST_ANNOTATION = 100_000;
 
 /**
- * This host's memory of the Guests of all nodes, and of its own Lease. The file is written in the background, so a slow
- * or full disk delays no start and no renewal.
+ * This host's on-disk memory of all Guests and of its own Lease, which reveals an etcd restore. The file is written in
+ * the background, so a slow or full disk delays no guest start and no Lease renewal.
  */
 export class Ledger {
   readonly #options: LedgerOptions;
@@ -47,7 +50,10 @@ export class Ledger {
   #list: readonly Guest[] | undefined;
   #published: string | undefined;
   #isChanged = false;
-  /** The renewal count that triggers another save. Only a count from after a change reveals every older backup. */
+  /**
+   * Save again when the Lease's renewal count reaches this. Any etcd backup from before the last change has a lower
+   * count, so its restore is then detected.
+   */
   #countToStore = 0;
   #saved = { renewals: 0, at: -Infinity };
 
@@ -60,7 +66,8 @@ export class Ledger {
     const { host, namespace, caches, log } = this.#options;
     const { guests, ...header } = await readLedger(host, namespace).catch((error: unknown): StoredLedger => {
       log.error(`cannot read the ledger: ${classify(error).message}`);
-      // Assume the worst: each annotation that releases a guest from its mirror is used up, and any host ran alone.
+      // Without the file, assume the worst: each single-use annotation that releases a guest from its mirror has been
+      // used, and any other host may have run guests while this one was off.
       const entries = caches.guests().map((guest) => ({ uid: guest.metadata.uid ?? "", spent: releasesOf(guest) }));
       return { renewals: 0, absent: [], guests: entries };
     });
@@ -98,7 +105,7 @@ export class Ledger {
     this.#changed();
   }
 
-  /** The annotations for the next Lease write: the renewal count, and the entries that are ahead of their Guests. */
+  /** Lease annotations: the next renewal count, and what this host remembers but the Guest objects have lost. */
   annotations(): Record<string, string> {
     this.#enterGuests();
     const ahead = (guest: Guest) =>
@@ -115,12 +122,12 @@ export class Ledger {
     return false;
   }
 
-  /** Whether the guest has had a later run than its status shows. */
+  /** Whether this host remembers a later guest run than the Guest's status shows, as after an etcd restore. */
   knowsLaterRun(guest: Guest): boolean {
     return missingRun(guest, this.#entriesOf(guest)) !== undefined;
   }
 
-  /** Whether the Guest lacks a run or a mirror that this host knows. */
+  /** Whether this host remembers a guest run or a mirror that the Guest object lacks, as after an etcd restore. */
   isAheadOf(guest: Guest): boolean {
     return isBehindLedger(guest, this.#entriesOf(guest));
   }
@@ -130,7 +137,7 @@ export class Ledger {
     for (const { key } of RELEASE_ANNOTATIONS) {
       const value = annotations[key];
       if (value === undefined) continue;
-      // The mirror-ended annotation contains the mirror's id, so it is matched in the entries of all uids.
+      // This annotation's value identifies the mirror, so its earlier use under any Guest uid counts.
       const entries = key === MIRROR_ENDED_ANNOTATION ? [...this.#entries.values()] : this.#entriesOf(guest);
       if (entries.some(({ spent }) => spent?.includes(releaseName(key, value)))) delete annotations[key];
     }
@@ -150,7 +157,8 @@ export class Ledger {
     this.#published = undefined;
     for (const [uid, guest] of this.#guests) {
       if (before.get(uid) === guest) continue;
-      // A guest without volumes has no runs, so only the count of renewals exposes a backup from before its move.
+      // Save the Lease's renewal count after each move. A guest without volumes has no run number, so only that count
+      // reveals the restore of an etcd backup from before the move.
       if (before.get(uid)?.status?.nodeName !== guest.status?.nodeName) this.#changed();
       this.#enter(withRun(this.#entries.get(uid) ?? { uid }, guest));
       for (const entry of this.#entriesOf(guest)) this.#enter(withMirror(entry, guest));
@@ -166,7 +174,7 @@ export class Ledger {
 
   #changed(): void {
     this.#isChanged = true;
-    // Add two, because the next renewal may already be in flight.
+    // Wait for a Lease renewal sent after this change. The next one may already be in flight, so add two.
     this.#countToStore = this.#header.renewals + 2;
   }
 }

@@ -3,10 +3,10 @@ import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Ledger } from "./ledger.ts";
 
-/** What the Lease of another node shows. */
+/** The facts from a node's Lease that help to decide whether etcd was restored from a backup. */
 export interface WitnessReport {
   readonly node: string;
-  /** See `leaseTerm`. */
+  /** Identifies the Lease's current tenure. An admin's confirmation that the host is off must name it. */
   readonly term: string;
   /** The node's agent has renewed its Lease since this agent's own renewals began. */
   readonly isRenewed: boolean;
@@ -25,14 +25,14 @@ interface WitnessesOptions extends Pick<NodeContext, "node" | "clock"> {
 
 /**
  * Rules out an undetected etcd restore. A host that was off may have missed every change that the restore undid. So
- * after each boot or restore, starts wait until hosts with a majority of the votes have compared the objects with their
- * ledgers. A QDevice has no ledger, and does not count.
+ * after each boot or restore, guest starts wait until hosts with a majority of the votes have compared the objects with
+ * what they remember on disk (their ledgers). A QDevice has no ledger, and does not count.
  */
 export class Witnesses {
   readonly #options: WitnessesOptions;
-  /** By node: its `confirm-off` annotation when the wait began. */
+  /** By node: the admin's confirmation that it is off, as it was when the check for an etcd restore began. */
   #confirmations: ReadonlyMap<string, string | undefined> | undefined;
-  /** By node: the last ring that this host shared with it during the wait. */
+  /** By node: the id of the last corosync ring shared with it while an etcd restore was not yet ruled out. */
   readonly #rings = new Map<string, string>();
 
   constructor(options: WitnessesOptions) {
@@ -53,14 +53,14 @@ export class Witnesses {
     else for (const node of members()) this.#rings.set(node, ringId);
   }
 
-  /** Discards the recorded ring ids after an etcd restore, because a restored Lease may report the same one. */
+  /** Discards the recorded corosync ring ids after an etcd restore: an old Lease could match one, and seem current. */
   forget(): void {
     this.#rings.clear();
   }
 
   /**
-   * Requires a new verification after a gap in Lease renewals, which can hide both a backup and its restore. Two-node
-   * clusters are exempt, because they could then start nothing while one agent is down.
+   * Repeats the check for an etcd restore after a gap in Lease renewals, which can hide both a backup and its restore.
+   * Two-node clusters are exempt, because they could then start no guest while one agent is down.
    */
   expire(): void {
     const { caches, ledger } = this.#options;
@@ -68,7 +68,7 @@ export class Witnesses {
       ledger.setVerification(undefined, ledger.verification.absent ?? []);
   }
 
-  /** @returns the nodes that are still awaited. With none, the objects count as verified. */
+  /** Returns the nodes that must still renew their Lease to rule out an etcd restore. With none, records success. */
   verify(testimonies: readonly WitnessReport[]): string[] {
     if (this.isVerified) return [];
     const awaited = this.#awaited(testimonies);
@@ -89,7 +89,10 @@ export class Witnesses {
     return [...new Set([...members, ...mayKnowMore])].filter((node) => !heard.has(node));
   }
 
-  /** Whether an absent host need not report: it left before this one, shared a ring since, or was declared off. */
+  /**
+   * Whether an etcd restore can be ruled out without this node: it went down before this host, has been in a corosync
+   * ring with this host since, or an admin has confirmed it off or overridden quorum.
+   */
   #isExcused({ node: name, term, ringId }: WitnessReport): boolean {
     const { caches, clock, ledger } = this.#options;
     const node = caches.nodes().find(({ metadata }) => metadata.name === name);
@@ -97,7 +100,7 @@ export class Witnesses {
     if (ringId !== undefined && ringId === this.#rings.get(name)) return true;
     if (Date.parse(caches.cluster()?.spec.quorumOverride?.expirationTime ?? "") > clock.wallMs()) return true;
     const said = offConfirmationOf(node);
-    // Accept a new confirmation for any Lease term, because the fence that follows it changes the term.
+    // Accept a new `confirm-off` annotation even if it does not match the Lease: the resulting fence changes that.
     const isNew = this.#confirmations !== undefined && said !== this.#confirmations.get(name);
     return said === term || (said !== undefined && isNew);
   }

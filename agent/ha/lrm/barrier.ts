@@ -3,9 +3,9 @@ import type { Clock } from "../../../lib/clock.ts";
 const LONGEST_WAIT_MS = 50;
 
 /**
- * Lets concurrent starts continue at the same moment, so that they share a renewal or a read of the Leases.
- * @param expected how many to wait for
- * @returns resolves when all of them have called it, or shortly after the first did
+ * Makes concurrent guest starts continue at the same moment, so that they can share API requests.
+ * @param expected how many callers to wait for
+ * @returns a function that resolves when all have called it, or shortly after the first did
  */
 export function barrier(clock: Clock, expected: () => number): () => Promise<void> {
   let waiting: (() => void)[] = [];

@@ -16,7 +16,7 @@ export class BootFile {
     this.#host = host;
   }
 
-  /** Undefined if no agent has fixed the order in this boot. An unreadable file neither starts nor delays a guest. */
+  /** Reads the guests' start order, if this boot has one yet. An unreadable file counts as an empty order. */
   async read(): Promise<BootOrder | undefined> {
     return ORDER.read(this.#host, PATHS.bootOrder).catch(() => NOBODY_LEFT);
   }

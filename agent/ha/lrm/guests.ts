@@ -19,13 +19,13 @@ export type RunningHere = (guest: string) => boolean | "unknown";
 export interface GuestsHere {
   readonly guests: Readonly<Record<string, LrmGuestView>>;
   readonly strays: readonly string[];
-  /** The subset of `strays` for which the CRM has not yet decided on a node. */
+  /** HA guests that run here although the CRM has not yet decided where they belong. */
   readonly undecided: readonly string[];
 }
 
 /**
- * The implicit HAResource of a guest without HA. Without a CRM record it counts as stopped, so `onBoot` works while the
- * controllers are down. Older controllers write no record, and request a start with `migrationUid`.
+ * Builds a stand-in HAResource for a guest without HA. Until the CRM has written a command, it is Stopped, which lets
+ * `spec.onBoot` work without controllers. Older controllers request a start only by `status.migrationUid`.
  */
 export function standingResource(guest: Guest): AnyResource {
   const resource = implicitResource(guest);
@@ -38,7 +38,7 @@ export function standingResource(guest: Guest): AnyResource {
   return { ...resource, status: { ...status, nodeName } };
 }
 
-/** The HAResource of every guest, explicit or implicit. */
+/** One HAResource per guest: the real object, or a stand-in derived from the Guest if it is not under HA. */
 export function commanded(guests: readonly Guest[], resources: readonly HAResource[]): AnyResource[] {
   return resourcesOf({ guests, resources }).map((each) => (each.guest ? standingResource(each.guest) : each));
 }
@@ -49,7 +49,7 @@ export function hasOnBoot({ spec }: Guest): boolean {
 }
 
 /**
- * The guests that belong to this node or move to it, in the form that the LRM step needs.
+ * Collects the command and the local state of each guest that belongs to this node or moves to it.
  * @param unitsHere guests that have a process on this host
  */
 export function guestsHere(
@@ -136,9 +136,8 @@ export function boundHere(
 }
 
 /**
- * Results that this node's agent wrote before it was restarted. Their commands are not carried out again. Earlier
- * versions wrote results without the node. Those do not count: the CRM does not accept them either and waits for an
- * answer.
+ * The command results that this agent wrote before its restart, so that those commands are not repeated. Results from
+ * older versions, which lack `nodeName`, are skipped: the CRM ignores them too, and waits for a new one.
  */
 export function knownResults(node: string, resources: readonly HAResource[]): LrmState["done"] {
   return Object.fromEntries(

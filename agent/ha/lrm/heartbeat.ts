@@ -19,7 +19,6 @@ import type { ReportedMode } from "./step/index.ts";
 
 interface LrmAccess {
   readonly end: Pick<ShutdownEnd, "barred">;
-  /** Runs `effort`, and logs its failure. */
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
   /** Called after a renewal that came later than the Lease's duration. */
   readonly onGap: () => void;
@@ -34,7 +33,7 @@ export class Heartbeat {
   /** The report in the Lease renewal that is in flight, so that it is not sent twice. */
   #pendingReport: string | undefined;
   #membership = "";
-  /** Times of the last changes of the membership report. Several are kept, because not each one is a node's loss. */
+  /** When corosync's membership last changed. Several times are kept, because any of them may be a node's loss. */
   #changedAt: readonly number[] = [];
   /** When each silent corosync peer stopped responding. */
   #silentSince: readonly number[] = [];
@@ -44,26 +43,26 @@ export class Heartbeat {
     this.#lrm = lrm;
   }
 
-  /** Shortens the pause between two rounds when a lost node's fencing will need this host's report sooner. */
+  /** The LRM loop's next sleep. It is shorter when the CRM is about to need a Lease renewal to fence a lost node. */
   pauseMs(usualMs: number): number {
     const ahead = this.#closings(this.#options.clock.elapsedMs()).filter((since) => since < 0);
     return this.#isClosing() ? CLOSING_RENEWAL_MS : Math.ceil(Math.min(usualMs, ...ahead.map((since) => -since)));
   }
 
   /**
-   * Without quorum, a held Lease is renewed only if this boot holds it and the isolation policy is not `Reset`.
-   * Otherwise renewals would prevent the proof that this host, or its earlier boot, is fenced.
+   * Without quorum, a held Lease is renewed only if it was acquired since the last boot and `spec.ha.isolation` is not
+   * `Reset`. Other renewals would keep the CRM from fencing this host.
    */
   #mayRenew({ quorate, isolation }: Observed): boolean {
     return quorate || (isolation !== "Reset" && this.#options.lease.isHeld);
   }
 
-  /** Whether a lost node's fence delay has just elapsed, so that fencing may need only this host's next report. */
+  /** Whether the wait for a lost node's reset has just ended, so that its fence may only need this Lease renewed. */
   #isClosing(): boolean {
     return this.#closings(this.#options.clock.elapsedMs()).some((since) => since >= 0 && since < CLOSING_MS);
   }
 
-  /** Milliseconds since each pending fence or silence delay elapsed. Negative if it has not yet. */
+  /** Milliseconds since each deadline by which a lost node's watchdog must have reset it. Negative before it. */
   #closings(now: number): number[] {
     const { fenceMs, silenceMs } = this.#options.proofDelays();
     return [
@@ -90,8 +89,8 @@ export class Heartbeat {
   }
 
   /**
-   * Renews the Lease if the interval has elapsed or the report has changed. The report is read right before sending.
-   * @param known the inputs of a step without effects, reused for that check if no time has passed
+   * Renews the Lease if the interval has elapsed, or the host state in its annotations has changed.
+   * @param known host state that the caller has read; reused for that comparison if no time has passed
    */
   async renewIfDue(signal: AbortSignal, known?: Observed): Promise<void> {
     const now = this.#options.clock.elapsedMs();
@@ -119,8 +118,8 @@ export class Heartbeat {
   }
 
   /**
-   * Nothing may be awaited between the observation and the write: an older list of guests would withdraw an announced
-   * start.
+   * Writes the host's current state to the Lease. Nothing may be awaited between reading and writing: a stale list of
+   * guests could drop one that is starting here, and so let another node start it too.
    */
   async renew(signal: AbortSignal): Promise<Observed> {
     const inputs = await this.observe();
@@ -135,7 +134,7 @@ export class Heartbeat {
     return inputs;
   }
 
-  /** The parts of the report whose change triggers an immediate renewal. Guests' start times can wait. */
+  /** The Lease content whose change triggers an immediate renewal. Guests' start times are left out: they can wait. */
   #reportOf({ membership, processes, moves }: Observed): string {
     return `${reportWithoutAge(membership)}\n${this.mode}\n${[...processes.keys()].sort()}\n${moves}`;
   }

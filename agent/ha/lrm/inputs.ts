@@ -28,7 +28,7 @@ export interface LrmInputSources {
   readonly membership: Pick<Membership, "hasLeft">;
 }
 
-/** Collects the input of the LRM step from the other parts of the agent. Does no I/O. */
+/** Collects what the LRM decides on: quorum, watchdog, guests and Cluster settings. Does no I/O. */
 export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources): LrmInputs {
   const { corosync, keeper, guests, moves, shutdown, membership } = parts;
   const cluster = caches.cluster();
@@ -51,7 +51,7 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
   return {
     quorate: corosync.quorate(),
     membership: corosync.membership(self?.status?.nodeId ?? 0),
-    // An incoming guest is listed before it has a process, so that a start elsewhere waits for the migration.
+    // The Lease lists a guest that is migrating here before it has a process, so that no other node starts it.
     processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
     ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
     receives: incoming.some(isUnderHa),
@@ -77,8 +77,8 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
 }
 
 /**
- * The effective isolation policy. An armed keeper that ignores the Lease resets a host without quorum, regardless of
- * the Cluster. If the Cluster is deleted or not yet adopted, no node could take over, so the host keeps running.
+ * What this host does without quorum. `Reset` if its armed keeper ignores Lease renewals, whatever the Cluster says.
+ * Without a usable Cluster object no node could take over, so the host keeps running.
  */
 function isolationOf(caches: NodeContext["caches"], { keeper, membership }: LrmInputSources): IsolationPolicy {
   const needsQuorum = keeper.status?.armed === true && keeper.status.leaseMaxAgeMs === undefined;

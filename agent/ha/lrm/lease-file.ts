@@ -11,7 +11,7 @@ const LEASE = new StateFile<LeaseHistory & { readonly bootId: string; readonly l
   },
 );
 
-/** Stores this boot's Lease history in a file that survives an agent restart, but not a reboot. */
+/** Stores the agent's last write to its Lease, in a file that survives an agent restart, but not a reboot. */
 export class LeaseFile {
   readonly #host: Host;
   readonly #lease: string;
@@ -21,7 +21,7 @@ export class LeaseFile {
     this.#lease = `${namespace}/${lease}`;
   }
 
-  /** @returns undefined if this boot has no history of the Lease. @throws QuorateError LeaseFileUnreadable */
+  /** @returns undefined if nothing was stored since the host booted. @throws QuorateError LeaseFileUnreadable */
   async read(bootId: string): Promise<LeaseHistory | undefined> {
     const kept = await LEASE.read(this.#host, PATHS.lease);
     if (kept?.bootId !== bootId || kept.lease !== this.#lease) return undefined;

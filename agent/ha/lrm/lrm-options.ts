@@ -9,15 +9,15 @@ import type { StartBarring } from "./shutdown-end.ts";
 import type { LrmEvent, LrmParameters, LrmState, LrmView, Outcome, ReportedMode } from "./step/index.ts";
 import type { WorkTable } from "./work.ts";
 
-/** The inputs of an LRM step, other than the Lease and running operations. All are read at the same instant. */
+/** What the LRM decides on, apart from the Lease and running operations. All of it is read at the same instant. */
 export interface LrmInputs {
   /** This host's corosync has recently reported quorum. */
   readonly quorate: boolean;
-  /** The membership report for the Lease. */
+  /** The corosync membership, serialized for the Lease's annotation. */
   readonly membership: string;
   /** Every guest of this cluster that has, or may have, a process on this host. */
   readonly processes: RunningGuests;
-  /** The report of live migrations for the Lease. Absent: this host takes part in none. */
+  /** The state of this host's live migrations, serialized for the Lease's annotation. */
   readonly moves?: string;
   readonly receives?: boolean;
   /** The controllers are reconciling the objects with the hosts after an etcd restore. No operation may start. */
@@ -32,9 +32,8 @@ export interface LrmInputs {
   readonly undecided?: LrmView["undecided"];
   readonly disarmed: boolean;
   readonly maintenance: boolean;
-  /** This host has left its cluster. */
   readonly hasLeft?: boolean;
-  /** What this host does without quorum. Also `Reset` if its keeper does not accept Lease renewals in its place. */
+  /** What this host does without quorum. Always `Reset` if its keeper pets the watchdog only with quorum. */
   readonly isolation: IsolationPolicy;
   readonly shutdown?: LrmView["shutdown"];
 }
@@ -45,12 +44,12 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
   readonly bootOrder: Pick<BootFile, "read" | "keep">;
   readonly startBar?: StartBarring;
   readonly observe: () => Promise<LrmInputs>;
-  /** Reads all objects of guests with quorum, so that `observe` is up to date. */
+  /** Reloads the guests' cached objects from the API server, so that the LRM does not act on stale ones. */
   readonly relist: () => Promise<void>;
-  /** Whether the agent may resume after an etcd restore. Called once a round while its Lease reports the restore. */
+  /** Whether the agent may resume after the etcd restore that it detected at `since`. Polled until it may. */
   readonly mayResume: (since: string) => Promise<boolean>;
   /**
-   * Whether the other hosts have quorum without this one. Called once a round while this host has no quorum.
+   * Whether the other hosts have quorum without this one. Polled while this host has no quorum.
    * @param isNewLoss whether this host had quorum since the last call
    */
   readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
@@ -62,7 +61,6 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
     expire(why: string): Promise<unknown>;
     renewing(renew: () => Promise<boolean>): Promise<void>;
   };
-  /** Writes the result of a command. */
   readonly report: (guest: string, result: CommandResult) => Promise<void>;
   readonly onMode: (mode: ReportedMode, epoch: number | undefined) => void;
   readonly onEvent: (event: LrmEvent, type: EventInput["type"]) => void;
@@ -70,9 +68,9 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
   readonly renewIntervalMs: number;
   /** How long the agent may act after sending a renewal. At most the Lease duration that fencing assumes. */
   readonly leaseMs: () => number;
-  /** The delays after which the majority's reports prove a lost node fenced. Undefined until they are known. */
+  /** How long a lost node must be out of corosync, or silent on its links, to count as reset. Unset if unknown. */
   readonly proofDelays: () => { readonly fenceMs: number | undefined; readonly silenceMs: number | undefined };
-  /** Results that earlier runs of this agent have written: guest -> uid and outcome. */
+  /** By guest: the command result that this agent wrote before it restarted. */
   readonly knownResults: LrmState["done"];
 }
 
@@ -86,5 +84,4 @@ export interface CommandResult {
   readonly message?: string;
 }
 
-/** The inputs, and when they were read. */
 export type Observed = LrmInputs & { readonly observedAt: number };

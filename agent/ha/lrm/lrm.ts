@@ -9,13 +9,13 @@ const ROUND_MS = 1_000;
 const ISOLATED_ROUND_MS = 500;
 /** A constant abort reason, which avoids creating an error with a stack trace at each wake-up. */
 const WOKEN = "woken";
-/** Maximum steps per round. Several are needed to acquire the Lease, arm and start without a pause. */
+/** Limit on `lrmStep` calls without a sleep. Acquiring the Lease, arming and starting a guest take several. */
 const STEPS_A_ROUND = 8;
 const RESULTS_AT_ONCE = 4;
 
 /**
- * The shell around `lrmStep`. It gathers the input, makes the step and carries out its effects. While that changes
- * anything, it steps again at once. If an effect fails, the next round sees the real state and repeats it.
+ * The LRM's main loop: reads the host's state, calls the pure `lrmStep`, and executes the effects that it returns. A
+ * failed effect is retried, because the next iteration sees the unchanged state and requests it again.
  */
 export class Lrm {
   readonly #options: LrmOptions;
@@ -24,10 +24,10 @@ export class Lrm {
   #poked = false;
   #lastRound = Number.NEGATIVE_INFINITY;
   readonly #unreported = new Map<string, CommandResult>();
-  /** The epoch of the Lease for which the guests have been read with quorum, and the read that is under way. */
+  /** The Lease's `leaseTransitions` when the caches were last reloaded. Each acquisition requires a new reload. */
   #listedEpoch: number | undefined;
   #listing: Promise<void> | undefined;
-  /** This host had no quorum in the last round, so only Lease renewals prevent its reset. */
+  /** This host had no quorum at the last check, so only Lease renewals prevent its reset. */
   #isIsolated = false;
   #hadQuorum = false;
   readonly #end: ShutdownEnd;
@@ -39,7 +39,7 @@ export class Lrm {
     const { clock, startBar } = options;
     const attempt = this.#attempt.bind(this);
     this.#end = new ShutdownEnd({ clock, startBar, attempt });
-    // etcd may have been restored during a gap in renewals, so relist as after acquiring the Lease.
+    // etcd may have been restored during a gap in Lease renewals, so the caches must be reloaded.
     const onGap = () => {
       this.#listedEpoch = undefined;
     };
@@ -56,7 +56,7 @@ export class Lrm {
   }
 
   /**
-   * Renews the Lease immediately with the current report.
+   * Renews the Lease immediately, publishing the current list of this host's guests.
    * @throws QuorateError LeaseNotHeld, or the write's error. The caller must then not proceed.
    */
   async renewLeaseNow(signal: AbortSignal): Promise<void> {
@@ -66,13 +66,13 @@ export class Lrm {
       throw new QuorateError("LeaseNotHeld", `the Lease of ${node} is no longer held by its agent`);
   }
 
-  /** Starts the next round immediately. */
+  /** Wakes the LRM's loop immediately. */
   poke(): void {
     this.#poked = true;
     this.#wake?.();
   }
 
-  /** Runs until the signal aborts. Guests run on afterwards. */
+  /** Runs the LRM until the signal aborts. Guests keep running afterwards. */
   async run(signal: AbortSignal): Promise<void> {
     const boot = await this.#options.bootOrder.read();
     if (boot !== undefined) this.#state = { ...this.#state, boot };
@@ -164,7 +164,7 @@ export class Lrm {
 
   /**
    * Whether the Lease was renewed recently enough to act. If it is missing or has another holder, the time of the last
-   * read counts instead, so that the step can react to its loss.
+   * read counts instead, so that the LRM can react to its loss.
    */
   #observationIsFresh(now: number): boolean {
     const { holder, renewedAt, readAt } = this.#options.lease.observation;
@@ -181,7 +181,7 @@ export class Lrm {
     });
   }
 
-  /** Kills duplicate guest processes or, after an etcd restore, tries to resume. Runs before each round's step. */
+  /** Kills local guests that also run on another node. After an etcd restore, tries to reacquire the Lease instead. */
   async #heal(inputs: Observed, signal: AbortSignal): Promise<void> {
     const { lease, endStrays, mayResume } = this.#options;
     const { wentBackSince, lost } = lease.observation;
@@ -214,7 +214,7 @@ export class Lrm {
     return this.#state.epoch !== undefined && this.#listedEpoch === this.#state.epoch;
   }
 
-  /** Relists the objects once per Lease epoch: guests may have moved to other nodes before the Lease was acquired. */
+  /** Reloads the caches once after each acquisition of the Lease: guests may have moved away before it. */
   #listOnce({ storeWentBack }: Observed): void {
     const { epoch } = this.#state;
     // After an etcd restore, relist only when the controllers have finished their corrections.
@@ -344,7 +344,7 @@ export class Lrm {
     }
   }
 
-  /** A result that can't be written now is kept and written later, because the step reports it only once. */
+  /** Writes pending command results. A failed write stays queued, because `lrmStep` emits each result only once. */
   async #reportResults(): Promise<void> {
     const write = ([guest, result]: [string, CommandResult]) =>
       this.#attempt(`report the result of "${guest}"`, async () => {

@@ -30,15 +30,14 @@ import { judgeLease, type LeaseHistory, type LeaseSeen, type LeaseVerdict } from
 
 /** The content of a heartbeat: the membership of this host's corosync, and the mode of the LRM. */
 export interface Beat {
-  /** Called right before the write, so that the ages in the report are right at that moment. */
+  /** Builds the Lease's annotations. Called right before the write, because they contain ages in milliseconds. */
   readonly annotations: () => Record<string, string>;
   /**
-   * Send the beat only while nobody holds the Lease. A host without quorum must not renew a Lease that it (or its
-   * earlier boot) holds: the others must be able to prove that it is gone. A host that has not joined yet holds none,
-   * and may report.
+   * Write only if the Lease has no holder. Set without quorum, when renewing a held Lease would keep the CRM from
+   * fencing this host. A host that has not joined yet can still publish its state this way.
    */
   readonly onlyIfFree?: boolean;
-  /** The guests that cannot start on this host without its agent; see `VACATED_ANNOTATION`. */
+  /** Guests that were stopped for a host shutdown and cannot start here without the agent, so they may fail over. */
   readonly vacated?: readonly string[] | undefined;
 }
 
@@ -48,13 +47,13 @@ export interface NodeLeaseOptions extends Pick<NodeContext, "node" | "namespace"
   readonly bootId: string;
   readonly leaseSeconds: number;
   /**
-   * For this long after a renewal was sent, a deleted Lease is recreated with the same epoch. It is the longest Lease
-   * duration of any node, which is safe because the CRM takes an armed host's Lease only after its reset.
+   * For this long after a renewal, the agent recreates a deleted Lease as still held, with the same `leaseTransitions`.
+   * That is safe, because the CRM takes an armed host's Lease only after its reset.
    */
   readonly renewalGoodMs: () => number;
   /** The host's persistent record, which reveals an etcd restore even after a reboot. */
   readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
-  /** Stores this boot's Lease history on the host. */
+  /** Stores the last Lease write on the host, so that a restarted agent can detect a fence or an etcd restore. */
   readonly file: {
     read(bootId: string): Promise<LeaseHistory | undefined>;
     write(bootId: string, past: LeaseHistory): Promise<void>;
@@ -65,9 +64,9 @@ export interface NodeLeaseOptions extends Pick<NodeContext, "node" | "namespace"
 export interface LeaseObservation {
   readonly holder: "self" | "crm" | "other" | "none" | "missing";
   readonly epoch: number;
-  /** How the Lease compares with what this boot remembers. */
+  /** Whether the Lease is unchanged, missing, taken or rolled back, compared with this host's last write. */
   readonly word: LeaseVerdict;
-  /** Set if this boot has lost the Lease permanently: the reason. */
+  /** Why the host counts as fenced, if it does. It cannot hold the Lease again until it reboots. */
   readonly lost?: string;
   /** When this agent detected an etcd restore (RFC 3339). */
   readonly wentBackSince?: string;
@@ -78,11 +77,11 @@ export interface LeaseObservation {
 }
 
 /**
- * The agent's side of the node's Lease, which is a heartbeat with a membership report and, while held, a lock. A
- * heartbeat never changes the holder. Writes are serialized, and each is a compare-and-swap.
+ * The agent's side of the node's Lease, which is a heartbeat and, while held, a lock. A heartbeat never changes the
+ * holder. Writes are serialized, and each is a compare-and-swap.
  *
- * The Lease counts as acquired only once its epoch is stored on the host. From that history, even a restarted agent
- * detects that its boot was fenced, or that etcd was restored.
+ * The Lease counts as acquired only once its epoch (`leaseTransitions`) is stored on the host. From that file, even a
+ * restarted agent detects that the host was fenced, or that etcd was restored.
  */
 export class NodeLease {
   readonly #options: NodeLeaseOptions;
@@ -90,7 +89,7 @@ export class NodeLease {
   #lease: Lease | undefined;
   #renewedAt: number | undefined;
   #readAt: number | undefined;
-  /** This boot held the Lease when it last existed. */
+  /** Whether this host was the holder when the Lease was last seen. Used to recreate a deleted Lease. */
   #held = false;
   #past: LeaseHistory | undefined;
   #isPastRead = false;
@@ -116,32 +115,31 @@ export class NodeLease {
     if (lease === undefined) return { holder: "missing", epoch: 0, word, ...past, ...seen };
     const { holder } = this.#facts(lease);
     const epoch = leaseEpoch(lease);
-    // The Lease counts as held only when the host has stored it.
+    // The Lease counts as held only once its `leaseTransitions` is in the host's file, for a restarted agent to check.
     const isKept = holder !== "self" || epoch === this.#past?.epoch;
     return { holder: holder === "earlier" || !isKept ? "none" : holder, epoch, word, ...past, ...seen };
   }
 
-  /** Whether this boot holds the Lease under the epoch that it acquired, with no etcd restore pending. */
+  /** Whether this host has held the Lease without interruption since acquiring it, with no etcd restore pending. */
   get isHeld(): boolean {
     const { holder, word, lost, wentBackSince } = this.observation;
     return holder === "self" && word === "known" && lost === undefined && wentBackSince === undefined;
   }
 
-  /** Whether the Lease has `VACATED_ANNOTATION`, or has not been read yet. */
+  /** Whether the Lease may still promise the CRM that guests stopped by a shutdown cannot start here. */
   get mayBeVacated(): boolean {
     return this.#readAt === undefined || parseVacated(this.#lease?.metadata.annotations) !== undefined;
   }
 
-  /** The holder and the lowest epoch and beat that a read of the Lease must show, if it is as this agent left it. */
+  /** This agent's last write to the Lease. A read that shows a lower `epoch` or `beat` reveals an etcd restore. */
   get own(): { holder: string; epoch: number; bootId: string; beat: number } {
     const { epoch = 0, beat = 0 } = this.#past ?? {};
     return { holder: this.#holder, epoch, bootId: this.#options.bootId, beat };
   }
 
   /**
-   * Writes a heartbeat with the report. Creates a missing Lease without a holder. If somebody deleted it while this
-   * agent held it, it is held as before (see `renewalGoodMs`). A Lease that the CRM holds is only read. The CRM gives
-   * it back itself.
+   * Renews the Lease without changing its holder. A missing Lease is recreated: as held if this agent held and renewed
+   * it recently, otherwise as free. A Lease that the CRM has taken is only read, until the CRM frees it.
    */
   beat(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {
@@ -160,15 +158,16 @@ export class NodeLease {
           `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
         );
       }
-      // A rebooted host keeps its vacated annotation until it has quorum, because its agent may fail before then.
+      // After a reboot, keep publishing which guests the shutdown blocked from starting here, until the host has
+      // quorum. The CRM can then still recover them if this agent fails first.
       const stays = beat.onlyIfFree === true ? parseVacated(lease.metadata.annotations) : undefined;
       return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat, stays) }, call);
     }, signal);
   }
 
   /**
-   * Makes this boot the holder, with a new epoch, if the Lease is free or held by an earlier boot of this host. Refuses
-   * if this boot has lost it permanently, during an etcd restore, or if it was taken while guests may still run here.
+   * Takes the Lease if it is free, or this host held it before a reboot. Refuses if the host counts as fenced, after an
+   * unresolved etcd restore, or if the Lease was taken from it while guests may still run here.
    * @returns whether the Lease is held
    */
   async acquire(beat: Beat & { readonly guestsMayRun: boolean }, signal?: AbortSignal): Promise<boolean> {
@@ -188,8 +187,8 @@ export class NodeLease {
   }
 
   /**
-   * Reacquires the Lease after an etcd restore, with an epoch above any that this boot has seen. Does nothing while the
-   * CRM holds the Lease, or if this boot has lost it permanently.
+   * Reacquires the Lease after an etcd restore, with a higher `leaseTransitions` than this host held before. Does
+   * nothing while the CRM holds the Lease, or the host counts as fenced.
    * @returns whether the Lease is held
    */
   async resume(beat: Beat, signal?: AbortSignal): Promise<boolean> {
@@ -211,8 +210,8 @@ export class NodeLease {
   }
 
   /**
-   * Records that this boot may never hold the Lease again, because it was taken while guests may have run here.
-   * @throws if the record cannot be written
+   * Records that the host must not hold the Lease until it reboots, because it was fenced while guests may have run.
+   * @throws if the file cannot be written
    */
   async lose(why: string): Promise<void> {
     await this.#exclusive(async () => {
@@ -222,7 +221,7 @@ export class NodeLease {
     });
   }
 
-  /** Releases the Lease as a lock. It remains as a heartbeat. Does nothing when it is not held here. */
+  /** Clears the Lease's holder, if that is this host. The free Lease still serves as a heartbeat. */
   release(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {
       if (lease === undefined || leaseHolder(lease) !== this.#holder) return lease;
@@ -271,7 +270,6 @@ export class NodeLease {
     return { holder, epoch: leaseEpoch(lease), ...own };
   }
 
-  /** The annotations that every write contains. */
   #annotationsFor(beat: Beat, staysVacated?: readonly string[]): Record<string, string> {
     const { bootId, clock } = this.#options;
     const now = formatBeat({ bootId, milliseconds: clock.elapsedMs() });
@@ -295,7 +293,7 @@ export class NodeLease {
     };
   }
 
-  /** An epoch above all that this boot has held. */
+  /** A `leaseTransitions` value above all that this host has held since it booted. */
   get #nextEpoch(): number {
     return (this.#past?.epoch ?? 0) + 1;
   }
@@ -311,7 +309,7 @@ export class NodeLease {
     this.#past = past;
   }
 
-  /** Remembers an accepted write. The epoch is remembered only when this boot holds the Lease. */
+  /** Stores an accepted Lease write on the host: its timestamp and, if this host holds it, its `leaseTransitions`. */
   async #wrote(before: Lease | undefined, after: Lease): Promise<void> {
     const { epoch: known = 0, beat: last = 0, lost } = this.#past ?? {};
     const isOurs = before === undefined || leaseHolder(after) === this.#holder;
@@ -319,7 +317,7 @@ export class NodeLease {
     const beat = Math.max(last, this.#facts(after).beat ?? 0);
     if (this.#past === undefined && !isOurs) return;
     const past = { epoch, beat, ...(lost === undefined ? {} : { lost }) };
-    // If the host cannot store a beat, it is enough to remember it here. An acquired Lease must be stored on the host.
+    // A plain renewal counts even if the file write below fails. An acquisition counts only once it is in the file.
     if (epoch === known && this.#past !== undefined) this.#past = past;
     await this.#keep(past);
   }

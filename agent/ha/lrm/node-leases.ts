@@ -16,11 +16,11 @@ import type { WitnessReport } from "../ledger/index.ts";
 import type { LeaseFact } from "./step/index.ts";
 
 export interface NodeLeaseFact extends LeaseFact, Omit<WitnessReport, "isRenewed"> {
-  /** The ledger entries that the host publishes in its Lease; see `LEDGER_ANNOTATION`. */
+  /** Guest runs and mirrors that the host remembers but the Guest objects lack, as after an etcd restore. */
   readonly entries: readonly LedgerEntry[];
 }
 
-/** The Leases of all nodes of the cluster, read with quorum. @throws ApiError */
+/** Reads the Leases of all nodes from the API server, bypassing the cache. @throws ApiError */
 export async function readNodeLeases(
   client: Pick<KubeApi, "list">,
   namespace: string,

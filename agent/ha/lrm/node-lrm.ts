@@ -40,7 +40,6 @@ export interface NodeLrmOptions
   readonly observe: () => LrmInputs;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
-  /** Whether this host's corosync responds. */
   readonly corosyncAnswers: () => boolean;
   readonly onMode: (mode: ReportedMode, epoch: number | undefined) => void;
 }
@@ -51,10 +50,7 @@ export class NodeLrm {
   readonly #work: WorkTable;
   readonly #shutdowns: SelfShutdowns;
   readonly #strays: StraySupervisor;
-  /**
-   * The checks and announcements around each start. A start is announced in the Lease and in the Guest, and decided on
-   * fresh reads.
-   */
+  /** Prevents double starts: publishes each guest start in the Lease and the Guest, and checks it by fresh reads. */
   readonly permit: StartPermit;
   readonly #lease: NodeLease;
   readonly #gate: StartGate;
@@ -62,7 +58,7 @@ export class NodeLrm {
   readonly #options: NodeLrmOptions;
   #last: LrmInputs | undefined;
 
-  /** Call this when the caches are filled: earlier results are read from them. */
+  /** The caches must be synced first: the command results from before an agent restart are read from them. */
   constructor(context: ContextOf<NodeLrmOptions>, collaborators: Collaborators<NodeLrmOptions>) {
     const options = { ...context, ...collaborators };
     const { client, clock, node, namespace, log, caches, keeper, guests, moves, observe, onMode } = options;
@@ -70,7 +66,7 @@ export class NodeLrm {
     this.#shutdowns = new SelfShutdowns(options.host, node);
     this.#work = new WorkTable(new GuestOperations(options, this.#shutdowns), clock, log, (hasStarted) => {
       const poke = () => this.poke();
-      // A start has queried the host already.
+      // Wake the LRM at once after a successful start, which has already refreshed the list of running guests.
       if (hasStarted) poke();
       else void guests.observe().then(poke, poke);
     });
@@ -131,7 +127,7 @@ export class NodeLrm {
     });
   }
 
-  /** Records the inputs synchronously, because the LRM needs them all from the same instant. */
+  /** Remembers the LRM's latest inputs and passes them on. Awaits nothing, so that they cannot become stale. */
   #observed(around: LrmInputs): LrmInputs {
     this.#last = around;
     void this.#shutdowns.observe(around.guests);
@@ -141,7 +137,7 @@ export class NodeLrm {
   #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {
     // A single start proceeds at once. Two suggest that more follow, so they wait to share API requests.
     const gather = barrier(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
-    // The signals of all starts abort together, when the agent stops.
+    // Concurrent guest starts can share one renewal and its signal: all their signals abort when the agent stops.
     const renew = sharedCall((signal: AbortSignal) => this.#lrm.renewLeaseNow(signal));
     return {
       confirm: (...asked) => gather().then(() => gate.confirm(...asked)),
@@ -167,12 +163,11 @@ export class NodeLrm {
     if (isActive) await this.#gate.verify();
   }
 
-  /** See `Lrm.renewLeaseNow`. */
   renewLeaseNow(signal: AbortSignal): Promise<void> {
     return this.#lrm.renewLeaseNow(signal);
   }
 
-  /** Starts a round immediately, unless `guest`, whose objects changed, concerns only other nodes. */
+  /** Wakes the LRM's loop, unless `guest`, whose objects changed, concerns only other nodes. */
   poke(guest?: string): void {
     if (guest === undefined || this.#concerns(guest)) this.#lrm.poke();
   }
@@ -185,10 +180,7 @@ export class NodeLrm {
     return wasHere || [nodeName, targetNodeName, caches.guest(guest)?.status?.nodeName].includes(node);
   }
 
-  /**
-   * When the newest successful renewal of the node's Lease was sent, on the clock's elapsedMs. Undefined while it is
-   * not held.
-   */
+  /** When the last successful Lease renewal was sent, on the monotonic clock. Undefined while it is not held. */
   get renewedAt(): number | undefined {
     const { holder, renewedAt } = this.#lease.observation;
     return holder === "self" ? renewedAt : undefined;
@@ -199,7 +191,7 @@ export class NodeLrm {
     return this.#lrm.exited;
   }
 
-  /** Runs until the signal aborts. Guests run on afterwards. */
+  /** Runs the LRM until the signal aborts. Guests keep running afterwards. */
   async run(signal: AbortSignal): Promise<void> {
     await this.#shutdowns.load();
     await this.#lrm.run(signal);
@@ -218,7 +210,7 @@ function parametersOf(cluster: Cluster | undefined): LrmParameters {
   return { ...DEFAULT_LRM_PARAMETERS, maxWorkers: ha.maxWorkers, maxMoves: migration.maxParallel };
 }
 
-/** Blocks starts of service guests only: no other guest has a unit that could start without the agent. */
+/** Keeps systemd from starting service guests after a host shutdown. Other guests never start without the agent. */
 function startBar({ host, caches }: NodeLrmOptions): NonNullable<LrmOptions["startBar"]> {
   const bar = new StartBar(host);
   const unitsOf = (names: readonly string[]) => names.flatMap((name) => caches.guest(name)?.spec.service?.unit ?? []);
@@ -272,10 +264,7 @@ function storeReturn(
   });
 }
 
-/**
- * Writes the result of a command. It names the uid of the object, so that a newer object of the same name does not get
- * it.
- */
+/** Writes a command's result to the HAResource or Guest. The write is tied to its uid, in case it was recreated. */
 async function writeResult(
   { client, clock, node, caches }: NodeLrmOptions,
   guest: string,

@@ -1,4 +1,4 @@
-/** Connects the LRM's work with the owner of the guests, and with live migration. */
+/** Executes the LRM's starts, stops and moves of guests, including live migrations. */
 import { type ChosenData, GUEST_SHUT_DOWN, isOnDemand, resultMessage } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeCaches } from "../../caches.ts";
@@ -18,7 +18,7 @@ export interface OperationsParts {
 
 /**
  * The LRM's operations on the guests of this host. Each one resolves when its result has been checked. No guest is
- * started or moved while its live migration is unsettled here.
+ * started or moved while the outcome of its last live migration is still open.
  */
 export class GuestOperations {
   readonly #parts: OperationsParts;
@@ -29,16 +29,16 @@ export class GuestOperations {
     this.#shutdowns = shutdowns;
   }
 
-  /** See `GuestOwner.start`. */
   async start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
     const { owner, moves, guests } = this.#parts;
     moves.requireStartable(guest);
-    // A move that is cancelled ends with a command to start.
+    // Cancelling a move issues a start command. That must not restart a guest that shut itself down meanwhile, unless
+    // HA or its run strategy keeps it running.
     const staysOff = this.#runsOnDemand(guest) && (await this.#hasShutDown(guest));
     this.#shutdowns.forget(guest);
     if (staysOff) throw shutDown(guest);
     await owner.start(guest, uid, signal, chosen);
-    // If this fails, the periodic report publishes the state.
+    // Publish the Guest's status at once. If that fails, the periodic status update does it.
     await guests.reportNow(guest).catch(() => undefined);
   }
 

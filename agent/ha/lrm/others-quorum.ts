@@ -24,7 +24,7 @@ export class OthersQuorum {
     this.#options = options;
   }
 
-  /** @param isNewLoss this host had quorum since the last call, so the waits restart. @throws ApiError */
+  /** @param isNewLoss this host had quorum since the last call, so earlier reads are discarded. @throws ApiError */
   async continuesWithoutThisHost(isNewLoss: boolean): Promise<boolean> {
     const { client, namespace, node, clock, answers } = this.#options;
     const { items } = await client.list(LEASES, { namespace });

@@ -5,14 +5,14 @@ import type { LrmGuestView } from "./step/index.ts";
 /** `Ran`: the guest was seen running. `Moving`: it ran when its move was ordered. `Stopped`: the move stopped it. */
 type Phase = "Ran" | "Moving" | "Stopped";
 
-/** Without the file, a guest in a move is started again. */
+/** Tracks moving guests across agent restarts. If it is lost, a guest that shut itself down is started again. */
 export const FILE = new StateFile<{ name: string; phase: Phase }[]>(list(record({ name: text, phase: text })), {
   use: [],
 });
 
 /**
- * Distinguishes a guest that shut itself down during a move from one that the move stopped. An on-demand guest is
- * restarted only in the second case. The phases are stored, because the agent may restart during a move.
+ * Distinguishes a guest that shut itself down during a move from one that the move stopped. The former stays off,
+ * unless HA or its run strategy keeps it running. The state is stored, because the agent may restart during a move.
  */
 export class SelfShutdowns {
   readonly #host: Host;
@@ -57,7 +57,7 @@ export class SelfShutdowns {
     this.#phases.delete(guest);
   }
 
-  /** A failed write is repeated at the next observation, and holds up no move. */
+  /** Saves the state of the moving guests. A failed write does not fail a move: the next call retries it. */
   async #store(): Promise<void> {
     const moves = [...this.#phases].flatMap(([name, phase]) => (phase === "Ran" ? [] : { name, phase }));
     if (JSON.stringify(moves) === this.#stored) return;

@@ -1,7 +1,4 @@
-/**
- * The last effects of a shutdown. The step asks for them only once, when no guest is left, so they are repeated here
- * until they succeed.
- */
+/** Retries the last actions of a shutdown, such as disarming and releasing the Lease: `lrmStep` emits them once. */
 import type { Clock } from "../../../lib/clock.ts";
 
 type FinalAction = "disarmWatchdog" | "releaseLease" | "vacate";
@@ -16,7 +13,6 @@ export interface StartBarring {
 export interface ShutdownEndOptions {
   readonly clock: Clock;
   readonly startBar: StartBarring | undefined;
-  /** Runs `effort`. If it throws, logs the error and returns false. */
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
 }
 
@@ -24,7 +20,7 @@ export interface ShutdownEndOptions {
 interface ShutdownActions {
   readonly disarm: () => Promise<unknown>;
   readonly release: () => Promise<unknown>;
-  /** Writes a heartbeat, with `barred`, into the free Lease. */
+  /** Publishes in the released Lease which guests cannot start on this host without its agent. */
   readonly beat: () => Promise<void>;
   readonly guestsUnderHa: readonly string[];
 }
@@ -42,7 +38,7 @@ export class ShutdownEnd {
     this.#options = options;
   }
 
-  /** Whether `lrmStep` has returned its `exit` effect. */
+  /** Whether the LRM has decided to exit, so that only the final actions, such as releasing the Lease, remain. */
   get hasBegun(): boolean {
     return this.#exitedAt !== undefined;
   }
@@ -82,7 +78,10 @@ export class ShutdownEnd {
     });
   }
 
-  /** Lets the CRM recover the guests if this host returns without an agent. */
+  /**
+   * Blocks the HA guests from starting here, and says so in the Lease. The CRM can then recover them elsewhere, even if
+   * this host boots again without an agent.
+   */
   async #vacate({ beat, guestsUnderHa }: ShutdownActions): Promise<void> {
     await this.#options.attempt("report that this host is vacated", async () => {
       await this.#options.startBar?.set(guestsUnderHa);

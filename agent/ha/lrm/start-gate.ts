@@ -30,14 +30,14 @@ export interface StartGateOptions extends Pick<NodeContext, "node" | "namespace"
   readonly witnesses: Pick<Witnesses, "expire" | "forget" | "isVerified" | "verify">;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
-  /** The Lease duration: how long a renewal keeps the watchdog of a host outside the membership petted. */
+  /** The Lease duration: how long a host without quorum can keep petting its watchdog after one renewal. */
   readonly leaseMs: () => number;
 }
 
-/** How long a start waits for each member to renew its Lease. After that, only the check by `Witnesses` applies. */
+/** After this agent begins renewing its Lease, guest starts wait this long at most for all members to renew too. */
 const HEARD_WITHIN_MS = 30_000;
 
-/** Authorizes starts from quorum reads, because the caches may predate a fence or an etcd restore. */
+/** Authorizes each guest start by uncached API reads, because the caches may predate a fence or an etcd restore. */
 export class StartGate {
   readonly #options: StartGateOptions;
   /** Every Lease's heartbeat when this agent's renewals began or resumed: the baseline for detecting renewals. */
@@ -51,8 +51,8 @@ export class StartGate {
   }
 
   /**
-   * Call this when this agent's renewals begin, or begin again after a gap. From then on, another node's Lease counts
-   * only after its next renewal. @throws ApiError
+   * Records all Leases when this agent's renewals begin, or resume after a gap. Another node's Lease is trusted only
+   * once it has changed since, because it could come from an etcd backup. @throws ApiError
    */
   async begin(): Promise<void> {
     const { client, namespace, witnesses } = this.#options;
@@ -61,7 +61,10 @@ export class StartGate {
     this.#note(await readNodeLeases(client, namespace));
   }
 
-  /** Rules out an etcd restore in advance, so that a failover need not wait for the lost host. @throws ApiError */
+  /**
+   * Checks the other hosts' Leases to rule out an etcd restore. Done ahead of any guest start, because at a failover
+   * the check could have to wait for the lost host. @throws ApiError
+   */
   async verify(): Promise<void> {
     const beats = this.#began?.beats;
     if (beats === undefined || this.#options.witnesses.isVerified) return;
@@ -69,15 +72,15 @@ export class StartGate {
     if (this.#options.lease.isHeld) this.#awaitedWitnesses(leases, beats);
   }
 
-  /** Discards the baseline after an etcd restore, because a restored Lease would look like a renewed one. */
+  /** Discards the recorded Lease heartbeats after an etcd restore: a restored Lease differs, and would seem renewed. */
   forget(): void {
     this.#options.witnesses.forget();
     this.#began = undefined;
   }
 
-  /** The hosts that must still report to rule out an etcd restore. @param beats the baseline from before the read */
+  /** The hosts that must still renew their Lease to rule out an etcd restore. @param beats their earlier heartbeats */
   #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
-    // The read may have outlasted a gap in renewals.
+    // If the recorded heartbeats were reset while the Leases were being read, no Lease counts as renewed.
     const noted = beats === this.#began?.beats ? beats : undefined;
     return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, noted) })));
   }
@@ -103,12 +106,12 @@ export class StartGate {
   }
 
   /**
-   * Reads with quorum everything that a start of this guest depends on.
-   * @param command uid of the command that asks for it
-   * @param before the Guest that an earlier call in the same start returned. It must still be the same one.
+   * Checks that the guest may start here, by uncached reads of the Leases, the Guest and its HAResource.
+   * @param command uid of the command that requests the start
+   * @param before the Guest that an earlier call in the same start returned; the start is refused if it has changed
    * @param assumed replaces the read of the Guest. The caller must then prove it current by a compare-and-swap.
-   * @returns the Guest as it is
-   * @throws StartRefused with a reason of `mayStart`, or PresentUnknown when it could not be read; WrongData
+   * @returns the current Guest
+   * @throws StartRefused with a reason of `mayStart`, or PresentUnknown if a read failed; WrongData
    */
   async confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest> {
     const { client, namespace, node, lease } = this.#options;
@@ -145,7 +148,7 @@ export class StartGate {
     return object as Guest;
   }
 
-  /** @throws StartRefused if the Guest is from a backup, or too few hosts have ruled that out */
+  /** @throws StartRefused if the Guest object comes from an etcd backup, or too few hosts have ruled that out */
   #askLedgers(guest: Guest, leases: readonly NodeLeaseFact[], awaited: readonly string[]): void {
     const { namespace, ledger } = this.#options;
     const { name } = guest.metadata;
@@ -159,7 +162,7 @@ export class StartGate {
     }
   }
 
-  /** @throws QuorateError WrongData if the host with the newest data has returned while this start waited */
+  /** Cancels a delayed start from an older copy if the guest's last node is back. @throws QuorateError WrongData */
   #reconsiderCopy({ metadata: { name }, status }: Guest, command: string, leases: readonly LeaseFact[]): void {
     const { node, clock, members } = this.#options;
     const [early, lastOn = node] = [this.#early.get(name), status?.lastNodeName];
@@ -179,7 +182,7 @@ export class StartGate {
       client.get(GUEST_MIRRORS, { namespace, name }),
       client.list(CLUSTERS, { namespace }),
     ]).catch(unreadable(name));
-    // The Lease of a host that is off still names its last boot.
+    // Collect boot ids only from Leases that were seen to change: a host that is off leaves its last id there.
     const renewed = leases.flatMap(({ node, beat }) =>
       beat === undefined || (this.#began?.beats.get(node) ?? formatBeat(beat)) === formatBeat(beat) ? [] : beat.bootId,
     );

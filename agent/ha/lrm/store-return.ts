@@ -8,9 +8,9 @@ export interface StoreReturnOptions extends Pick<NodeContext, "namespace" | "clo
   readonly client: Pick<KubeApi, "list">;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
-  /** Discards what was read before the restore, so that the ledger is compared with the restored Guests. */
+  /** Reloads the caches after an etcd restore, so that the host compares what it remembers with the restored Guests. */
   readonly reread: () => Promise<void>;
-  /** The Cluster's cached StoreWentBack condition. */
+  /** The Cluster's StoreWentBack condition: True while the controllers correct the objects after an etcd restore. */
   readonly condition: () => ReturnFacts["condition"] | undefined;
 }
 
@@ -29,7 +29,7 @@ export class StoreReturn {
     this.#options = options;
   }
 
-  /** @param since when this agent detected the restore, as recorded in its Lease. @throws ApiError */
+  /** Whether the agent may act again after the etcd restore that it detected at `since`. @throws ApiError */
   async mayResume(since: string): Promise<boolean> {
     const { client, namespace, clock, log, members, condition } = this.#options;
     const isNew = since !== this.#since;

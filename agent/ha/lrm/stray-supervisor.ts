@@ -4,9 +4,9 @@ import type { NodeContext } from "../../context.ts";
 import { runsForCertainOn } from "./step/index.ts";
 
 export interface StraySupervisorOptions extends Pick<NodeContext, "node" | "clock" | "log"> {
-  /** Reads the guest's HAResource with a quorum read. */
+  /** Reads the guest's HAResource from the API server, bypassing the cache. */
   readonly read: (guest: string) => Promise<HAResource | undefined>;
-  /** Reads this node's Lease with a quorum read. True if it exists and shows no etcd restore. */
+  /** Reads this node's Lease, bypassing the cache. True if it exists and shows no etcd restore. */
   readonly isPresent: () => Promise<boolean>;
   /** Kills the guest on this host. Resolves when it has verifiably stopped. */
   readonly end: (guest: string, signal: AbortSignal) => Promise<void>;
@@ -31,7 +31,7 @@ export class StraySupervisor {
     this.#options = options;
   }
 
-  /** Starts a background check of each guest that runs here but belongs elsewhere. Called once a round. */
+  /** Checks in the background each guest that runs here but belongs elsewhere, and kills it if it runs there too. */
   reconcile(strays: readonly string[], expire: (why: string) => Promise<void>): void {
     const now = this.#options.clock.elapsedMs();
     for (const [name, { runs }] of this.#tried) if (!runs && !strays.includes(name)) this.#tried.delete(name);
@@ -53,7 +53,7 @@ export class StraySupervisor {
     let other: string | undefined;
     try {
       const status = (await read(name))?.status;
-      // The Lease is read second, so that it reveals an etcd restore before the first read.
+      // Check the Lease after reading the HAResource, so that no guest is killed because of a restored etcd backup.
       if (await isPresent()) other = runsForCertainOn(node, factOf(status));
       if (other === undefined) since = undefined;
       else {

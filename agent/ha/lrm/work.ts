@@ -7,7 +7,7 @@ import { StartRefused } from "../../guests/drivers/index.ts";
 import type { GuestOperations } from "./operations.ts";
 import type { LrmWork, Outcome } from "./step/index.ts";
 
-/** Transient problems (an object not seen yet, a lock) are retried for this long. Then the work has failed. */
+/** How long a start, stop or move is retried after transient errors, such as a lock, before it fails. */
 const TRY_FOR_MS = 30_000;
 const RETRY_MS = 500;
 /** The reasons with which a mirror refuses a start. Such starts are retried with backoff. */
@@ -21,7 +21,7 @@ export class WorkTable {
   readonly #onEnd: (hasStarted: boolean) => void;
   readonly #entries = new Map<string, LrmWork>();
   readonly #abort = new AbortController();
-  /** Ends the running move of a guest. */
+  /** By guest: aborts its move in progress. */
   readonly #moves = new Map<string, AbortController>();
 
   constructor(operations: GuestOperations, clock: Clock, log: Logger, onEnd: (hasStarted: boolean) => void) {
@@ -35,7 +35,6 @@ export class WorkTable {
     return Object.fromEntries(this.#entries);
   }
 
-  /** How many starts are under way. */
   get starts(): number {
     return [...this.#entries.values()].filter(({ action, outcome }) => action === "start" && !outcome).length;
   }
@@ -64,7 +63,7 @@ export class WorkTable {
     if (this.#entries.get(guest)?.outcome !== undefined) this.#entries.delete(guest);
   }
 
-  /** Aborts the running work. Guests are not touched. */
+  /** Aborts all operations in progress when the agent exits. Running guests keep running. */
   stop(): void {
     this.#abort.abort(new Error("the agent stops"));
   }
@@ -129,10 +128,7 @@ function shown(task: Parameters<WorkTable["begin"]>[2]): Pick<LrmWork, "action" 
   return task.action === "move" ? task : { action: task.action };
 }
 
-/**
- * Whether a refusal needs no warning: the Guest was updated concurrently, or an image is still being fetched. A failed
- * image has a `cause`.
- */
+/** Whether a refused start needs no warning: the Guest was updated concurrently, or its image is still downloading. */
 function isRoutine({ reason, cause }: StartRefused): boolean {
   if (reason === "IntentNotWritten") return cause instanceof ConflictError;
   return reason === "GuestChanged" || (reason === "ImageNotReady" && cause === undefined);

@@ -13,7 +13,7 @@ export interface EndHostParts extends Pick<NodeContext, "host" | "clock" | "log"
   readonly keeper: { status(): Promise<{ armed: boolean }>; disarm(): Promise<unknown> };
 }
 
-/** How long the agent may take for everything. Its own limits are shorter. */
+/** How long a host shutdown waits for the agent to stop or move the guests. The agent's own timeouts are shorter. */
 const AGENT_LIMIT_MS = 720_000;
 /** How long to wait for an agent that does not answer. It may have crashed or ended. */
 const SILENT_MS = 30_000;

@@ -17,8 +17,7 @@ import { MACHINE_DROP_IN, MACHINE_UNITS, SHUTDOWN_UNIT, shutdownUnit } from "./u
 const DROP_IN = "shutdown";
 
 /**
- * Installs and starts the unit on the host. The unit only waits for the shutdown. From then on, a shutdown waits for
- * the agent.
+ * Installs and starts the systemd unit whose stop command makes a host shutdown wait for the agent.
  * @param program the folder of the program on the host: /opt/quorate/current
  */
 export async function installShutdownUnit(host: Host, program: string): Promise<void> {
@@ -34,12 +33,12 @@ export async function hasShutdownEnded(host: Host): Promise<boolean> {
   return (state === "inactive" || state === "failed") && (await isUp(host));
 }
 
-/** Cleans up after a cancelled shutdown. Starting the unit deletes its request. */
+/** Cleans up after a cancelled host shutdown: starting the unit deletes the file that announced it to the agent. */
 export async function restartShutdownUnit(host: Host): Promise<void> {
   await restartUnit(host, SHUTDOWN_UNIT);
 }
 
-/** Stops the unit without effect on guests, because systemd is not shutting down. */
+/** Removes the unit that delays host shutdowns. Stopping it affects no guest while the host stays up. */
 export async function removeShutdownUnit(host: Host): Promise<void> {
   if ((await unitState(host, SHUTDOWN_UNIT)) === "unknown") return;
   await stopUnit(host, SHUTDOWN_UNIT, { disable: true });

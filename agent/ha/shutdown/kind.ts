@@ -36,7 +36,6 @@ export async function shutdownKind(host: Host): Promise<HostShutdownKind | undef
   return kindOfJobs(stdout) ?? ((await isStopping(host)) ? "power-off" : undefined);
 }
 
-/** The host's systemd is shutting down. */
 export async function isStopping(host: Host): Promise<boolean> {
   return (await systemState(host)) === "stopping";
 }

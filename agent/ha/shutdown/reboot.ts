@@ -19,7 +19,7 @@ const VALID_MS = 60_000;
 export class Reboots {
   readonly #parts: RebootParts;
   readonly #bootId: string;
-  /** The time of the request that was carried out or refused. */
+  /** The timestamp of the last reboot request that was executed or refused, so that it is handled only once. */
   #answered: number | undefined;
 
   constructor(context: ContextOf<RebootParts>, collaborators: Collaborators<RebootParts>, bootId: string) {

@@ -2,12 +2,12 @@ import type { Host } from "../../host/index.ts";
 import { boolean, number, PATHS, record, StateFile, textThat } from "../../runtime/index.ts";
 import type { HostShutdownKind } from "./kind.ts";
 
-/** The folder for the shutdown's request and answer. A reboot or a start of the shutdown unit clears them. */
+/** Holds the files by which quorate-shutdown.service and the agent communicate. Cleared when that unit starts. */
 const FOLDER = PATHS.shutdown;
 export const REQUEST_PATH = `${FOLDER}/request.json`;
 export const ANSWER_PATH = `${FOLDER}/answer.json`;
 
-/** Written by the shutdown unit, which then waits for the agent. */
+/** Announces a host shutdown to the agent. Written by quorate-shutdown.service, which then waits for the reply. */
 export interface ShutdownRequest {
   readonly kind: HostShutdownKind;
 }

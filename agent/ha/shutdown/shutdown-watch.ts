@@ -11,13 +11,11 @@ export interface ShutdownWatchOptions extends Pick<NodeContext, "host" | "clock"
 
 const UNIT_CHECK_MS = 30_000;
 
-/** Watches for a shutdown of the host, and answers the request. A shutdown counts until its request is cancelled. */
+/** Watches for the file by which a systemd unit announces a host shutdown, and replies with the agent's progress. */
 export class ShutdownWatch {
   readonly #options: ShutdownWatchOptions;
   #request: ShutdownRequest | undefined;
-  /**
-   * The shutdown was announced by a signal, not by the file. Such a shutdown needs no answer and cannot be cancelled.
-   */
+  /** The agent learned of the host shutdown by a signal, so a missing request file does not mean a cancellation. */
   #signalled = false;
   #withdrawn = false;
   readonly #begun = new AbortController();
@@ -37,7 +35,7 @@ export class ShutdownWatch {
     return this.#begun.signal;
   }
 
-  /** Whether the shutdown was cancelled. The agent has released everything by then, so it must restart. */
+  /** Whether the host shutdown was cancelled. The LRM cannot undo its own shutdown, so the agent must restart. */
   get withdrawn(): boolean {
     return this.#withdrawn;
   }
@@ -50,9 +48,7 @@ export class ShutdownWatch {
     };
   }
 
-  /**
-   * Registers a shutdown that terminates the agent before the unit's request. Its kind is unknown: assume power-off.
-   */
+  /** Registers a host shutdown that the agent learned of by a signal. Its kind is unknown, so power-off is assumed. */
   signal(): void {
     this.#signalled = true;
     this.#take({ kind: "power-off" });

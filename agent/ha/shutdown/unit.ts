@@ -5,8 +5,8 @@ export const MACHINE_UNITS = "quorate-guest-.service";
 export const STOP_LIMIT_SECONDS = 900;
 
 /**
- * Units that must run until the guests are stopped or moved. On most hosts, multi-user.target wants all of them, and so
- * they are stopped after this unit. They are listed for the other hosts.
+ * Units that must keep running during a host shutdown until the guests are stopped or moved. Ordering after
+ * multi-user.target usually covers them all; the rest are listed for hosts where it does not.
  */
 const NEEDED = [
   "multi-user.target",
@@ -23,7 +23,7 @@ const NEEDED = [
   "zfs.target",
   "zfs-mount.service",
   "zfs-fuse.service",
-  // The scopes of libvirt's domains outlast this target.
+  // systemd stops libvirt's virtual machines only after this target.
   "virt-guest-shutdown.target",
   "libvirt-guests.service",
   "libvirtd.service",

@@ -1,6 +1,6 @@
 /**
  * The agent's side of the keeper: installs and upgrades it, and arms and disarms the watchdog. A watchdog timeout is
- * published to the API server before it takes effect, so that the controllers always wait long enough.
+ * published before it takes effect, so that the controllers wait long enough before they consider the host reset.
  */
 
 export { programOnHost } from "./install.ts";

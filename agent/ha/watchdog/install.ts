@@ -39,7 +39,7 @@ export interface InstallKeeperOptions {
 export const KEEPER_PROGRAM = `${PATHS.releases}/current`;
 const VERSIONS = `${PATHS.releases}/versions`;
 
-/** Host directory of the release's copy. It exists once the keeper is installed. */
+/** The host directory that holds this version of Quorate's program. It exists once the keeper is installed. */
 export function programOnHost(release: Release): string {
   return `${VERSIONS}/${release.version}`;
 }
@@ -90,7 +90,7 @@ export async function installKeeper(
   const running = state === "active" ? await client(host).status() : undefined;
   const isStarting = state === "activating";
   if (isStarting && (await isLeftArmed(host))) {
-    // Without a valid configuration, every start fails until the watchdog fires.
+    // Repair an invalid configuration at once, or the keeper would fail to start until the watchdog resets the host.
     if (!isValidConfig(before.config)) await host.writeFileAtomic(CONFIG_PATH, configText, { mode: 0o644 });
     throw new QuorateError("KeeperNotPetting", "the armed keeper is still starting, and is replaced after that");
   }
@@ -133,8 +133,8 @@ async function isAnyOnDisk(host: Host, paths: readonly string[]): Promise<boolea
 }
 
 /**
- * Removes the keeper from the host, if it is disarmed. @throws QuorateError KeeperArmed, KeeperUnreachable: if its
- * state is unknown, the keeper stays.
+ * Removes the keeper from the host, but only if the watchdog is known to be disarmed.
+ * @throws QuorateError KeeperArmed, KeeperUnreachable
  */
 export async function removeKeeper(host: Host): Promise<void> {
   const state = await unitState(host, UNIT_NAME);
@@ -176,7 +176,7 @@ function checkConfig(configText: string): KeeperConfig {
   }
 }
 
-/** The folder gets its final name only when it is complete and on the disk. */
+/** Copies the program to the host. The folder gets its final name only when it is complete and synced to disk. */
 async function copyRelease(host: Host, release: Release, folder: string): Promise<void> {
   if (await host.folders.isThere(folder)) return;
   const partial = `${VERSIONS}/.${release.version}.partial`;
@@ -199,8 +199,8 @@ function checkReplaceable(running: KeeperStatus): void {
 }
 
 /**
- * Starts the new keeper and waits until it responds and, if armed, has petted. While it waits for corosync to settle,
- * the limit is the full watchdog timeout, because a rollback would only restart the settle time.
+ * Starts the new keeper and waits until it responds and, if armed, has petted. A keeper that is still waiting until it
+ * can trust corosync gets the full watchdog timeout, because a rollback would only restart that wait.
  */
 async function start(
   host: Host,
@@ -212,7 +212,7 @@ async function start(
   const limitMs = isArmed ? timeoutSeconds * 500 : START_LIMIT_MS;
   await startUnit(host, UNIT_NAME, { enable: true });
   const from = clock.elapsedMs();
-  // systemctl returns only when the keeper is ready, which may be too late to restore the previous one.
+  // Limit the wait for the new keeper, so that time remains to restore the old one before the watchdog fires.
   if (restarts) await restartUnit(host, UNIT_NAME, limitMs);
   let last = "";
   let settles = false;

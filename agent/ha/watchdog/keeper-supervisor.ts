@@ -16,8 +16,8 @@ export interface KeeperSupervisorOptions extends Pick<NodeContext, "host" | "clo
   /** Whether the host is shutting down, in which case the keeper is not installed or updated. */
   readonly goesDown: () => boolean;
   /**
-   * Writes the longest time-out of this host's watchdog (`longestTimeoutSeconds`) to the API server. @returns the
-   * time-out that hosts must use, in seconds, as read after that write. @throws QuorateError
+   * Publishes the longest timeout that this host's watchdog has or is about to get.
+   * @returns the timeout that the Cluster allows, in seconds, read after that write. @throws QuorateError
    */
   readonly announce: () => Promise<number | undefined>;
   /** Called when the watchdog becomes armed or ordered to expire, or is no longer so. */
@@ -29,12 +29,10 @@ const DEFAULT_DEVICE = "/dev/watchdog0";
 const DEVICE_RETRY_MS = 30_000;
 /** How often an installed keeper is checked for outside changes. */
 const INSTALLED_MS = 10_000;
-/** Added to the consensus timeout to get the time for which the keeper distrusts corosync after a freeze. */
+/** After corosync was stalled, the keeper distrusts its quorum for the consensus timeout plus this margin. */
 const SETTLE_MARGIN_MS = 500;
 
-/**
- * Problems that do not go away by waiting: the device is missing, in use or unsuitable, or its state cannot be stored.
- */
+/** Whether an arming error is permanent: the device is missing, busy or unsuitable, or its state cannot be stored. */
 function isDeviceProblem(reason: string): boolean {
   return /^Watchdog|^(InvalidWatchdog|NoDescriptorStore|StateNotWritten)$/.test(reason);
 }
@@ -79,8 +77,8 @@ export class KeeperSupervisor {
   }
 
   /**
-   * The keeper is armed and has the device open. `status.armed` alone is not enough to accept a guest: after a failed
-   * close, the device stops as soon as systemd releases its copy.
+   * Whether the keeper is armed and has the watchdog device open. After a failed disarm, `status.armed` stays true, but
+   * the watchdog stops as soon as systemd closes its duplicate of the file descriptor.
    */
   get isGuarding(): boolean {
     return this.#status?.armed === true && this.#status.timeoutSeconds !== undefined;
@@ -102,7 +100,7 @@ export class KeeperSupervisor {
     return this.#retired ? undefined : this.#program;
   }
 
-  /** Why the keeper could not be installed, or why there is no device. */
+  /** Why the keeper could not be installed, or why the host has no watchdog device. */
   get problem(): string | undefined {
     return this.#problem ?? this.#noDevice?.error.message;
   }
@@ -112,7 +110,6 @@ export class KeeperSupervisor {
     return this.#status?.armed === true ? undefined : this.#armingProblem;
   }
 
-  /** Closes the connection to the keeper. */
   close(): void {
     this.#client.close();
   }
@@ -127,7 +124,7 @@ export class KeeperSupervisor {
     const { quorumProofAge, contactAge, leaseAge } = cluster?.status?.timings ?? {};
     const livesByLease = cluster?.spec.ha.isolation !== "Reset" && leaseAge !== undefined;
     const proofAge = quorumProofAge?.milliseconds;
-    // Uses the accepted time-out, which the fence delay covers. The value in the spec may not be accepted yet.
+    // Use the timeout in the status, which the CRM allows for when it fences. The spec's may not be accepted yet.
     const timeoutSeconds = cluster?.status?.config?.watchdogTimeoutSeconds;
     // Use corosync's effective timeouts, which depend on its configuration and the number of nodes.
     const { tokenMilliseconds, consensusMilliseconds } = corosync.status?.running ?? {};
@@ -171,8 +168,8 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Passes the quorum override's expiry to the keeper, which enforces it even if the host is cut off. Clears it once
-   * corosync runs a later configuration.
+   * Passes the expiry of `spec.quorumOverride`, which lets a minority run guests, to the keeper, which enforces it even
+   * if the host is cut off. Clears it once corosync runs a later configuration.
    */
   async #syncOverride(): Promise<void> {
     const { caches, clock, corosync } = this.#options;
@@ -209,14 +206,15 @@ export class KeeperSupervisor {
       this.#program = KEEPER_PROGRAM;
       return changed;
     } finally {
-      // An older keeper does not record renewals, so its successor would announce that no agent has run in this boot.
+      // Report the next Lease renewal again: after an upgrade, the keeper may not know that an agent has run since
+      // boot.
       this.#hasSentRenewal = false;
       await this.#readConfigured();
       this.#intended = undefined;
     }
   }
 
-  /** Runs installing and arming one at a time, so that the armed time-out is the announced one. */
+  /** Serializes installing and arming, so that the watchdog is armed with the timeout that was published to the CRM. */
   async #serialized<T>(work: () => Promise<T>): Promise<T> {
     const mine = this.#queue.then(work);
     this.#queue = mine.catch(() => undefined);
@@ -230,8 +228,8 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Publishes a watchdog timeout before it is applied, then checks that the Cluster still allows it. So the controllers
-   * never shorten the fence delay without knowing of it. @throws QuorateError WatchdogTooLong, or the write's error
+   * Publishes a watchdog timeout before it is applied, then checks that the Cluster still allows it. So the CRM never
+   * assumes a faster reset than this host's. @throws QuorateError WatchdogTooLong, or the write's error
    */
   async #announce(seconds: number): Promise<void> {
     this.#intended = seconds;

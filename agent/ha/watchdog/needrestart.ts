@@ -8,7 +8,7 @@ $nrconf{override_rc}{qr(^quorate-(guest-|tpm-|keeper\.|shutdown\.))} = 0;
 $nrconf{override_rc}{qr(^corosync(-qdevice)?(\.service)?$)} = 0;
 `;
 
-/** Writes the exemption even if needrestart is not installed yet. Ubuntu runs it after each unattended upgrade. */
+/** Keeps needrestart from restarting guests, corosync and the keeper after upgrades, even if it is installed later. */
 export async function exemptFromNeedrestart(host: Host): Promise<void> {
   if ((await host.readFile(NEEDRESTART_PATH))?.toString() === CONTENT) return;
   await host.writeFileAtomic(NEEDRESTART_PATH, CONTENT, { mode: 0o644 });

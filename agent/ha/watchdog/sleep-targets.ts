@@ -14,10 +14,7 @@ const FOLDER = "/run/systemd/system";
 const MARKS = PATHS.sleepMasks;
 const NOTHING = "/dev/null";
 
-/**
- * Masks the sleep targets of systemd until `allowSleep` or the next boot. The host can still be put to sleep without
- * systemd.
- */
+/** Masks systemd's sleep targets until `allowSleep` or a reboot. Sleep that bypasses systemd remains possible. */
 export async function forbidSleep(host: Host): Promise<void> {
   await host.folders.make(FOLDER, 0o755);
   const masked = new Set(await marked(host));

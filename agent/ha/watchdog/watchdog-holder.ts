@@ -3,7 +3,7 @@ import type { Host } from "../../host/index.ts";
 /** Describes the first process that has the device open, if any. Expensive: it scans all processes of the host. */
 export async function watchdogHolder(host: Host, device: string): Promise<string | undefined> {
   const names = await host.folders.list("/proc").catch(() => []);
-  // The first device has two names.
+  // /dev/watchdog and /dev/watchdog0 are the same device.
   const paths = /^\/dev\/watchdog0?$/.test(device) ? ["/dev/watchdog", "/dev/watchdog0"] : [device];
   for (const pid of names.filter((name) => /^\d+$/.test(name))) {
     const folder = `/proc/${pid}/fd`;

@@ -53,7 +53,7 @@ export async function ensureWatchdogDevice(
  * configuration files are checked.
  */
 async function refuseSoftNoboot(host: Host, device: string): Promise<void> {
-  // sysfs knows /dev/watchdog only by its other name.
+  // sysfs lists /dev/watchdog as watchdog0.
   const name = basename(device).replace(/^watchdog$/, "watchdog0");
   const identity = (await text(host, `/sys/class/watchdog/${name}/identity`)).trim();
   if (identity !== SOFTDOG) return;

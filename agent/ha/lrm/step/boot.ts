@@ -15,10 +15,10 @@ import { mayAct, type World } from "./world.ts";
 /** The next group in the boot order proceeds if no guest of the current one has started for this long. */
 const TURN_TIMEOUT: Milliseconds = 120_000;
 
-/** States that lead to a start after a boot. `Freeze` and `Fence` end shortly after the host returns. */
+/** HAResource states in which a guest will start after its host boots. `Freeze` and `Fence` end once it is back. */
 const ABOUT_TO_START = new Set<DecidedState | undefined>(["RequestStart", "Started", "Freeze", "Fence"]);
 
-/** Whether the guest must not be started yet. */
+/** Whether the guest's start must still wait for guests that precede it in the host's boot order. */
 export function waitsForItsTurn(id: string, { state: { boot }, now }: World): boolean {
   if (boot === undefined) return false;
   return boot.turns.slice(now < boot.since ? 0 : 1).some((turn) => turn.includes(id));
@@ -29,20 +29,20 @@ export function followBootOrder(world: World): readonly Change[] {
   const { state, view, now } = world;
   const { boot } = state;
   if (view.bound === undefined || boot?.turns.length === 0) return [];
-  // Time in which the LRM may not act does not count towards `TURN_TIMEOUT`.
+  // While no guest can start, as without quorum, keep resetting the timeout of the boot order's current group.
   if (!mayAct(world))
     return boot === undefined || now < boot.since ? [] : [{ state: { boot: { ...boot, since: now } } }];
   if (boot === undefined) return [fixOrder(view.bound, world)];
   return now < boot.since ? [] : resume(boot, world);
 }
 
-/** Whether the guest has `onBoot`, and its turn has come. */
+/** Whether the guest has `spec.onBoot`, and the host's boot order has reached it. */
 export function startsWithHost(id: string, world: World): boolean {
   const isInTurn = world.state.boot?.turns[0]?.includes(id) === true && !waitsForItsTurn(id, world);
   return isInTurn && boundGuest(id, world)?.onBoot === true && world.state.shutdownPlan === undefined;
 }
 
-/** Groups guests with the same `startOrder` into a turn. A guest with a start delay is the last of its turn. */
+/** Sorts the guests into groups that start together, by `startOrder`. A guest with a start delay ends its group. */
 function fixOrder(bound: readonly BootGuest[], world: World): Change {
   const place = ({ order = Number.MAX_SAFE_INTEGER }: BootGuest) => order;
   const guests = bound.filter(({ id }) => isToStart(id, world)).sort((a, b) => place(a) - place(b) || a.vmid - b.vmid);
@@ -67,7 +67,7 @@ function resume(boot: BootOrder, world: World): readonly Change[] {
   const delays = turn.map((id) => (hasStarted(id, world) ? (boundGuest(id, world)?.delay ?? 0) : 0));
   const delayUntil = Math.max(boot.delayUntil, now + Math.max(0, ...delays));
   if (!isStuck && left.length > 0) return [{ state: { boot: { turns: [left, ...later], since: now, delayUntil } } }];
-  // Nothing else would start skipped `onBoot` guests, so they join the last turn, which has no timeout.
+  // `onBoot` guests whose group timed out join the last group, which has no timeout. Nothing else would start them.
   const again = left.filter((id) => boundGuest(id, world)?.onBoot === true);
   const turns = again.length === 0 ? later : [...later.slice(0, -1), [...(later.at(-1) ?? []), ...again]];
   const events = left.map((id) => lrmEvent("boot.passed-over", id, { seconds: TURN_TIMEOUT / 1000 }));
@@ -86,7 +86,7 @@ function isToStart(id: string, world: World): boolean {
   return !world.view.disarmed && ABOUT_TO_START.has(state);
 }
 
-/** Whether the guest's start is complete. Its process exists earlier, so a start operation takes precedence. */
+/** Whether the guest has finished starting. While a start operation is in progress, a running process is not enough. */
 function hasStarted(id: string, world: World): boolean {
   const work = named(world.view.work, id);
   return work?.action === "start" ? work.outcome === "Ok" : boundGuest(id, world)?.running === true;

@@ -1,4 +1,4 @@
-/** A decision by one part of the step, as plain data. `Draft.take` applies it. */
+/** One decision of the LRM as plain data: effects to execute, events to emit, and updates to its state. */
 import { named } from "../../../../lib/named.ts";
 import type { LrmEffect, LrmEvent, LrmMode, LrmState, Outcome } from "./types.ts";
 import type { World } from "./world.ts";
@@ -12,7 +12,7 @@ export interface Change {
   readonly ended?: { readonly guest: string; readonly uid: string; readonly outcome: Outcome };
   /** How often a guest has failed to start here since its last success. */
   readonly failedStarts?: { readonly guest: string; readonly count: number };
-  /** The new mode. If it has changed, there is an event. */
+  /** The LRM's new mode. A change emits an event. */
   readonly mode?: LrmMode;
 }
 
@@ -22,7 +22,7 @@ export type StateFields = {
 
 /** Reports the end of a command to the CRM. */
 export function answer(guest: string, uid: string, outcome: Outcome, { view }: World, message?: string): Change {
-  // The watchdog may be closed at any time while a guest without HA runs.
+  // Never report a guest without HA as protected by the watchdog, which may be disarmed while that guest runs.
   const armed = view.watchdog.armed && named(view.guests, guest)?.withoutHa === undefined;
   const said = message === undefined ? {} : { message };
   return { ended: { guest, uid, outcome }, effects: [{ type: "report", guest, uid, outcome, armed, ...said }] };

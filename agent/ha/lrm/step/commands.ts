@@ -12,7 +12,7 @@ import { endsGuests, hostGoesDown } from "./shutdown.ts";
 import type { DecidedState, LrmGuestView, Outcome } from "./types.ts";
 import { freeWorkers, hasArmingTimedOut, mayAct, type World } from "./world.ts";
 
-/** Starts the operations that the commands of HA guests request, if the LRM may act. */
+/** Starts the operations that the commands of HA guests request, if the host has quorum and holds its Lease. */
 export function beginWork(world: World): readonly Change[] {
   const { view } = world;
   const strays = view.sameRound ? [] : view.strays.filter((id) => view.undecided?.includes(id) !== true).sort();
@@ -52,10 +52,9 @@ function planCommands(underHa: boolean, world: World): readonly Change[] {
 }
 
 /**
- * Ends each move whose command no longer holds: somebody cancelled it, or the guest left HA. Then the guest's new
- * command is carried out. A live migration also ends when the host has to end its guests. On an isolated host, so does
- * any move that has not stopped its guest yet: its copy may take hours, and the other guests cannot fail over before it
- * ends.
+ * Aborts moves whose command was replaced, and live migrations when the host must stop its guests. A host that stops
+ * its guests for lack of quorum also aborts moves of HA guests that still run: copying their disks may take hours, and
+ * would delay the failover of all others.
  */
 export function giveUpMoves(world: World): readonly Change[] {
   const { view, state } = world;
@@ -86,7 +85,7 @@ function mayBegin(world: World): boolean {
   return mayAct(world) && isServing && !view.disarmed;
 }
 
-/** A guest of this node, and whether another move may begin now. */
+/** The input for executing one guest's command. `mayMove` is false at the limit of concurrent moves. */
 interface Case {
   readonly id: string;
   readonly guest: LrmGuestView;
@@ -119,7 +118,7 @@ function planCommand(asked: Case, world: World): Change | undefined {
   const keepsTrue = isKeptRunning && state === "Started" && ended === "Ok";
   if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
   if (owner !== world.view.node) {
-    // The Guest's binding may arrive after the command, as when a stop or move directly follows a live migration.
+    // The cache may show a command before the Guest's new `status.nodeName`, as after a live migration. Wait for it.
     const mayBeBoundSoon = state === "Started" || state === "RequestStop" || running !== false;
     if (world.policy.waitsForBinding && mayBeBoundSoon) return undefined;
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
@@ -144,10 +143,10 @@ function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Cha
   // Stop a guest in a crash loop, which systemd would restart forever. It then counts as crashed.
   if (running === true && guest.failure !== undefined && guest.lock === undefined && !isOnDemand(guest.withoutHa))
     return stop(asked);
-  // An Ok result declares the guest guarded, so it is sent only when the watchdog is armed.
+  // Report Ok for an HA guest only once the watchdog is armed: the CRM relies on that to fence by timeout.
   if (running === true) return ended === undefined && isGuarded ? answer(id, command.uid, "Ok", world) : undefined;
   if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;
-  // The host is going down. Systemd starts nothing any more, and a failed start would count against the guest.
+  // systemd starts nothing during a host shutdown, and the failure would use up one of the guest's restarts.
   if (world.policy.guestsEndWithHost && hostGoesDown(world)) return undefined;
   return isGuarded ? start(asked) : refuseUnguarded(id, command.uid, world);
 }
@@ -173,7 +172,7 @@ function refuseUnguarded(id: string, uid: string, world: World): Change | undefi
 function stopOnce(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   if (guest.running !== false) return stop(asked);
-  // Wait briefly for the watchdog: only a result reported while it is armed makes the guest guarded.
+  // Wait briefly for the watchdog: the CRM can fence by timeout only if the result was reported while it was armed.
   const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || hasArmingTimedOut(world);
   return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
 }

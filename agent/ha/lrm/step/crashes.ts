@@ -11,7 +11,7 @@ import { mayAct, type World } from "./world.ts";
 
 export function countCrashes(world: World): readonly Change[] {
   const { view, state } = world;
-  // A guest that is stopped during a shutdown, disarming or isolation could be mistaken for a crashed one.
+  // Count no crashes during a shutdown, disarmed HA or a loss of quorum: a deliberate stop would look like one.
   if (view.shutdown !== undefined || view.disarmed || state.isolation !== undefined)
     return [{ state: { runs: undefined } }];
   const changes: Change[] = [];

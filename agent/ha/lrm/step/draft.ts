@@ -1,4 +1,4 @@
-/** Accumulates the result of an LRM step. Decisions read it as a `World`, and `take` applies their changes. */
+/** Accumulates the state, effects and events of one `lrmStep` call, so that each decision sees the earlier ones. */
 import type { Change, StateFields } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { LrmPolicy } from "./policy.ts";

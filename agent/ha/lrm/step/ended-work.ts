@@ -1,4 +1,4 @@
-/** Handles work that has ended. It is reported to the CRM, or tried again here. */
+/** Handles finished starts, stops and moves of guests: reports the result to the CRM, or retries on this node. */
 
 import { isOnDemand } from "../../../../crds/index.ts";
 import { named } from "../../../../lib/named.ts";
@@ -25,7 +25,7 @@ export function takeEndedWork(world: World): readonly Change[] {
   return changes.length === 0 ? changes : [...changes, { state: { held: backoffs(world) } }];
 }
 
-/** Cap on the backoff of a refused start. Slightly shorter than the time for which a Guest shows the refusal. */
+/** Cap on the backoff of a refused start. The retry must come before the refusal expires from the Guest's status. */
 const LONGEST_BACKOFF_MS = 15_000;
 
 /** Computes the backoff of starts that a mirror blocks. Each delay equals the time blocked so far, up to a cap. */
@@ -51,7 +51,7 @@ function endStart(work: EndedWork, world: World): Change {
     const events = [lrmEvent("start.ok", guest, messageField(work))];
     return { events, failedStarts: { guest, count: 0 }, ...answerOf(work, world) };
   }
-  // A temporary refusal is neither a result nor a failed attempt. The next round retries the start.
+  // A temporarily refused start is retried. It is not reported to the CRM, and does not count as a failed attempt.
   if (outcome === "TryAgain" && world.policy.refusalIsNoAnswer) {
     const refused = lrmEvent("start.refused", guest, { ...messageField(work), repeats: true });
     return { events: [work.isRoutine ? { ...refused, level: "info" } : refused] };
@@ -84,7 +84,7 @@ function endMove(work: EndedWork, world: World): Change {
   const { guest: id, mode = "restart", outcome } = work;
   const guest = named(world.view.guests, id);
   if (guest?.command.uid !== work.uid) {
-    // The command was replaced: the CRM has already seen the live migration's handover, or the move was cancelled.
+    // The CRM has replaced the move's command: it already saw the live migration succeed, or the move was cancelled.
     const isDone = mode === "live" && outcome === "Ok";
     return {
       events: [isDone ? lrmEvent("move.ok", id, { mode, target: work.target }) : lrmEvent("move.given-up", id, {})],

@@ -1,6 +1,5 @@
 /** The structured data of each kind of LRM event. */
 
-/** An event without data. */
 type Nothing = Readonly<Record<never, never>>;
 /** The data of an event for a finished operation. */
 type Ended = { readonly message?: string; readonly repeats?: true };

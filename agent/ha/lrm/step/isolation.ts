@@ -9,7 +9,7 @@ import { lrmEvent } from "./events.ts";
 import type { Milliseconds } from "./types.ts";
 import { begunWork, guardedWorkRuns, holdsLease, mayRun, runningHere, type World } from "./world.ts";
 
-/** Time allowed to stop the guests, including their final sync. If one still runs afterwards, the host resets. */
+/** Time for a host without quorum to stop its guests and replicate them. If one still runs then, the host resets. */
 const ENDS_WITHIN: Milliseconds = 120_000;
 
 export function relinquishGuests(world: World): readonly Change[] {
@@ -23,7 +23,7 @@ export function relinquishGuests(world: World): readonly Change[] {
   const told =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
   const begun = begunWork(world);
-  // A guest may have stopped just as its relocation was cancelled. It still needs a final sync.
+  // Remember cancelled moves: one may have stopped its guest already, whose last writes must still be replicated.
   const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world)])];
   const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
   const ends = [...new Set([...runningHere(view), ...unsent])].filter(
@@ -41,7 +41,7 @@ export function relinquishGuests(world: World): readonly Change[] {
   return [begins, { effects: [{ type: "expireWatchdog", why }] }];
 }
 
-/** The HA guests whose relocation this step cancels. */
+/** The HA guests whose move by stop and restart the LRM has just decided to cancel. */
 function cancelledRestarts({ view, effects }: World): string[] {
   return effects
     .flatMap((effect) => (effect.type === "giveUpMove" ? effect.guest : []))
@@ -49,8 +49,8 @@ function cancelledRestarts({ view, effects }: World): string[] {
 }
 
 /**
- * Whether an isolated host should stop its guests for a failover. It does not if they would not restart elsewhere: a
- * running guest is frozen or ignored, HA is disarmed, or no running guest has a copy.
+ * Whether a host without quorum should stop its guests for a failover. Not if they would not restart elsewhere: a
+ * running guest's HAResource is in `Freeze` or `Ignored`, HA is disarmed, or no running guest has a copy.
  */
 function mayGiveUp(world: World): boolean {
   const { view, state } = world;

@@ -1,31 +1,28 @@
-/**
- * Compares the node's Lease with what this boot of the host remembers of it. The memory outlives the agent: a restarted
- * agent in the same boot knows what the previous one held.
- */
+/** Detects a fence or an etcd restore, by comparing the node's Lease with the host's last write since it booted. */
 import type { Milliseconds } from "./types.ts";
 
 export interface LeaseHistory {
-  /** The highest epoch under which this boot held its Lease. */
+  /** The highest `leaseTransitions` with which this host has held its Lease since it booted. */
   readonly epoch: number;
-  /** The newest beat of this boot that the API server accepted. */
+  /** The monotonic timestamp in the last Lease renewal that the API server accepted. */
   readonly beat: Milliseconds;
-  /** Set, with the reason, if the Lease was taken while guests may have run here. This boot never holds it again. */
+  /** Set, with the reason, if the Lease was taken while guests may have run here. Only a reboot clears it. */
   readonly lost?: string;
 }
 
 export interface LeaseSeen {
-  /** `earlier`: an earlier boot of this host. */
+  /** Who holds the Lease. `self`: this host since its last boot. `earlier`: this host before that. */
   readonly holder: "self" | "earlier" | "crm" | "other" | "none";
   readonly epoch: number;
-  /** The Lease's heartbeat, if this boot wrote it. */
+  /** The monotonic timestamp of the Lease's last renewal, if this host wrote it since booting. */
   readonly beat?: Milliseconds;
 }
 
 /**
- * - `known`: the Lease is as this boot left it, or this boot has never held it.
+ * - `known`: the Lease is as this host left it, or the host has not held it since booting.
  * - `missing`: the Lease does not exist, so it has not been taken.
- * - `taken`: another holder has or had a later epoch.
- * - `wentBack`: the Lease is older than this boot's last write, so etcd was restored.
+ * - `taken`: another holder has acquired it since, even if it is free again.
+ * - `wentBack`: the Lease is older than this host's last write, so etcd was restored.
  */
 export type LeaseVerdict = "known" | "missing" | "taken" | "wentBack";
 
@@ -33,9 +30,9 @@ export function judgeLease(past: LeaseHistory | undefined, seen: LeaseSeen | und
   if (seen === undefined) return "missing";
   if (past === undefined) return "known";
   if (seen.epoch < past.epoch) return "wentBack";
-  // If this boot holds the Lease with a later epoch, it wrote that itself and the answer was lost.
+  // A higher `leaseTransitions` with this host as the holder comes from its own write, whose response was lost.
   if (seen.epoch > past.epoch) return seen.holder === "self" ? "known" : "taken";
-  // Another holder can have this boot's epoch only if it took the Lease after an etcd restore.
+  // Another holder can have the same `leaseTransitions` only if it took the Lease after an etcd restore.
   if (seen.holder === "crm" || seen.holder === "other") return "taken";
   return seen.beat === undefined || seen.beat < past.beat ? "wentBack" : "known";
 }

@@ -1,7 +1,6 @@
 /**
- * Decides about the Lease and the watchdog. The agent holds its Lease under one epoch, with the watchdog armed. It
- * releases both when there is nothing to guard. If somebody took the Lease while guests may run, it lets the watchdog
- * reset the host.
+ * Decides when to acquire and release the node's Lease, and when to arm and disarm the watchdog. If the Lease was taken
+ * while HA guests may run here, the watchdog is left to reset the host.
  */
 import { named } from "../../../../lib/named.ts";
 import type { Change } from "./change.ts";
@@ -19,7 +18,7 @@ export function holdLease(world: World): readonly Change[] {
   if (wentBack === true) return [forgetEpoch(world)];
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
-  // A missing Lease does not mean a fence. No operation starts until it is recreated with a higher epoch.
+  // A deleted Lease does not mean that the host was fenced. Operations only wait until it is acquired again.
   const isNew = holder === "missing" || (state.epoch !== undefined && epoch > state.epoch);
   if (isNew && view.storeReadable) return [forgetEpoch(world), ...acquire(world)];
   return state.epoch === undefined ? acquire(world) : keep(world);
@@ -55,7 +54,7 @@ function expire(why: string, world: World): readonly Change[] {
   return [{ events: [...unguarded, lost], effects: [{ type: "expireWatchdog", why }] }];
 }
 
-/** Drops the held epoch. The agent must reacquire the Lease and relist all objects before it acts again. */
+/** Treats the Lease as not held. The agent must reacquire it and reload its caches before it acts again. */
 function forgetEpoch(world: World): Change {
   return { state: { epoch: undefined }, ...lost(world) };
 }
@@ -86,15 +85,15 @@ function keep(world: World): readonly Change[] {
 }
 
 /**
- * A host that has left its cluster is never quorate again, so it must not renew a Lease that it holds. Once the Lease
- * is free, the agent keeps reporting, so the controllers learn that corosync is off here.
+ * Releases the Lease of a host that has left its cluster. Without quorum, the agent may write only to a free Lease, and
+ * the controllers need those writes to learn that corosync is off here.
  */
 function giveBack({ view }: World): readonly Change[] {
   if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];
   return [{ effects: [{ type: "releaseLease", cause: "leave" }] }];
 }
 
-/** The agent becomes active when there is something to guard. The watchdog is armed before anything starts. */
+/** Makes the LRM active and arms the watchdog once this node has HA guests to run, before any of them starts. */
 function activate(world: World): readonly Change[] {
   const { view, state, policy, now } = world;
   const isNeeded = !policy.leaseIsHeartbeat || state.mode !== "Idle" || activeGuests(world).length > 0;
@@ -107,7 +106,7 @@ function activate(world: World): readonly Change[] {
   return [active, { state: { unarmedSince: state.unarmedSince ?? now }, effects: [{ type: "armWatchdog" }] }];
 }
 
-/** Counts the rounds without work. Any work resets the count. */
+/** Counts consecutive intervals without active HA guests. After enough of them, the watchdog is disarmed. */
 export function countIdleRounds(world: World): readonly Change[] {
   const { view, state, now, parameters } = world;
   if (!holdsLease(world) || !view.quorate || view.disarmed || state.shutdownPlan !== undefined || !guards(world))
@@ -134,14 +133,14 @@ export function releaseWhenDue(world: World): readonly Change[] | undefined {
   return [{ events: [lrmEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }, ...release("idle", world)];
 }
 
-/** Whether an HA guest may run here. Ignored guests do not count, because they must not cause a reset. */
+/** Whether an HA guest may be running here. Those in the state `Ignored` do not count: they must not cause a reset. */
 function hasGuarded(world: World): boolean {
   return mayRun(world).some((id) => named(world.view.guests, id)?.state !== "Ignored");
 }
 
 /**
- * Whether the CRM counts no running guest of this node as guarded. A guest is unguarded when it is frozen, in Error, or
- * under a command that this agent has not answered. Only then may the watchdog be closed.
+ * Whether the watchdog may be disarmed, because the CRM does not rely on it to stop any running guest of this node.
+ * That holds for a guest in `Freeze` or `Error`, or one whose current command has no result yet.
  */
 function crmKnows({ view, state, policy }: World): boolean {
   if (!policy.closesWhenCrmKnows) return true;
@@ -159,9 +158,8 @@ function guards({ policy, state, view }: World): boolean {
 }
 
 /**
- * Closes the watchdog first, then releases the Lease. In the other order, a host could be reset after its Lease was
- * free. Usually the Lease is kept as a heartbeat. Only an agent that stops without running guests releases it: a free
- * Lease proves that no guest runs here.
+ * Disarms the watchdog. Also releases the Lease if the agent exits with no HA guest running, which a free Lease proves
+ * to the CRM. Disarming comes first, or the host could still be reset after the release.
  */
 export function release(cause: "disarm" | "idle" | "shutdown", world: World): readonly Change[] {
   const isKept = world.policy.leaseIsHeartbeat && (cause !== "shutdown" || mayRun(world).length > 0);
@@ -177,9 +175,7 @@ export function release(cause: "disarm" | "idle" | "shutdown", world: World): re
   ];
 }
 
-/**
- * The node is in maintenance: by the operator's flag, or because the host goes down and its guests are to move away.
- */
+/** Whether the node is in maintenance: on an admin's request, or to move its guests away for a host shutdown. */
 export function inMaintenance({ view, state }: World): boolean {
   return view.maintenance || state.shutdownPlan === "drain" || state.shutdownPlan === "already-drained";
 }

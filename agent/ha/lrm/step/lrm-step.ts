@@ -1,15 +1,14 @@
 /**
- * One step of the LRM, pure. First it decides about Lease and watchdog, then about ended work, then about new work.
+ * The LRM's pure decision function. It handles the Lease and watchdog, then finished operations, then new ones.
  *
  * Invariants, each checked by a property test:
  *
- * - Nothing is started unless all of this holds in the very same view: the Lease is this boot's, under the epoch that
- *   it acquired. The partition is quorate. The objects are fresh, and were read since the Lease was acquired. For a
- *   guest under HA, the watchdog is armed.
- * - When somebody took the Lease and any guest may still run here, the watchdog expires.
- * - A Lease that is missing, or older than before, ends no guest.
- * - The watchdog is closed only when no HA guest runs here, or all are frozen or suspended.
- * - A Lease is given back only when no HA guest runs here.
+ * - A guest starts only if the same input shows quorum, the Lease held without interruption, current objects that were
+ *   read since its acquisition, and, for an HA guest, an armed watchdog.
+ * - If the Lease was taken and an HA guest may still run here, the watchdog expires.
+ * - A deleted or rolled-back Lease stops no guest.
+ * - The watchdog is closed only if no HA guest runs here, or HA is paused for all that do.
+ * - The Lease is released only if no HA guest runs here.
  */
 
 import { named } from "../../../../lib/named.ts";
@@ -52,7 +51,7 @@ export function initialLrmState(results: Readonly<Record<string, { uid: string; 
   };
 }
 
-/** The parts of a step, in order. Each part sees the decisions of the earlier ones. */
+/** The LRM's decisions, in the order in which they are made. Each sees the results of the earlier ones. */
 const PARTS: readonly ((world: World) => readonly Change[])[] = [
   beginRound,
   planShutdown,
@@ -73,7 +72,7 @@ export function lrmStep(state: LrmState, view: LrmView, now: Milliseconds, param
   return decide(state.exited ? [] : PARTS, new Draft(state, view, now, parameters));
 }
 
-/** Only plans and reports a shutdown, for a caller that must respond before the next step executes the plan. */
+/** Chooses what a shutdown does with the guests, and reports the LRM's new mode. A later `lrmStep` carries it out. */
 export function requestShutdown(
   state: LrmState,
   view: LrmView,

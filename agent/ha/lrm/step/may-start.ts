@@ -1,7 +1,6 @@
 /**
- * The last check before a guest is started here. First this node's Lease names the guest, then everything is read with
- * quorum, and then this function decides. If two nodes get this far at the same time, the later one sees the other's
- * Lease.
+ * The last check before a guest starts. The agent first lists the guest in its own Lease, then reads all Leases
+ * uncached. So if two nodes start the same guest at once, the later one sees the other's Lease and refuses.
  */
 import { isAgentOf } from "../../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";
@@ -11,7 +10,7 @@ export interface StartFacts {
   readonly node: string;
   /** The uid of the command that requests the start. */
   readonly command: string;
-  /** This agent's last write to its Lease, made before the other reads. */
+  /** This agent's last write to its Lease. The start is refused if the Lease that was read back is older. */
   readonly own: {
     readonly holder: string;
     readonly epoch: number;
@@ -20,9 +19,7 @@ export interface StartFacts {
   };
   /** The Leases of all nodes of the cluster, including this one. */
   readonly leases: readonly LeaseFact[];
-  /**
-   * Other members of this host's corosync that have not renewed their Lease since this agent began to renew its own.
-   */
+  /** Other corosync members that have not renewed their Lease since this agent began to renew its own. */
   readonly unheard?: readonly string[];
   readonly object: GuestFact | undefined;
   /** The Guest at the beginning of this start, which determined the choice of disks. */
@@ -61,8 +58,8 @@ export type StartVerdict =
   | { readonly allowed: false; readonly reason: string; readonly message: string };
 
 /**
- * Reasons: LeaseMissing, LeaseNotHeld, StoreWentBack, RunsElsewhere, GuestsUnreadable, NotHeardYet, GuestGone,
- * WrongNode, GuestChanged, CommandChanged.
+ * Decides whether the guest may start here: this agent holds its Lease, no other Lease lists the guest, and the binding
+ * and the command still apply.
  */
 export function mayStart(facts: StartFacts): StartVerdict {
   const { guest, node, object, before } = facts;
@@ -101,7 +98,7 @@ function ownLease({ node, own, leases }: StartFacts): StartVerdict | undefined {
   return undefined;
 }
 
-/** Refuses the start if another agent's Lease lists the guest, however old the Lease is. Only fencing voids it. */
+/** Refuses the start if another agent's Lease lists the guest, however old that Lease is, until its node is fenced. */
 function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | undefined {
   for (const lease of leases) {
     if (lease.node === node || !isAgentOf(lease.node, lease.holder)) continue;
@@ -113,7 +110,7 @@ function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | unde
   return undefined;
 }
 
-/** Refuses the start until the other nodes have renewed their Leases, which could be from an unnoticed etcd restore. */
+/** Refuses the start until the other nodes have renewed their Leases: a restored Lease may omit a running guest. */
 function refuseUntilNodesReport({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
   if (unheard.length === 0) return undefined;
   return no("NotHeardYet", `${unheard.join(", ")} has not renewed its Lease since ${node} began to renew its own`);

@@ -3,20 +3,17 @@
  * agent always uses `QUORATE_LRM_POLICY`, where all are true.
  */
 export interface LrmPolicy {
-  /**
-   * The Lease is also the heartbeat: an idle agent holds it too. An agent gives it back only when it stops and no guest
-   * runs here.
-   */
+  /** Even an idle agent holds its Lease. It releases it only when it exits and no HA guest runs here. */
   readonly leaseIsHeartbeat: boolean;
   /** The watchdog stays armed as long as guests may run here. */
   readonly guardsWhatMayRun: boolean;
-  /** The watchdog is closed only when the CRM no longer counts any guest here as guarded. */
+  /** The watchdog is disarmed only once the CRM has stopped relying on it to end any guest of this node. */
   readonly closesWhenCrmKnows: boolean;
   /** A start or a command result waits up to `watchdogPatience` for the watchdog to be armed. */
   readonly waitsForWatchdog: boolean;
   /** A temporarily refused start is neither reported as a result nor counted as an attempt. */
   readonly refusalIsNoAnswer: boolean;
-  /** The binding may reach the agent after the command: a start waits for it. */
+  /** A command waits, instead of failing, while the cached Guest is not yet bound to this node. */
   readonly waitsForBinding: boolean;
   /** No operation starts on a locked guest. */
   readonly heedsLocks: boolean;

@@ -1,10 +1,10 @@
 /** Decides from the other hosts' Leases whether they have quorum without this host. Pure. */
 import type { Milliseconds } from "./types.ts";
 
-/** The latest report in another node's Lease. */
+/** The corosync membership that another node last published in its Lease. */
 export interface PeerMembership {
   readonly node: string;
-  /** Changes with every renewal. */
+  /** The heartbeat annotation of the node's Lease, which changes with every renewal. */
   readonly beat: string;
   /** Whether that node's quorate membership includes this host. Absent without quorum or a readable report. */
   readonly membership?: "with this host" | "without this host";
@@ -21,16 +21,16 @@ export interface Replacement {
   readonly readAt: Milliseconds;
 }
 
-/** How long a report stays fresh: two Lease renewals plus a margin. */
+/** How long the membership in another node's Lease is trusted: two renewal intervals plus a margin. */
 const FRESH: Milliseconds = 5_000;
-/** How long this host's exclusion must persist. When a partition heals, the last host may join slightly late. */
+/** How long the others must have quorum without this host. When a partition heals, it may just be the last to join. */
 const SETTLES: Milliseconds = 400;
-/** Minimum wait after losing quorum: about the time that the other hosts need to form a membership. */
+/** Minimum time from losing quorum to stopping the guests: about what the other hosts need to form a membership. */
 const AFTER_A_CUT: Milliseconds = 4_000;
-/** Minimum wait if the local corosync does not respond, because it may only be restarting. */
+/** Minimum wait before stopping the guests if the local corosync does not respond: it may only be restarting. */
 const AFTER_SILENCE: Milliseconds = 10_000;
 
-/** Merges the reports that were just read. @param before undefined if this host has only just lost quorum */
+/** Tracks since when the other Leases show quorum without this host. @param before unset if it just lost quorum */
 export function observePeers(
   before: Replacement | undefined,
   words: readonly PeerMembership[],

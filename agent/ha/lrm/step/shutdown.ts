@@ -25,7 +25,7 @@ export function choosePlan(kind: ShutdownKind, policy: ShutdownPolicy): Shutdown
   return kind === "reboot" ? "freeze" : "stop";
 }
 
-/** Chooses the shutdown plan once. The reported mode then prompts the CRM to freeze or move the guests. */
+/** Chooses once what a shutdown does with the guests. The LRM's mode then asks the CRM to pause HA or move them. */
 export function planShutdown(world: World): readonly Change[] {
   const { view, state, now } = world;
   if (!view.shutdown || state.shutdownPlan !== undefined) return [];
@@ -50,7 +50,7 @@ export function hostGoesDown({ view }: World): boolean {
   return view.shutdown !== undefined && view.shutdown.kind !== "agent-restart";
 }
 
-/** The host has begun to stop its guests. From now on none of them is moved. */
+/** Whether a host shutdown has reached the stage of stopping the guests, after which none is moved. */
 export function endsGuests(world: World): boolean {
   const { shutdownPlan, shutdownGivenUp } = world.state;
   return hostGoesDown(world) && (shutdownPlan === "stop" || shutdownGivenUp === true);
@@ -62,7 +62,7 @@ const EXIT: Change = {
   state: { exited: true },
 };
 
-/** Carries out the plan, as far as possible now. The agent exits when it is complete. */
+/** Advances a shutdown: waits for the CRM, stops guests where required, and finally lets the agent exit. */
 export function shutDown(world: World): readonly Change[] {
   const { shutdownPlan: plan, epoch, mode } = world.state;
   if (plan === undefined) return [];
@@ -76,20 +76,20 @@ export function shutDown(world: World): readonly Change[] {
   const stops = stopsGuests(plan, world);
   const stopping = stops ? stopGuests(world) : [];
   if (stopping.length > 0 || workRuns(world)) return stopping;
-  // Frozen guests keep running through an agent restart. If any other guest runs, keep the Lease and the watchdog.
+  // Guests in `Freeze` (HA paused) run through an agent restart. If any other runs, keep the Lease and the watchdog.
   const isKept = (id: string) => !stops && plan === "freeze" && named(world.view.guests, id)?.state === "Freeze";
   return runningHere(world.view).every(isKept) ? [...release("shutdown", world), EXIT] : [EXIT];
 }
 
-/** Whether the plan stops the guests. Frozen guests keep running only through an agent restart. */
+/** Whether the shutdown stops the guests. With `freeze` (no failover), they survive only an agent restart. */
 function stopsGuests(plan: ShutdownPlan, { view }: World): boolean {
   return plan === "stop" || (plan === "freeze" && view.shutdown?.kind !== "agent-restart");
 }
 
 /**
- * First the CRM freezes or moves the guests. The host waits for that only for a limited time, then it stops its guests.
- * When no guest is left, the watchdog is closed and the Lease is released. Otherwise both stay as they are: the
- * watchdog resets the host when its corosync stops, and the CRM treats it like any lost host.
+ * Advances a host shutdown: waits a limited time for the CRM to move the guests or pause their HA, then stops them.
+ * When no guest is left, the watchdog is closed and the Lease is released. Otherwise the watchdog resets the host when
+ * its corosync stops, and the CRM treats it like any lost host.
  */
 function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   const { view, state, now } = world;
@@ -111,7 +111,7 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   return [...heard, ...givenUp, ...stopping, ...(isStopping ? [] : exitWithHost(keepsLease, world))];
 }
 
-/** The number of guests that the CRM has yet to freeze or move. */
+/** How many guests a host shutdown still waits for, until the CRM has moved them or paused their HA (`Freeze`). */
 function waitedFor(plan: ShutdownPlan, world: World): number {
   const { shutdownGivenUp, epoch } = world.state;
   if (plan === "stop" || shutdownGivenUp === true) return 0;
@@ -131,8 +131,8 @@ function leavingWithoutHa({ view }: World): number {
 }
 
 /**
- * @param keepsLease the guests were to wait for this host, but the CRM has not frozen them. The Lease is kept, because
- * the host may be back in time.
+ * Ends a host shutdown. If all HA guests have stopped, disarms the watchdog and releases the Lease.
+ * @param keepsLease the guests should wait for this host, but their HA is not paused: a free Lease would fail them over
  */
 function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   const { view, state, before, now } = world;
@@ -150,7 +150,7 @@ function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   return isHeld || neverHeld ? [{ effects: [{ type: "disarmWatchdog", cause: "shutdown" }] }, EXIT] : [EXIT];
 }
 
-/** Stops each guest once. A host shutdown includes guests without HA, so that they get a final sync. */
+/** Stops each guest once. A host shutdown includes guests without HA, so that their last writes are replicated. */
 function stopGuests(world: World): readonly Change[] {
   const { view, state } = world;
   const begun = begunWork(world);

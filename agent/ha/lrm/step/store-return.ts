@@ -4,7 +4,7 @@ export interface ReturnFacts {
   readonly since: string;
   /** The agent has seen the condition StoreWentBack=True, so the controllers have detected the restore. */
   readonly sawTrue: boolean;
-  /** Condition StoreWentBack of the Cluster. */
+  /** The Cluster's StoreWentBack condition: True while the controllers correct the objects after an etcd restore. */
   readonly condition?: { readonly status: string; readonly lastTransitionTime: string };
   /** The other nodes that this host's corosync has as members. */
   readonly members: readonly string[];

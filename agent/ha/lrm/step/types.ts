@@ -1,8 +1,4 @@
-/**
- * Input and output of `lrmStep`. The LRM is the HA part of a node's agent. It holds the node's Lease while HA guests
- * may run here, and carries out the commands of the CRM. Everything is plain data. Times are milliseconds of one
- * monotonic clock of the caller.
- */
+/** Input and output of `lrmStep`, the LRM's pure decision function. Times are milliseconds of a monotonic clock. */
 import type { ChosenData, DecidedState, HAOutcome as Outcome, WithoutHa } from "../../../../crds/index.ts";
 import type { EventKind } from "./event-data.ts";
 import type { LrmPolicy } from "./policy.ts";
@@ -17,7 +13,7 @@ export type LrmMode = "Idle" | "Active" | "Lost" | "Maintenance";
 
 export type { DecidedState, HAOutcome as Outcome } from "../../../../crds/index.ts";
 
-/** A guest that belongs to this node or moves here: the CRM's record and the real state on this host. */
+/** A guest that belongs to this node or moves here: what the CRM has decided, and its actual state on this host. */
 export interface LrmGuestView {
   readonly state: DecidedState;
   readonly node: string;
@@ -45,7 +41,6 @@ export interface LrmGuestView {
   readonly failure?: string;
   /** The guest has run long enough to reset its crash count. */
   readonly isStable?: boolean;
-  /** The guest's driver supports live migration. */
   readonly canMoveLive: boolean;
   /** A lock on the guest (`backup`, `create` …) blocks start, stop and move. */
   readonly lock?: string;
@@ -59,7 +54,7 @@ export interface BootGuest {
   readonly order?: number;
   /** The delay between this guest's start and the next one's. */
   readonly delay: Milliseconds;
-  /** The guest runs on demand, and starts when its host boots. */
+  /** The guest starts once when its host boots (`spec.onBoot`). Neither HA nor its run strategy keeps it running. */
   readonly onBoot: boolean;
   readonly running: LrmGuestView["running"];
 }
@@ -68,34 +63,33 @@ export interface BootGuest {
 export interface BootOrder {
   /** Groups of guests that start together, beginning with the current group. */
   readonly turns: readonly (readonly string[])[];
-  /** When the current group may start, or last made progress. */
+  /** When the current group of guests in the boot order may start, or last made progress. */
   readonly since: Milliseconds;
-  /** The earliest time at which the next group may start. */
+  /** The earliest time at which the next group of guests in the boot order may start. */
   readonly delayUntil: Milliseconds;
 }
 
-/** An operation on a guest that is running or has just finished. */
+/** A start, stop or move of a guest, in progress or just finished. */
 export interface LrmWork {
   readonly uid: string;
   readonly action: "start" | "stop" | "move";
-  /** Set only for a move. */
   readonly mode?: "live" | "restart";
   readonly target?: string;
   /** Absent while the operation runs. */
   readonly outcome?: Outcome;
   readonly message?: string;
-  /** The start was refused for a routine reason, which needs no warning. */
+  /** The start was refused for a harmless reason, such as an image that is still downloading. No warning is emitted. */
   readonly isRoutine?: boolean;
-  /** The start was refused until a peer or an administrator acts, which may take days. */
+  /** The guest's mirror blocks the start until the peer site or an administrator acts, which may take days. */
   readonly isHeld?: boolean;
 }
 
-/** The runs of a guest under one start command. */
+/** Counts a guest's crashes under one start command. */
 export interface LrmRuns {
   readonly uid: string;
-  /** Crashes since the guest was last stable. */
+  /** Crashes in a row. The count is reset once the guest has stayed up long enough. */
   readonly crashes: number;
-  /** A run has begun whose failure is not counted yet. */
+  /** The guest has started since its last counted crash. Prevents counting one crash twice. */
   readonly isOpen: boolean;
 }
 
@@ -116,16 +110,16 @@ export interface LrmView {
      * of this host. `missing`: the Lease does not exist.
      */
     readonly holder: "self" | "crm" | "other" | "none" | "missing";
-    /** leaseTransitions as last read. */
+    /** The Lease's `leaseTransitions` as last read, which rises with each acquisition. */
     readonly epoch: number;
     /**
-     * Whether somebody took the Lease since this boot last wrote it, even if it has been given back. False: a later
-     * epoch than the agent's is this boot's own. Absent: unknown, and then a later epoch means that it was taken.
+     * Whether another holder took the Lease since this host last wrote it, even if it is free again. If absent, any
+     * rise of its `leaseTransitions` counts as that.
      */
     readonly taken?: boolean;
-    /** This boot lost the Lease while guests may have run here. It counts as fenced until it is reset. */
+    /** The Lease was taken while guests may have run here. The host counts as fenced until it reboots. */
     readonly lost?: boolean;
-    /** The Lease is older than this boot's last write, so etcd was restored. Its content is ignored. */
+    /** The Lease is older than this host's last write, so etcd was restored. Its content is ignored. */
     readonly wentBack?: boolean;
   };
   /** The keeper's report. `armed` is true only while the device is open with the wanted time-out. */
@@ -137,31 +131,30 @@ export interface LrmView {
   };
   /** The objects have not been relisted since the Lease was acquired. They may be stale, so no operation starts. */
   readonly unlisted?: boolean;
-  /** Guests whose `node` or `target` is this node. */
+  /** The guests that belong to this node or are moving to it, by name. */
   readonly guests: Readonly<Record<string, LrmGuestView>>;
   /** The guests bound to this node, for the boot order. Absent while they are unknown. */
   readonly bound?: readonly BootGuest[];
   /** HA guests that run on this host, but belong to another node and are not moving here. */
   readonly strays: readonly string[];
-  /** The subset of `strays` whose node is not decided yet. They cause no StrayGuest event. */
+  /** HA guests that run here while it is still open which node they belong to. They cause no StrayGuest warning. */
   readonly undecided?: readonly string[];
-  /** A live migration may resume a guest under HA here. The watchdog must stay armed. */
+  /** An HA guest is migrating here live, and may resume at any moment. The watchdog must stay armed. */
   readonly receives?: boolean;
-  /** By guest. Ended work stays until the step returns `forgetWork`. */
+  /** Each guest's current start, stop or move. A finished one stays until the `forgetWork` effect removes it. */
   readonly work: Readonly<Record<string, LrmWork>>;
-  /** The CRM has agreed to disarm. The agent releases Lease and watchdog. */
+  /** The Cluster's `spec.ha.disarm` is set and the CRM has agreed, so the agent closes the watchdog. */
   readonly disarmed: boolean;
-  /** The operator's maintenance flag of this node. */
+  /** An administrator has requested maintenance for this node. */
   readonly maintenance: boolean;
   /** The host has left its cluster, and runs no guest of it. Absent: false. */
   readonly hasLeft?: boolean;
-  /** The other hosts have quorum without this one, and the isolation policy is `GiveUp`. */
+  /** The other hosts have quorum without this one, and `spec.ha.isolation` says to stop the guests for a failover. */
   readonly replaced?: boolean;
   /** This agent, or its host, is asked to stop. */
   readonly shutdown?: { readonly kind: ShutdownKind; readonly policy: ShutdownPolicy };
-  /** The last mode that this agent reported. */
   readonly reportedMode?: ReportedMode;
-  /** This step repeats within a round, after effects were applied. No counter advances, and no guest is retried. */
+  /** `lrmStep` is called again within one tick of the LRM's loop. No counter advances, and no guest is retried. */
   readonly sameRound: boolean;
 }
 
@@ -169,7 +162,7 @@ export type ShutdownPlan = "freeze" | "stop" | "drain" | "already-drained";
 
 export interface LrmState {
   readonly mode: LrmMode;
-  /** Epoch under which this agent holds the lease; absent when it does not. */
+  /** The Lease's `leaseTransitions` when this agent acquired it. Absent while it is not held. */
   readonly epoch?: number;
   /** How the current command of a guest ended: guest -> uid and outcome. */
   readonly done: Readonly<Record<string, { readonly uid: string; readonly outcome: Outcome }>>;
@@ -185,37 +178,36 @@ export interface LrmState {
   readonly unarmedSince?: Milliseconds;
   /** The remaining boot order, once determined. Stored until a reboot, so that a restarted agent does not repeat it. */
   readonly boot?: BootOrder;
-  /** Guests that were tried in this round. */
+  /** Guests whose command was attempted in this tick of the LRM's loop. They are not retried before the next. */
   readonly begun: readonly string[];
   readonly shutdownPlan?: ShutdownPlan;
-  /** When the shutdown plan was chosen. */
   readonly shutdownSince?: Milliseconds;
   readonly shutdownHeardAt?: Milliseconds;
   /** The wait for the CRM has timed out, so the host stops its guests itself. */
   readonly shutdownGivenUp?: true;
-  /** When all stops had finished while a possibly stale observation still showed running guests. */
+  /** When a shutdown had finished all stops but still saw guests running. Starts a grace period for stale data. */
   readonly shutdownStoppedAt?: Milliseconds;
   /** Set while this isolated host stops its guests for a failover: since when, and which it has tried to stop. */
   readonly isolation?: {
     readonly since: Milliseconds;
     readonly guests: readonly string[];
-    /** Guests whose relocation was cancelled because of the isolation. */
+    /** Guests whose move was cancelled because this host lost quorum. Their last writes must still be replicated. */
     readonly cancelled?: readonly string[];
   };
-  /** Guests that the shutdown plan has stopped, or tried to. */
+  /** Guests that the shutdown has stopped, or tried to. */
   readonly shutdownStops: readonly string[];
   readonly exited: boolean;
 }
 
 export type LrmEffect =
-  /** Acquire the Lease with the next epoch, if it is free or held by an earlier boot. A later view shows the result. */
+  /** Acquire the Lease if it is free, or this host held it before a reboot. A later input shows the result. */
   | { readonly type: "acquireLease" }
   | { readonly type: "renewLease" }
   | { readonly type: "releaseLease"; readonly cause: "disarm" | "idle" | "shutdown" | "leave" | "isolation" }
   | { readonly type: "armWatchdog" }
-  /** Close the watchdog cleanly. Only if no HA guest runs here, all are frozen for a restart, or HA is disarmed. */
+  /** Close the watchdog cleanly. Only if no HA guest runs here, or HA is paused for a restart or disarmed. */
   | { readonly type: "disarmWatchdog"; readonly cause: "disarm" | "idle" | "shutdown" }
-  /** The lease was lost to another: the host must reset. */
+  /** Stop petting the watchdog so that the host resets, as when its Lease was taken while guests run. */
   | { readonly type: "expireWatchdog"; readonly why: string }
   | { readonly type: "start"; readonly guest: string; readonly uid: string; readonly data?: ChosenData }
   | {
@@ -225,7 +217,7 @@ export type LrmEffect =
       readonly timeoutSeconds?: number;
       readonly why: "command" | "shutdown";
     }
-  /** Kill the guest, then make a final sync to its reachable copies. */
+  /** Kill the guest, then replicate its last writes to the reachable copies, ahead of a failover. */
   | { readonly type: "handOver"; readonly guest: string; readonly uid: string }
   | {
       readonly type: "move";
@@ -236,17 +228,16 @@ export type LrmEffect =
     }
   /** End the running move of this guest as soon as possible. The guest may be stopped by then. */
   | { readonly type: "giveUpMove"; readonly guest: string }
-  /** Write the result of the command. */
   | {
       readonly type: "report";
       readonly guest: string;
       readonly uid: string;
       readonly outcome: Outcome;
-      /** The watchdog was armed in the view that this was decided on. */
+      /** Whether the watchdog was armed when the command's result was determined. */
       readonly armed: boolean;
       readonly message?: string;
     }
-  /** Remove a finished operation whose result the step has processed. */
+  /** Remove the guest's finished start, stop or move, whose result has been processed. */
   | { readonly type: "forgetWork"; readonly guest: string }
   /** Write ClusterNode.status.lrm and the Lease's mode annotation. */
   | { readonly type: "setMode"; readonly mode: ReportedMode }
@@ -267,11 +258,10 @@ export interface LrmEvent {
 export interface LrmParameters {
   readonly policy: LrmPolicy;
   readonly maxWorkers: number;
-  /** The maximum number of concurrent moves. */
   readonly maxMoves: number;
-  /** The minimum time between two counted idle rounds. With 0, every round counts. */
+  /** The length of the intervals in which the LRM counts its idle time. With 0, each tick of its loop counts. */
   readonly roundLength: Milliseconds;
-  /** Rounds without work before the watchdog is closed. */
+  /** How many intervals of `roundLength` must pass without active HA guests before the watchdog is disarmed. */
   readonly idleRounds: number;
   /** How long command results wait for the watchdog to be armed. */
   readonly watchdogPatience: Milliseconds;

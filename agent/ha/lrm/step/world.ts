@@ -1,4 +1,6 @@
-/** The read-only context of a decision: the step's inputs, and what the step has decided so far. */
+/**
+ * What each decision of the LRM can read: the inputs of `lrmStep`, and the results of earlier decisions in that call.
+ */
 import { named } from "../../../../lib/named.ts";
 import type { LrmPolicy } from "./policy.ts";
 import type { DecidedState, LrmEffect, LrmParameters, LrmState, LrmView, Milliseconds } from "./types.ts";
@@ -8,13 +10,13 @@ export interface World {
   readonly now: Milliseconds;
   readonly parameters: LrmParameters;
   readonly policy: LrmPolicy;
-  /** The state at the start of the step. */
+  /** The LRM's state before this call of `lrmStep`. */
   readonly before: LrmState;
   readonly state: LrmState;
   readonly effects: readonly LrmEffect[];
 }
 
-/** The Lease is this boot's, under the epoch that this agent acquired. */
+/** Whether this host holds the Lease, and nobody has taken it since this agent acquired it. */
 export function holdsLease({ view, state }: World): boolean {
   return view.lease.holder === "self" && state.epoch === view.lease.epoch;
 }
@@ -31,7 +33,7 @@ export function freeWorkers(world: World): number {
   return Math.max(0, world.parameters.maxWorkers - running.length - begunWork(world).length);
 }
 
-/** Whether arming the watchdog has taken so long that starts and results stop waiting for it. */
+/** Whether arming the watchdog has taken so long that guest starts and command results stop waiting for it. */
 export function hasArmingTimedOut({ policy, parameters, state, now }: World): boolean {
   const { unarmedSince } = state;
   return !policy.waitsForWatchdog || (unarmedSince !== undefined && now - unarmedSince >= parameters.watchdogPatience);
@@ -51,7 +53,7 @@ function underHa({ guests }: LrmView): readonly string[] {
   return Object.keys(guests).filter((id) => named(guests, id)?.withoutHa === undefined);
 }
 
-/** The HA guests that are in an active state on this node, or moving to it. */
+/** The HA guests that the CRM wants this node to run, stop or move, and those that are moving to it. */
 export function activeGuests({ view }: World): readonly string[] {
   const { node, guests } = view;
   return underHa(view).filter((id) => {
@@ -60,7 +62,7 @@ export function activeGuests({ view }: World): readonly string[] {
   });
 }
 
-/** HA guests that may run here. */
+/** The HA guests that may have a process on this host, including those that are starting. */
 export function mayRun({ view }: World): readonly string[] {
   const { guests, work, strays } = view;
   const here = underHa(view).filter(
@@ -80,7 +82,7 @@ export function runningHere(view: LrmView, ids: readonly string[] = underHa(view
     .sort();
 }
 
-/** Whether any operation is running, including those that this step has started. */
+/** Whether any start, stop or move of a guest is in progress, or has just been decided. */
 export function workRuns(world: World): boolean {
   return Object.values(world.view.work).some((work) => work.outcome === undefined) || begunWork(world).length > 0;
 }
@@ -92,7 +94,7 @@ export function guardedWorkRuns(world: World): boolean {
   return [...running, ...begunWork(world)].some((id) => named(guests, id)?.withoutHa === undefined);
 }
 
-/** The guests for which this step began work. */
+/** The guests that the effects decided so far will start, stop or move. */
 export function begunWork({ effects }: Pick<World, "effects">): readonly string[] {
   return effects.flatMap((effect) =>
     effect.type === "start" || effect.type === "stop" || effect.type === "handOver" || effect.type === "move"
