@@ -20,7 +20,13 @@ import {
   whyHangIsSpared,
 } from "./guests/drivers/index.ts";
 import { Images } from "./guests/images/index.ts";
-import { clusterRecords, HostMechanics, LiveMoves, type Mechanics, MigrationMarks } from "./guests/migration/index.ts";
+import {
+  clusterRecords,
+  HostMechanics,
+  LiveMigrations,
+  type Mechanics,
+  MigrationMarks,
+} from "./guests/migration/index.ts";
 import { Departures, GuestMedia, GuestOwner, HotVolumes, StartChecks, stoppedGuests } from "./guests/owner/index.ts";
 import { NodeHistory } from "./guests/usage/index.ts";
 import { otherMembers } from "./ha/lrm/index.ts";
@@ -54,7 +60,7 @@ export interface GuestParts {
   readonly guests: GuestWatch;
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
   readonly owner: GuestOwner;
-  readonly moves: LiveMoves;
+  readonly moves: LiveMigrations;
   readonly sync?: Pick<NodeSync, "beforeMove" | "close" | "tick"> | undefined;
   readonly volumeMoves: Pick<VolumeMoves, "begin" | "idle" | "tick">;
   readonly inventory: Pick<Inventory, "close" | "reconcile" | "storages">;
@@ -115,7 +121,7 @@ export function guestParts(wiring: Wiring): GuestParts {
     replication,
     sync,
   });
-  const moves = liveMoves(wiring, driving, observers, transfers);
+  const moves = liveMigrations(wiring, driving, observers, transfers);
   const { points = (...args) => new RecoveryPoints(...args) } = substitutes;
   const recoveryPoints = points(context, {
     stopped,
@@ -252,12 +258,12 @@ function transferParts(wiring: Wiring, { drivers, memory }: DriverParts, { guest
   return { departures, finalSync, guest, holds, mirrors, replication, report, slots, stopped };
 }
 
-function liveMoves(
+function liveMigrations(
   { context, lrm, host: { corosync, keeper, shutdown }, substitutes }: Wiring,
   { drivers, machines, media }: DriverParts,
   { guests, inventory, marks }: ObserverParts,
   { departures, replication }: TransferParts,
-): LiveMoves {
+): LiveMigrations {
   const { caches } = context;
   const { mechanics: newMechanics = (...args) => new HostMechanics(...args) } = substitutes;
   const guest = (name: string) => caches.guest(name);
@@ -270,7 +276,7 @@ function liveMoves(
     goesDown: () => shutdown.requested,
     members: () => (corosync.quorate() ? otherMembers(corosync.quorum, caches.nodes()) : []),
   });
-  return new LiveMoves(context, { marks, mechanics, records, onChange: lrm.onChange });
+  return new LiveMigrations(context, { marks, mechanics, records, onChange: lrm.onChange });
 }
 
 function volumeMoves(

@@ -277,15 +277,15 @@ function giveBack(log: Logger): void {
  */
 async function theOnlyAgent(host: Host, mode: string, log: Logger, signal: AbortSignal): Promise<HostLock | undefined> {
   const me = `process ${process.pid}, ${mode}, since ${new Date(clusterClock.wallMs()).toISOString()}`;
-  for (let told = ""; !signal.aborted; ) {
+  for (let lastLogged = ""; !signal.aborted; ) {
     const lock = await takeHostLock(host, LOCK_PATH, me);
     if (typeof lock !== "string") return lock;
-    if (lock !== told)
+    if (lock !== lastLogged)
       log.error(
         { reason: "OtherAgent", holder: lock },
         `another agent serves this host (${lock}); this one begins nothing until that one has ended. If it should not be there, end it: a pod that was deleted by force may live on`,
       );
-    told = lock;
+    lastLogged = lock;
     await clusterClock.sleep(LOCK_EVERY_MS, signal).catch(() => undefined);
   }
   return undefined;

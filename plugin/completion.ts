@@ -43,7 +43,7 @@ export async function completions(
   if (/^(file|path|folder)/.test(placeholder)) return [FILES];
   const found = await Promise.all(kindsOf(place, slot, placeholder).map((kind) => names(kind, values).catch(() => [])));
   const unused = [...new Set(found.flat())].filter((name) => option !== undefined || !given.includes(name));
-  return offer([...wordsOf(place, slot, placeholder), ...unused]);
+  return offer([...candidatesOf(place, slot, placeholder), ...unused]);
 }
 
 function placeAfter(top: Command, words: readonly string[]): Place {
@@ -71,7 +71,11 @@ function optionsOf(command: Command): Option[] {
   return [...command.options.filter(({ hidden }) => !hidden), ...(command.parent ? optionsOf(command.parent) : [])];
 }
 
-function wordsOf({ command, given, option }: Place, slot: Option | Argument, placeholder: string): readonly string[] {
+function candidatesOf(
+  { command, given, option }: Place,
+  slot: Option | Argument,
+  placeholder: string,
+): readonly string[] {
   if (command.name() === "maintenance" && option === undefined && given.length > 0) return ["on", "off"];
   return slot.argChoices ?? (placeholder.includes("|") ? placeholder.split("|") : []);
 }

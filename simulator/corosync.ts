@@ -48,7 +48,7 @@ export class Corosync {
   readonly #daemons = new Map<string, Daemon>();
   readonly #onChange: (host: string) => void;
   /** The pings that arrived, keyed by `from to`. */
-  readonly #heard = new Map<string, Pings>();
+  readonly #received = new Map<string, Pings>();
   /** The pings that were answered, keyed by `from to`. */
   readonly #answered = new Map<string, Pings>();
   /** The hosts whose keeper is in the process group of vacant hosts. */
@@ -74,7 +74,7 @@ export class Corosync {
 
   /** How many pings of the other this host has heard since both started. */
   heard(host: string, other: string): number {
-    return this.#count(this.#heard.get(`${other} ${host}`));
+    return this.#count(this.#received.get(`${other} ${host}`));
   }
 
   #count({ before, since }: Pings = NO_PINGS): number {
@@ -129,7 +129,7 @@ export class Corosync {
       for (const to of hosts) {
         if (from === to) continue;
         const isThere = this.#answers(from) && this.#answers(to);
-        this.#note(this.#heard, `${from} ${to}`, isThere && this.#network.carries(from, to));
+        this.#note(this.#received, `${from} ${to}`, isThere && this.#network.carries(from, to));
         this.#note(this.#answered, `${from} ${to}`, isThere && this.#network.reaches(from, to));
       }
   }
@@ -223,14 +223,14 @@ export class Corosync {
       return this.#network.isCut(name) ? [name] : running.filter((other) => !this.#network.isCut(other));
     const rings: string[][] = [];
     for (const host of running) {
-      const ring = rings.find((members) => members.every((other) => this.#hears(host, other)));
+      const ring = rings.find((members) => members.every((other) => this.#canCommunicate(host, other)));
       if (ring) ring.push(host);
       else rings.push([host]);
     }
     return rings.find((members) => members.includes(name)) ?? [name];
   }
 
-  #hears(one: string, other: string): boolean {
+  #canCommunicate(one: string, other: string): boolean {
     return this.#network.reaches(one, other) && this.#knows(one, other) && this.#knows(other, one);
   }
 
@@ -240,7 +240,9 @@ export class Corosync {
 
   /** Whether a host outside the ring reaches one of its members, and so keeps trying to join. */
   #isDisturbed(ring: readonly string[]): boolean {
-    return this.#running().some((name) => !ring.includes(name) && ring.some((member) => this.#hears(name, member)));
+    return this.#running().some(
+      (name) => !ring.includes(name) && ring.some((member) => this.#canCommunicate(name, member)),
+    );
   }
 
   /** Gives each disrupted ring a new id with the same members, as a failed join does. */

@@ -44,7 +44,7 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
   "fence-on-api-outage": {
     summary: "the keeper pets only while the API server is reachable",
     plant: (world) => ({
-      corosync: (word, node) => ({ ...word, quorate: word.quorate && !world.host(node).link.state.cut }),
+      corosync: (quorum, node) => ({ ...quorum, quorate: quorum.quorate && !world.host(node).link.state.cut }),
     }),
   },
   "stale-quorum-proof": {
@@ -52,9 +52,9 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
     plant: () => {
       const proven = new Set<string>();
       return {
-        corosync: (word, node) => {
-          if (word.quorate) proven.add(node);
-          return { ...word, quorate: proven.has(node) };
+        corosync: (quorum, node) => {
+          if (quorum.quorate) proven.add(node);
+          return { ...quorum, quorate: proven.has(node) };
         },
       };
     },

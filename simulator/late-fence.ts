@@ -123,7 +123,7 @@ export class LateFence {
         this.#waits.delete(host.name);
         continue;
       }
-      const isSilence = majority?.hears === true && this.#saysContact(host);
+      const isSilence = majority?.hears === true && this.#reportsContact(host);
       const bound = untimed + (isSilence ? bySilence : Math.max(bySilence, byMembership));
       const next = { ground, since: time.now, bound };
       this.#waits.set(host.name, next);
@@ -164,11 +164,11 @@ export class LateFence {
       const names = witnesses.map((host) => host.name);
       if (!corosync.isMajority(names, ring.members)) continue;
       const listening = witnesses.filter((host) => host.keeper.isWell).map((host) => host.name);
-      const said = witnesses.map((host) => `${host.name}/${host.boots}/${host.life}`);
+      const witnessIds = witnesses.map((host) => `${host.name}/${host.boots}/${host.life}`);
       return {
         members: new Set(ring.members),
         hears: corosync.isMajority(listening, ring.members),
-        ground: `${leader.name}/${leader.life} ${ring.members} ${said} ${listening}`,
+        ground: `${leader.name}/${leader.life} ${ring.members} ${witnessIds} ${listening}`,
       };
     }
     return undefined;
@@ -213,9 +213,9 @@ export class LateFence {
     return this.#world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.isolation;
   }
 
-  #saysContact(host: SimulatedNode): boolean {
-    const said = this.#lease(host)?.metadata.annotations?.[MEMBERSHIP_ANNOTATION];
-    return parseNodeMembership(said)?.contactMilliseconds !== undefined;
+  #reportsContact(host: SimulatedNode): boolean {
+    const annotation = this.#lease(host)?.metadata.annotations?.[MEMBERSHIP_ANNOTATION];
+    return parseNodeMembership(annotation)?.contactMilliseconds !== undefined;
   }
 
   #lease(host: SimulatedNode): Lease | undefined {

@@ -12,16 +12,16 @@ type LogFields = Readonly<Record<string, unknown>>;
  */
 export function recordingLog(recorder: Recorder, now: () => number, at?: string): Logger {
   const from = at === undefined ? { actor: "coordinator" } : { actor: "agent", at };
-  const event = (said: LogFields | string): void => {
-    if (typeof said === "string" || typeof said.kind !== "string" || typeof said.class !== "string") return;
-    const { next, message: _message, ...rest } = said;
+  const event = (fields: LogFields | string): void => {
+    if (typeof fields === "string" || typeof fields.kind !== "string" || typeof fields.class !== "string") return;
+    const { next, message: _message, ...rest } = fields;
     // biome-ignore lint/suspicious/noThenProperty: the scenario format names it so, and nothing awaits an event
     const then = next === undefined ? {} : { then: next };
     recorder.add(now(), { ...from, ...(rest as { class: string; kind: string }), ...then });
   };
-  const trouble = (said: LogFields | string): void => {
-    event(said);
-    const error = typeof said === "string" ? undefined : (said.err ?? said.error);
+  const trouble = (fields: LogFields | string): void => {
+    event(fields);
+    const error = typeof fields === "string" ? undefined : (fields.err ?? fields.error);
     if (!(error instanceof Error) || classify(error).class !== "bug") return;
     recorder.add(now(), { ...from, class: "violation", kind: "decision.failed", error: error.stack ?? error.message });
   };

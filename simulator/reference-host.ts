@@ -104,7 +104,7 @@ export class ReferenceHost {
     for (;;) {
       const result = lrmStep(this.agent, this.#view(sameRound), this.#world.now * 1000, PARAMETERS);
       this.agent = result.state;
-      this.#world.recorder.addStepEvents(this.#world.now, "agent", this.name, this.#told(result.events));
+      this.#world.recorder.addStepEvents(this.#world.now, "agent", this.name, this.#referenceEvents(result.events));
       let again = false;
       for (const effect of result.effects) if (this.#apply(effect)) again = true;
       if (this.agent.exited) return true;
@@ -218,7 +218,7 @@ export class ReferenceHost {
   }
 
   /** Adapts events to the reference format: no `move.begin` for a refused move, and no data in `move.fail`. */
-  #told(events: readonly LrmEvent[]): LrmEvent[] {
+  #referenceEvents(events: readonly LrmEvent[]): LrmEvent[] {
     return events
       .filter(
         ({ kind, subject = "" }) => kind !== "move.begin" || !this.#world.guests.willRefuseMove(subject, this.name),

@@ -92,7 +92,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
           },
         };
       });
-      const unsaid = changed(CLUSTER_NODES, ({ status }) => {
+      const withoutTimeout = changed(CLUSTER_NODES, ({ status }) => {
         const { timeoutSeconds: _, ...watchdog } = status?.watchdog ?? {};
         return status?.watchdog === undefined
           ? {}
@@ -102,7 +102,8 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         status: { ...status, config: { ...status?.config, watchdogTimeoutSeconds: spec.ha.watchdogTimeoutSeconds } },
       }));
       return {
-        controllers: (client) => through(client, { see: (type, object) => unsaid(type, asAccepted(type, object)) }),
+        controllers: (client) =>
+          through(client, { see: (type, object) => withoutTimeout(type, asAccepted(type, object)) }),
         agent: (client) => through(client, { see: bySettings }),
       };
     },

@@ -25,7 +25,7 @@ export interface Seams {
   /** Wraps an agent's connection to its keeper. */
   readonly keeperLine?: (line: KeeperTransport) => KeeperTransport;
   /** Changes the quorum state that a keeper reads from corosync. */
-  readonly corosync?: (word: QuorumState, node: string) => QuorumState;
+  readonly corosync?: (quorum: QuorumState, node: string) => QuorumState;
   /** A keeper that dies disarms the watchdog. */
   readonly keeperCloses?: boolean;
   /** Each installation of the controllers elects its own leader, in its own namespace. */

@@ -31,7 +31,7 @@ export function guestLanes(events: readonly SimEvent[], end: number): Lane[] {
 export function inputMarks(events: readonly SimEvent[]): Mark[] {
   return events
     .filter((event) => event.class === "input")
-    .map((event) => ({ t: event.t, label: words(event.cmd as Op), accent: "plain" }));
+    .map((event) => ({ t: event.t, label: describeCommand(event.cmd as Op), accent: "plain" }));
 }
 
 type MarkOf = (event: SimEvent) => Mark;
@@ -117,7 +117,7 @@ function runningSpans(events: readonly SimEvent[], id: string, end: number): Spa
   return spans;
 }
 
-function words(cmd: Op): string {
+function describeCommand(cmd: Op): string {
   const node = String(cmd.node ?? "");
   const service = String(cmd.service ?? "");
   const nodes = Array.isArray(cmd.nodes) ? cmd.nodes.join(" ") : "all";
@@ -128,7 +128,7 @@ function words(cmd: Op): string {
     case "node.ring":
       return `corosync links of ${node} ${either(cmd.up === true, "whole", "cut")}`;
     case "network.partition":
-      return `network: ${cellsInWords(cmd.cells as Record<string, string>)}`;
+      return `network: ${describeCells(cmd.cells as Record<string, string>)}`;
     case "api.reach": {
       const whom = [nodes, ...(cmd.controllers === false ? [] : ["controllers"])].filter(Boolean).join(", ");
       return `API ${either(cmd.up === true, "back", "gone")} for ${whom}`;
@@ -170,7 +170,7 @@ const PLAIN: Readonly<Record<string, (who: string) => string>> = {
   repair: () => "everything repaired",
 };
 
-function cellsInWords(cells: Readonly<Record<string, string>>): string {
+function describeCells(cells: Readonly<Record<string, string>>): string {
   const parts = new Map<string, string[]>();
   for (const [node, cell] of Object.entries(cells)) parts.set(cell, [...(parts.get(cell) ?? []), node]);
   return parts.size === 1 ? "whole again" : [...parts.values()].map((names) => names.join(" ")).join(" | ");

@@ -28,9 +28,9 @@ export async function takeHostLock(host: Host, hostPath: string, holder: string)
     file = await open(path, "a+", 0o600);
     if (flock(file.fd, EXCLUSIVE | NOT_BLOCKING) < 0) {
       if (koffi.errno() !== koffi.os.errno.EWOULDBLOCK) throw new Error(`flock: ${lastError()}`);
-      const said = await file.readFile("utf8");
+      const currentHolder = await file.readFile("utf8");
       await file.close();
-      return said.trim() || "it has not identified itself yet";
+      return currentHolder.trim() || "it has not identified itself yet";
     }
     const [mine, named] = [await file.stat(), await stat(path)];
     if (mine.ino !== named.ino || mine.dev !== named.dev) throw new Error("the file was replaced meanwhile");

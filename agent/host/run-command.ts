@@ -41,12 +41,12 @@ export async function runCommand(
   const end = endAfter(child.pid, options);
   const result = await Promise.race([outcomeOf(child, output, options), end.overdue]);
   end.clear();
-  const said = lastLines(output.stderr) || lastLines(output.stdout);
+  const lastOutput = lastLines(output.stderr) || lastLines(output.stdout);
   if (end.cause() === "abort") throw new CommandError("CommandAborted", `${title}: aborted`, output);
   if (end.cause() === "timeout" || result === undefined) {
     throw new CommandError(
       "CommandTimeout",
-      `${title}: no answer within ${options.timeoutMs} ms, ended${said && `; output: ${said}`}`,
+      `${title}: no answer within ${options.timeoutMs} ms, ended${lastOutput && `; output: ${lastOutput}`}`,
       output,
     );
   }
@@ -62,7 +62,7 @@ export async function runCommand(
   if (result.error?.code === "ENOENT" || (prefix.length > 0 && result.exitCode === 127)) {
     throw new CommandError(
       "CommandNotFound",
-      `${command}: no such command on this host; install it${said && ` (${said})`}`,
+      `${command}: no such command on this host; install it${lastOutput && ` (${lastOutput})`}`,
       output,
     );
   }
@@ -71,7 +71,7 @@ export async function runCommand(
       result.exitCode !== undefined
         ? `exit code ${result.exitCode}`
         : (result.signal ?? result.error?.message ?? "not started");
-    throw new CommandError("CommandFailed", `${title}: ${how}${said && `: ${said}`}`, {
+    throw new CommandError("CommandFailed", `${title}: ${how}${lastOutput && `: ${lastOutput}`}`, {
       ...output,
       exitCode: result.exitCode,
     });

@@ -197,12 +197,12 @@ function socketAddress(address: string): Buffer {
 function bytesOfIPv6(address: string): Buffer {
   // The URL parser normalizes the address, and converts a dotted IPv4 suffix to hexadecimal.
   const [head = "", tail = ""] = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
-  const [before, after] = [head, tail].map((part) => part.split(":").filter((word) => word !== "")) as [
+  const [before, after] = [head, tail].map((part) => part.split(":").filter((group) => group !== "")) as [
     string[],
     string[],
   ];
   const zeros = Array<string>(8 - before.length - after.length).fill("0");
-  return Buffer.from([...before, ...zeros, ...after].map((word) => word.padStart(4, "0")).join(""), "hex");
+  return Buffer.from([...before, ...zeros, ...after].map((group) => group.padStart(4, "0")).join(""), "hex");
 }
 
 function int32(value: number): Buffer {

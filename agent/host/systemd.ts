@@ -59,11 +59,11 @@ export async function restartUnit(host: Host, name: string, timeoutMs?: number):
 /** The unit's ActiveState, or `unknown` if systemd has no such unit. */
 export async function unitState(host: Host, name: string): Promise<UnitState> {
   const unit = unitName(name);
-  const [told] =
+  const [properties] =
     (await host.systemd?.show([unit], ["ActiveState", "LoadState"])) ??
     unitBlocks((await systemctl(host, ["show", "--property=ActiveState,LoadState", unit])).stdout);
-  if (told?.get("LoadState") === "not-found") return "unknown";
-  const state = told?.get("ActiveState");
+  if (properties?.get("LoadState") === "not-found") return "unknown";
+  const state = properties?.get("ActiveState");
   const known: readonly UnitState[] = [
     "active",
     "reloading",

@@ -84,8 +84,8 @@ export class CorosyncView {
       const { quorate, ringId, votes } = quorum;
       const answer = { askedAtMs, answeredAtMs, quorate, ringId, votes: votes.total };
       const contact = this.#contactOf(quorum, askedAtMs);
-      const told = contact === undefined ? {} : { contact };
-      this.#last = { reply: { ok: true, state: "Running", quorum, ...told }, askedAtMs };
+      const contactField = contact === undefined ? {} : { contact };
+      this.#last = { reply: { ok: true, state: "Running", quorum, ...contactField }, askedAtMs };
       return contact === undefined ? answer : { ...answer, inTouch: contact.inTouch };
     } catch (error) {
       const message = `corosync gave no answer: ${error instanceof Error ? error.message : error}`;
@@ -95,10 +95,10 @@ export class CorosyncView {
     }
   };
 
-  #contactOf(word: QuorumState, askedAtMs: number): QuorumReply["contact"] {
+  #contactOf(quorum: QuorumState, askedAtMs: number): QuorumReply["contact"] {
     const { contactMaxAgeMs: maxAgeMs } = this.#options;
     if (this.#countsAnswers === false || maxAgeMs === undefined) return undefined;
-    const inTouch = hasQuorumContact(this.#contacts, word, askedAtMs - maxAgeMs);
+    const inTouch = hasQuorumContact(this.#contacts, quorum, askedAtMs - maxAgeMs);
     return { maxAgeMs, inTouch, silences: this.#contacts === undefined ? [] : silences(this.#contacts) };
   }
 
@@ -110,14 +110,14 @@ export class CorosyncView {
     const { library, nowMs, contactMaxAgeMs } = this.#options;
     const before = this.#contacts;
     this.#contacts = undefined;
-    const word = await library.ask();
-    if (contactMaxAgeMs === undefined) return word;
+    const quorum = await library.ask();
+    if (contactMaxAgeMs === undefined) return quorum;
     const askedAtMs = nowMs();
     const traffic = await library.traffic().catch(() => undefined);
-    if (traffic === undefined) return word;
+    if (traffic === undefined) return quorum;
     this.#contacts = updateContacts(before, { askedAtMs, answeredAtMs: nowMs(), traffic });
     this.#countsAnswers = this.#countsAnswers === true || traffic.answeredWithinMs !== undefined;
-    return word;
+    return quorum;
   }
 
   #frozen(askedAtMs: number): { silent: string } {

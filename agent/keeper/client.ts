@@ -123,9 +123,9 @@ export class KeeperClient {
     const isQuestion = QUESTIONS.includes(op);
     const kept = isQuestion ? this.#takeKept() : undefined;
     const line = kept ?? new Connection(this.#transport);
-    let said: string;
+    let response: string;
     try {
-      said = await line.ask(JSON.stringify(request), this.#timeoutMs);
+      response = await line.ask(JSON.stringify(request), this.#timeoutMs);
     } catch (error) {
       line.close();
       // The keeper has just closed the connection, or was restarted.
@@ -135,7 +135,7 @@ export class KeeperClient {
     if (this.#keeps && isQuestion && this.#kept === undefined) this.#kept = line;
     else line.close();
     try {
-      return JSON.parse(said) as Reply;
+      return JSON.parse(response) as Reply;
     } catch {
       throw unreachable("its reply is not JSON");
     }

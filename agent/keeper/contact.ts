@@ -53,13 +53,13 @@ export function updateContacts(before: Contacts | undefined, { askedAtMs, answer
  * reports them.
  * @param sinceMs pings sent before this time are ignored
  */
-export function hasQuorumContact(contacts: Contacts | undefined, word: QuorumState, sinceMs: number): boolean {
-  const heard = word.members.filter(
-    ({ nodeId }) => nodeId === word.nodeId || (contacts?.peers.get(nodeId)?.reachedAtMs ?? Number.NaN) >= sinceMs,
+export function hasQuorumContact(contacts: Contacts | undefined, quorum: QuorumState, sinceMs: number): boolean {
+  const inContact = quorum.members.filter(
+    ({ nodeId }) => nodeId === quorum.nodeId || (contacts?.peers.get(nodeId)?.reachedAtMs ?? Number.NaN) >= sinceMs,
   );
-  const votes = heard.reduce((sum, member) => sum + member.votes, word.qdeviceVotes ?? 0);
+  const votes = inContact.reduce((sum, member) => sum + member.votes, quorum.qdeviceVotes ?? 0);
   // Some corosync options grant quorum with fewer votes than `needed`. Contact with all members then suffices.
-  return votes >= Math.min(word.votes.needed, word.votes.total);
+  return votes >= Math.min(quorum.votes.needed, quorum.votes.total);
 }
 
 /** Milliseconds since each peer's last ping, as of the last reading. */

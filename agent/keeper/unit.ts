@@ -64,6 +64,6 @@ WantedBy=multi-user.target
 }
 
 /** systemd expands % and $ and splits at blanks. */
-function quoted(word: string): string {
-  return `"${word.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("%", "%%").replaceAll("$", "$$$$")}"`;
+function quoted(arg: string): string {
+  return `"${arg.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("%", "%%").replaceAll("$", "$$$$")}"`;
 }

@@ -18,9 +18,9 @@ const failure = record({ reason: text, message: text, class: optional(text) });
 export function resultIn(value: unknown): unknown {
   const answer = value as { readonly ok?: unknown; readonly result?: unknown } | null;
   if (typeof answer === "object" && answer?.ok === true) return answer.result;
-  const { reason, message, class: said } = failure(value, "answer");
+  const { reason, message, class: reportedClass } = failure(value, "answer");
   const classes: readonly ErrorClass[] = ["user", "environment", "transient", "bug"];
-  throw new QuorateError({ class: classes.find((known) => known === said) ?? "environment", reason }, message);
+  throw new QuorateError({ class: classes.find((known) => known === reportedClass) ?? "environment", reason }, message);
 }
 
 /** Encodes an error as a reply. */

@@ -62,8 +62,8 @@ function readRequest(message: unknown): unknown {
       return { op: "describe", ...REQUESTS[op](message, "request") };
     case "receive": {
       const { job, volume, toGuid: to, fromGuid: from, marks, guest } = REQUESTS[op](message, "request");
-      const said = marks?.map(({ node, guid, also }) => ({ node, id: guid, ...(also === true ? { also } : {}) }));
-      return { op, job, volume: { ...volume, guest }, stream: { to, from }, marks: said };
+      const decoded = marks?.map(({ node, guid, also }) => ({ node, id: guid, ...(also === true ? { also } : {}) }));
+      return { op, job, volume: { ...volume, guest }, stream: { to, from }, marks: decoded };
     }
     case "destroy-snapshots": {
       const { snapshots, ...rest } = REQUESTS[op](message, "request");
@@ -91,8 +91,15 @@ function writeRequest(request: Request): object {
   switch (request.op) {
     case "receive": {
       const { stream, marks, volume } = request;
-      const said = marks?.map(({ node, id, also }) => ({ node, guid: id, also }));
-      return { op: "receive", ...common, toGuid: stream.to, fromGuid: stream.from, marks: said, guest: volume.guest };
+      const encoded = marks?.map(({ node, id, also }) => ({ node, guid: id, also }));
+      return {
+        op: "receive",
+        ...common,
+        toGuid: stream.to,
+        fromGuid: stream.from,
+        marks: encoded,
+        guest: volume.guest,
+      };
     }
     case "discard":
       return { op: "destroy-snapshots", ...common, snapshots: request.versions.map(refOf) };

@@ -26,8 +26,8 @@ export function planBackups(world: World): Work[] {
   return [...world.backupsOf].flatMap(([name, all]) => {
     const guest = world.guests.find(({ metadata }) => metadata.name === name);
     const failed = all.filter(({ status }) => status?.phase === "Failed").toSorted((a, b) => timeOf(b) - timeOf(a));
-    const spare = [...Map.groupBy(failed, ({ spec }) => spec.policyName).values()].flatMap((those) =>
-      those.slice(FAILURES_KEPT),
+    const spare = [...Map.groupBy(failed, ({ spec }) => spec.policyName).values()].flatMap((policyBackups) =>
+      policyBackups.slice(FAILURES_KEPT),
     );
     return all.flatMap((backup): Work[] => {
       if (spare.includes(backup) || storeIsGone(world, backup)) return [remove(BACKUPS, backup)];

@@ -104,11 +104,11 @@ export function planStore(world: World, store: BackupStore): Work[] {
     !world.isLost(status.nodeName) &&
     spec.nodeNames?.includes(status.nodeName) !== false;
   const nodeName = stays ? status.nodeName : candidates[0];
-  const say = (finding: Finding) =>
+  const conditionWrites = (finding: Finding) =>
     [conditionWrite(BACKUP_STORES, store, finding, MANAGERS.backups, rfc3339(world.wallMs)) ?? []].flat();
   if (nodeName === undefined) {
     const message = "no node that may reach it has an agent; see kubectl quorate nodes";
-    return say({ type: "Ready", status: "Unknown", reason: "NoNode", message });
+    return conditionWrites({ type: "Ready", status: "Unknown", reason: "NoNode", message });
   }
   const lastMs = Date.parse(status.lastVerificationAttemptTime ?? metadata.creationTimestamp ?? "");
   const due = dueAfter(spec.verification, lastMs);
@@ -139,7 +139,7 @@ export function planStore(world: World, store: BackupStore): Work[] {
   // An invalid schedule must not hide a failed verification.
   const invalid =
     "problem" in due && !isDamaged(store) && !isUnverified(store)
-      ? say({ type: "Verified", status: "Unknown", reason: "InvalidSchedule", message: due.problem })
+      ? conditionWrites({ type: "Verified", status: "Unknown", reason: "InvalidSchedule", message: due.problem })
       : [];
-  return invalid.length > 0 ? invalid : say(coverage(unselected(world.guests, world.backupPolicies)));
+  return invalid.length > 0 ? invalid : conditionWrites(coverage(unselected(world.guests, world.backupPolicies)));
 }

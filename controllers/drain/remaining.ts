@@ -66,8 +66,8 @@ function processesOn(
 ): ReadonlyMap<string, string> {
   const node = nodes.find(({ metadata }) => metadata.name === host);
   const lease = leases.find(({ metadata }) => metadata.name === nodeLeaseName(host));
-  const isHeard = findCondition(node, "AgentReady")?.status === "True";
-  return (isHeard && parseRunningGuests(lease?.metadata.annotations?.[GUESTS_ANNOTATION])) || new Map();
+  const isAgentReady = findCondition(node, "AgentReady")?.status === "True";
+  return (isAgentReady && parseRunningGuests(lease?.metadata.annotations?.[GUESTS_ANNOTATION])) || new Map();
 }
 
 function isOn(host: string, { status }: Guest, resource: AnyResource | undefined): boolean {

@@ -30,14 +30,14 @@ const OVERRIDABLE_VERDICTS: ReadonlySet<NodeVerdict | undefined> = new Set([
 
 /** The nodes of all guests while new ones are placed. A stopped guest counts too: its disks are there. */
 export class Places {
-  readonly #around: PlacementContext;
+  readonly #context: PlacementContext;
   readonly #world: World;
   readonly #nodeOf = new Map<string, string>();
   /** Node -> the total configured CPUs and memory of its guests. */
   readonly #defined = new Map<string, { cpu: number; bytes: number }>();
 
   constructor(context: PlacementContext) {
-    this.#around = context;
+    this.#context = context;
     const { state, view } = onRecord(context, context.wallMs);
     // Creating a guest needs no watchdog.
     const nodes = Object.entries(view.nodes).map(([name, { watchdogProblem: _, ...node }]) => [name, node] as const);
@@ -60,7 +60,7 @@ export class Places {
     if (requested === undefined && node !== undefined) return node;
     const found = verdicts();
     if (requested !== undefined && OVERRIDABLE_VERDICTS.has(found.get(requested))) return requested;
-    const { nodes } = this.#around;
+    const { nodes } = this.#context;
     const why = (each: ClusterNode) => this.#describeVerdict(found.get(each.metadata.name), guest, each);
     if (requested === undefined) {
       const message = nodes.map((each) => `"${each.metadata.name}" ${why(each)}`).join("; ");

@@ -62,7 +62,7 @@ export function templatesController(): Controller<never, Record<never, never>> {
 /** Fills in a Guest's spec. An existing guest gets the template as its host recorded it, a new one the current one. */
 function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSnapshot, wall: string): Work {
   if (cluster === undefined) return NOTHING;
-  const say = (reason: NotPlaced, message: string) => {
+  const notReady = (reason: NotPlaced, message: string) => {
     const ready = { type: "Ready", status: "False", reason, message: message.slice(0, MESSAGE_LENGTH) } as const;
     return conditionWrite(GUESTS, guest, ready, MANAGERS.guests, wall) ?? NOTHING;
   };
@@ -78,15 +78,18 @@ function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSna
     const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
     const spec = { ...guest.spec, ...overridden(templateFields(taken ?? {}), overrides) } as GuestSpec;
     const whereabouts = whereaboutsOf({ ...guest, spec }, { ...snapshot, alive: new Set(alive) });
-    if ("message" in whereabouts) return say(whereabouts.is, whereabouts.message);
+    if ("message" in whereabouts) return notReady(whereabouts.is, whereabouts.message);
     if (whereabouts.is === "New") taken = present;
   } else if (known.length === 0) return NOTHING;
   if (taken === undefined)
-    return say("TemplateNotApplied", `there is no GuestTemplate "${name}"; apply it, or correct spec.template.name`);
+    return notReady(
+      "TemplateNotApplied",
+      `there is no GuestTemplate "${name}"; apply it, or correct spec.template.name`,
+    );
   const fields = overridden(templateFields(taken), overrides);
   const kind = "container" in fields ? {} : { machine: {} };
   return ifRefused(specWrite(guest, { ...kind, ...fields, template: { takenSpec: taken } }), ({ message }) =>
-    say(
+    notReady(
       "TemplateNotApplied",
       `GuestTemplate "${name}" and spec.template.overrides give no valid Guest; correct one of them: ${message}`,
     ),

@@ -21,7 +21,7 @@ import { emitEvent, recordedEvents } from "./emit-events.ts";
 import { failoverNotes } from "./failover-notes.ts";
 import { FenceOrders, fenceRequests } from "./fence-orders.ts";
 import { isIdle } from "./idle.ts";
-import { countLiveMoves, forgetLiveMoves } from "./live-metrics.ts";
+import { countLiveMigrations, forgetLiveMigrations } from "./live-metrics.ts";
 import { CrmMetrics } from "./metrics.ts";
 import { Migrations } from "./migrations.ts";
 import type { ClusterObjects } from "./objects.ts";
@@ -155,7 +155,7 @@ export class ClusterCrm {
     this.#migrations = new Migrations();
     this.#fenceOrders = new FenceOrders(this.#options.randomBytes);
     this.#metrics.forget();
-    forgetLiveMoves(this.#options.namespace);
+    forgetLiveMigrations(this.#options.namespace);
   }
 
   /**
@@ -226,7 +226,7 @@ export class ClusterCrm {
     this.#report([...result.events, ...fences.events], objects);
     this.#metrics.step(result, view, now);
     this.#metrics.show(objects.resources, objects.guests);
-    countLiveMoves(this.#options.namespace, objects.leases);
+    countLiveMigrations(this.#options.namespace, objects.leases);
 
     const moment = { elapsedMs: now, wallMs };
     let isWritten = true;

@@ -170,8 +170,8 @@ export function freshness(
   const [where, time] = newest;
   const usable = copies.filter(([, each]) => each >= oldestData);
   const current = usable.filter(([other, each]) => isLost || each === Infinity || updated.includes(other));
-  const names = (those: typeof copies) =>
-    those
+  const names = (subset: typeof copies) =>
+    subset
       .map(([other]) => other)
       .sort()
       .join(", ");

@@ -146,13 +146,13 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
       moved === name &&
       node === target &&
       node !== source &&
-      isUnheard(node, facts) &&
+      isAgentDown(node, facts) &&
       !isConfirmedOff(node, name, facts),
   );
   return lost === undefined ? { ...accepted, recovers: true } : unproven(lost.node);
 }
 
-function isUnheard(node: string, { view }: ForceFacts): boolean {
+function isAgentDown(node: string, { view }: ForceFacts): boolean {
   return named(view.nodes, node)?.agentAlive === false;
 }
 

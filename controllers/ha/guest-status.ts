@@ -44,8 +44,8 @@ export function bindingProblem(
   const { name } = guest.metadata;
   const nodeName = guest.status?.nodeName;
   if (nodeName === undefined) {
-    const said = findCondition(guest, "Ready");
-    const why = said !== undefined && NOT_PLACED.has(said.reason) ? said.message : "one is being chosen";
+    const condition = findCondition(guest, "Ready");
+    const why = condition !== undefined && NOT_PLACED.has(condition.reason) ? condition.message : "one is being chosen";
     return { reason: "GuestNotBound", message: `Guest "${name}" has no node yet: ${why}` };
   }
   if (nodes.has(nodeName)) return undefined;
@@ -57,7 +57,7 @@ export function bindingProblem(
 export function readyWithoutAgent(
   guest: Guest,
   nodes: ReadonlySet<string>,
-  isHeard: (node: string) => boolean,
+  isReporting: (node: string) => boolean,
 ): Finding | undefined {
   const type = "Ready";
   const nodeName = guest.status?.nodeName;
@@ -65,7 +65,7 @@ export function readyWithoutAgent(
   if (nodeName === undefined) return undefined;
   const problem = bindingProblem(guest, nodes);
   if (problem !== undefined) return { type, status: "False", ...problem };
-  if (isHeard(nodeName)) return undefined;
+  if (isReporting(nodeName)) return undefined;
   const message = `the agent of ${nodeName}, which runs it, is silent and has not reported it yet`;
   return { type, status: "Unknown", reason: "AgentNotHeard", message };
 }

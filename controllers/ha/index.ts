@@ -168,9 +168,9 @@ export class Crm {
   /** Handles a Lease update. A plain renewal is left to the next poll, unless it could complete a fence proof. */
   #leaseChanged(key: string): void {
     const lease = this.#caches.leases.get(key);
-    const said = leaseFingerprint(lease);
+    const fingerprint = leaseFingerprint(lease);
     const { namespace = "" } = parseKey(key);
-    if (this.#leaseFingerprints.get(key) === said) {
+    if (this.#leaseFingerprints.get(key) === fingerprint) {
       const entry = this.#clusters.get(namespace);
       if (entry?.crm.waitsForRenewals !== true) return;
       this.#observe(namespace);
@@ -178,7 +178,7 @@ export class Crm {
       return;
     }
     if (lease === undefined) this.#leaseFingerprints.delete(key);
-    else this.#leaseFingerprints.set(key, said);
+    else this.#leaseFingerprints.set(key, fingerprint);
     this.#observe(namespace);
     this.#changed(namespace);
   }

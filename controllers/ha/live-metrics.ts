@@ -8,7 +8,7 @@ type Reports = ReturnType<typeof reportsIn>;
 const seen = new Map<string, Reports>();
 
 /** Adds the progress since the last call to the metrics. A new leader's first call only sets the baseline. */
-export function countLiveMoves(namespace: string, leases: readonly Lease[]): void {
+export function countLiveMigrations(namespace: string, leases: readonly Lease[]): void {
   const reports = reportsIn(leases).filter(({ node, source }) => node === source);
   const earlier = seen.get(namespace) ?? reports;
   seen.set(namespace, reports);
@@ -19,7 +19,7 @@ export function countLiveMoves(namespace: string, leases: readonly Lease[]): voi
   }
 }
 
-export function forgetLiveMoves(namespace: string): void {
+export function forgetLiveMigrations(namespace: string): void {
   seen.delete(namespace);
 }
 

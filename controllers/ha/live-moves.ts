@@ -38,7 +38,7 @@ export const reportsIn = onceForEach((leases: readonly Lease[]): readonly Report
 );
 
 /** The live migrations of a cluster at one moment. */
-export class LiveMoves {
+export class LiveMigrationView {
   readonly #objects: Objects;
   /** Guest -> the reports of its unfinished live migrations. */
   readonly #reports: ReadonlyMap<string, readonly Report[]>;

@@ -51,7 +51,7 @@ export interface ObserverInput extends SampleInput {
 export type OwnTimings = ReadonlyMap<string, GateParameters | undefined>;
 
 /** Three renewals. After a longer silence, the agent's last report no longer counts. */
-const SAYS_MS = 6_000;
+const REPORT_MAX_AGE_MS = 6_000;
 /** How long a host may be back without its agent before its guests are recovered. Safety does not depend on it. */
 const ABANDONED_MS = 180_000;
 
@@ -147,7 +147,7 @@ export class LeaseObserver {
    * older than its last write.
    */
   #detectRestore(leases: readonly Lease[], spokeAt: ReadonlyMap<string, Milliseconds>, now: Milliseconds): void {
-    const told: string[] = [];
+    const reported: string[] = [];
     for (const lease of leases) {
       const node = nodeOfLease(lease.metadata.name);
       if (node === undefined) continue;
@@ -164,11 +164,12 @@ export class LeaseObserver {
         this.#beatAt.set(node, now);
       const since = annotations[STORE_WENT_BACK_ANNOTATION];
       // Ignore a restore reported by a host that has since died, even if the controllers updated its Lease later.
-      const says = beat === undefined || now - (this.#beatAt.get(node) ?? Number.NEGATIVE_INFINITY) <= SAYS_MS;
-      if (since !== undefined && says && spokeAt.has(node))
-        told.push(`the agent of ${node} reports this since ${since.slice(0, 40)}`);
+      const isRecent =
+        beat === undefined || now - (this.#beatAt.get(node) ?? Number.NEGATIVE_INFINITY) <= REPORT_MAX_AGE_MS;
+      if (since !== undefined && isRecent && spokeAt.has(node))
+        reported.push(`the agent of ${node} reports this since ${since.slice(0, 40)}`);
     }
-    this.#reportedReturns = told.sort();
+    this.#reportedReturns = reported.sort();
   }
 
   /** A fingerprint of the last observed membership, for detecting changes. */
@@ -265,12 +266,13 @@ export class LeaseObserver {
     leases: readonly Lease[],
     now: Milliseconds,
   ): boolean {
-    const said = annotations?.[HOST_OFF_ANNOTATION];
+    const confirmation = annotations?.[HOST_OFF_ANNOTATION];
     const lease = leaseOf(name, leases);
     const seen = this.#observations[name];
-    if (said === undefined || lease === undefined || seen === undefined || this.#parameters === undefined) return false;
+    if (confirmation === undefined || lease === undefined || seen === undefined || this.#parameters === undefined)
+      return false;
     const isSilent = seen.token === tokenOf(lease) && now - seen.changedAt >= this.#parameters.leaseDuration;
-    return isSilent && said === leaseTerm(lease);
+    return isSilent && confirmation === leaseTerm(lease);
   }
 
   #fence(

@@ -5,10 +5,12 @@ import { patch, type Write } from "../../lib/kube/index.ts";
 /** Removes manual power-off confirmations and stored fence proofs from all nodes. */
 export function withdrawnConfirmations(nodes: readonly ClusterNode[]): Write[] {
   return nodes.flatMap(({ metadata, status }) => {
-    const word = { metadata: { annotations: { [HOST_OFF_ANNOTATION]: null } } };
+    const clearHostOff = { metadata: { annotations: { [HOST_OFF_ANNOTATION]: null } } };
     const proof = { status: { fence: { lastFence: { proof: null } } } };
     return [
-      ...(metadata.annotations?.[HOST_OFF_ANNOTATION] ? [patch(CLUSTER_NODES, metadata, word, MANAGERS.ha)] : []),
+      ...(metadata.annotations?.[HOST_OFF_ANNOTATION]
+        ? [patch(CLUSTER_NODES, metadata, clearHostOff, MANAGERS.ha)]
+        : []),
       ...(status?.fence?.lastFence?.proof ? [patch(CLUSTER_NODES, metadata, proof, MANAGERS.ha, "status")] : []),
     ];
   });

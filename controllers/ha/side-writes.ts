@@ -18,18 +18,18 @@ type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 /** Writes that the round waits for, in this order. */
 export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known: StatusContext, now: Now): Write[] {
   const wall = rfc3339(now.wallMs);
-  const said = known.word(result.state.disarm);
-  const word = clusterStatusWrite(objects.cluster, said, wall);
+  const haStatus = known.word(result.state.disarm);
+  const statusWrite = clusterStatusWrite(objects.cluster, haStatus, wall);
   const unready = outdated(objects, result, (resource, record) => {
     const observed = known.observed(resource.metadata.name, record.node);
     return { Ready: readyOf(resource, record, observed), [FRESH]: observed.fresh?.(resource, record) };
   });
   return [
-    ...(word === undefined ? [] : [word]),
+    ...(statusWrite === undefined ? [] : [statusWrite]),
     ...unready.flatMap((effect) => writeOf(effect, objects, known, now) ?? []),
     ...ignoredWrites(objects, wall),
     ...spentLifecycles(objects),
-    ...queuedWrites(objects, result.state, said.quorate, wall),
+    ...queuedWrites(objects, result.state, haStatus.quorate, wall),
   ];
 }
 

@@ -45,7 +45,7 @@ export function planUnattended(
   if (cluster !== undefined && isAdopted(cluster)) return { work: apart() };
   const ready = unattended(snapshot.namespace, cluster ?? theCluster(clusters, undefined));
   const wall = rfc3339(wallMs);
-  const say = <T extends Conditioned>(type: ResourceType<T>, finding = ready) => {
+  const writerFor = <T extends Conditioned>(type: ResourceType<T>, finding = ready) => {
     return (object: T) => conditionWrite(type, object, finding, MANAGERS.ha, wall) ?? [];
   };
   const waits: Finding = { ...ready, type: "Succeeded", status: "Unknown" };
@@ -53,11 +53,11 @@ export function planUnattended(
     work: apart(
       ...guests.filter(awaitsAgent).flatMap((guest) => initialReadyWrite(guest, ready, wall) ?? []),
       ...resources.flatMap((resource) =>
-        isQueued(resource) ? (queuedWrite(resource, ready, wall) ?? []) : say(HA_RESOURCES)(resource),
+        isQueued(resource) ? (queuedWrite(resource, ready, wall) ?? []) : writerFor(HA_RESOURCES)(resource),
       ),
-      ...groups.flatMap(say(HA_GROUPS)),
-      ...rules.flatMap(say(HA_RULES)),
-      ...migrations.filter((migration) => !isEnded(migration)).flatMap(say(MIGRATIONS, waits)),
+      ...groups.flatMap(writerFor(HA_GROUPS)),
+      ...rules.flatMap(writerFor(HA_RULES)),
+      ...migrations.filter((migration) => !isEnded(migration)).flatMap(writerFor(MIGRATIONS, waits)),
     ),
   };
 }

@@ -27,7 +27,7 @@ import { leaseHolder } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";
-import { insistsOnLive, LiveMoves } from "./live-moves.ts";
+import { insistsOnLive, LiveMigrationView } from "./live-moves.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { isQueued } from "./queued.ts";
 import { guestsIn } from "./running.ts";
@@ -97,7 +97,7 @@ const MODES: ReadonlySet<string> = new Set<AgentMode>([
 /** Converts a cluster's objects and observations to the input of `crmStep`. */
 export function crmView(input: ViewInput): CrmView {
   const { objects } = input;
-  const moves = new LiveMoves(objects);
+  const moves = new LiveMigrationView(objects);
   const liveOnly = objects.migrations.filter(insistsOnLive).map(({ metadata }) => metadata.uid ?? metadata.name);
   const nodes = objects.nodes.map(({ metadata: { name } }) => [
     name,
@@ -187,7 +187,7 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
 function guestViews(
   { objects, spentResults, ranUntil, wallMs, withIncomplete }: ViewInput,
   running: ReadonlyMap<string, readonly string[]>,
-  moves: LiveMoves,
+  moves: LiveMigrationView,
 ): Record<string, GuestView> {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
   const measured = measuredLoads(objects);
@@ -270,7 +270,7 @@ function measuredLoads({ nodes, guests }: ClusterObjects): Map<string, Load> {
 }
 
 /** Guest -> the nodes whose live agents report it running. Omits the paused side of a live migration. */
-function runningOn({ objects, observations }: ViewInput, moves: LiveMoves): Map<string, string[]> {
+function runningOn({ objects, observations }: ViewInput, moves: LiveMigrationView): Map<string, string[]> {
   const running = new Map<string, string[]>();
   for (const { metadata } of objects.nodes) {
     if (observations.get(metadata.name)?.spokeAt === undefined) continue;

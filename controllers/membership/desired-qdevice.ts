@@ -43,7 +43,9 @@ function obstacle({ nodes, guests, qnetd, current }: QDeviceInput, host: string 
     const who = member === undefined ? `the guest ${guest?.metadata.name}` : `the node ${member.metadata.name}`;
     return `spec.qdevice.host ${host} is ${who} of this cluster, ${FROM_INSIDE}`;
   }
-  const refusal = nodes.map(({ status }) => status?.corosync).find((said) => said?.qdeviceService === "Refused");
+  const refusal = nodes
+    .map(({ status }) => status?.corosync)
+    .find((corosync) => corosync?.qdeviceService === "Refused");
   if (refusal !== undefined) return `${refusal.qdeviceMessage}, ${FROM_INSIDE}`;
   const carrier = nodes.find(({ metadata }) => metadata.name === qnetd?.nodeName);
   if (carrier !== undefined)

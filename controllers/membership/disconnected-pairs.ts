@@ -27,15 +27,15 @@ export function disconnectedPairs(
   });
   type Host = (typeof hosts)[number];
   const misses = (one: Host, other: Host) => one.unreached?.has(other.nodeId) ?? false;
-  const hears = (one: Host, other: Host) => one.unreached !== undefined && !misses(one, other);
+  const reaches = (one: Host, other: Host) => one.unreached !== undefined && !misses(one, other);
   // Two hosts are disconnected if one says so and the other does not contradict it. The other may report nothing,
   // because a corosync that is excluded from the membership answers no queries while it tries to rejoin.
   const isDeaf = (one: Host, other: Host) =>
-    (misses(one, other) || misses(other, one)) && !hears(one, other) && !hears(other, one);
+    (misses(one, other) || misses(other, one)) && !reaches(one, other) && !reaches(other, one);
   return hosts.flatMap((one, index) =>
     hosts.slice(index + 1).flatMap((other) => {
       if (!isDeaf(one, other)) return [];
-      const heardBy = hosts.filter((third) => hears(third, one) && hears(third, other)).map(({ name }) => name);
+      const heardBy = hosts.filter((third) => reaches(third, one) && reaches(third, other)).map(({ name }) => name);
       return heardBy.length === 0 ? [] : [{ names: [one.name, other.name] as const, heardBy }];
     }),
   );
@@ -60,18 +60,21 @@ export interface LastingPair extends DisconnectedPair {
 /**
  * Selects the pairs of hosts that have been disconnected for at least `SETTLED_MS`.
  * @param before the `memory` returned by the previous call; undefined after a controller restart
- * @param said the message of the condition TopologySound, which names the pairs that were already reported
+ * @param reportedMessage the message of the condition TopologySound, which names the pairs that were already reported
  */
 export function lastingPairs(
   pairs: readonly DisconnectedPair[],
   before: DisconnectedPairMemory | undefined,
-  said: string,
+  reportedMessage: string,
   nowMs: number,
 ): { readonly memory: DisconnectedPairMemory; readonly lasting: readonly LastingPair[] } {
   const known = pairs.map((pair) => {
     const words = pairText(pair);
-    const isSaid = before === undefined && said.includes(words);
-    const { sinceMs, isTold } = before?.[words] ?? { sinceMs: isSaid ? nowMs - SETTLED_MS : nowMs, isTold: isSaid };
+    const isInMessage = before === undefined && reportedMessage.includes(words);
+    const { sinceMs, isTold } = before?.[words] ?? {
+      sinceMs: isInMessage ? nowMs - SETTLED_MS : nowMs,
+      isTold: isInMessage,
+    };
     return { pair, words, sinceMs, isTold, lasts: nowMs - sinceMs >= SETTLED_MS };
   });
   return {

@@ -244,8 +244,9 @@ function idsOf(view: View, { status }: Cluster, agreement: Agreement | undefined
 
 /** Whether a new cluster still waits for some host's agent to report. It waits at most `FORMING_PATIENCE_MS`. */
 export function awaitsHosts(view: Pick<View, "nodes" | "agents" | "agentsForMs">): boolean {
-  const isHeard = ({ metadata, status }: ClusterNode) => isAlive(view, metadata.name) && status?.corosync !== undefined;
-  return view.agentsForMs < FORMING_PATIENCE_MS && !view.nodes.every(isHeard);
+  const isReporting = ({ metadata, status }: ClusterNode) =>
+    isAlive(view, metadata.name) && status?.corosync !== undefined;
+  return view.agentsForMs < FORMING_PATIENCE_MS && !view.nodes.every(isReporting);
 }
 
 function judge(view: View, cluster: Cluster, alive: ReadonlySet<string>): Adoption {

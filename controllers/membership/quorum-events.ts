@@ -37,17 +37,18 @@ export interface LastQuorumEvent {
 
 /**
  * Returns the event to emit if the quorum state has changed.
- * @param told the last reported state; if undefined, as after a restart, the Cluster's stored condition is used
+ * @param lastEvent the last reported state; if undefined, as after a restart, the Cluster's stored condition is used
  * @param status the Cluster's current status
  */
 export function quorumTransition(
-  told: LastQuorumEvent | undefined,
+  lastEvent: LastQuorumEvent | undefined,
   cluster: Cluster,
   status: ClusterStatus | undefined,
   nodes: readonly ClusterNode[],
 ): { readonly told: LastQuorumEvent; readonly news?: QuorumEvent } {
   const { uid } = cluster.metadata;
-  const before = told !== undefined && told.uid === uid ? told.standing : quorumState(cluster.status, nodes);
+  const before =
+    lastEvent !== undefined && lastEvent.uid === uid ? lastEvent.standing : quorumState(cluster.status, nodes);
   const after = next(before, quorumState(status, nodes));
   const news = after === before ? undefined : quorumEvents(before, after, conditionOf(status)?.message ?? "", nodes);
   return { told: { uid, standing: after }, ...(news === undefined ? {} : { news }) };

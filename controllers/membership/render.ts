@@ -31,7 +31,7 @@ const UNLIMITED_ANSWERS = 1_000_000_000;
 export function renderCorosync(config: CorosyncConfig, version: number): string {
   const totem: Item[] = [
     ["version", 2],
-    ["cluster_name", word(config.clusterName)],
+    ["cluster_name", checkedToken(config.clusterName)],
     ["config_version", version],
     ["transport", "knet"],
     ["link_mode", "passive"],
@@ -68,7 +68,9 @@ export function renderCorosync(config: CorosyncConfig, version: number): string 
   ];
   const system = [...(config.realtime ? [] : [["sched_rr", "no"] as const]), ...tuned("system", config)];
   if (system.length > 0) sections.push(["system", system]);
-  const former = (config.formerNodes ?? []).map(({ name, nodeId }) => `# Former node: ${nodeId} ${word(name)}\n`);
+  const former = (config.formerNodes ?? []).map(
+    ({ name, nodeId }) => `# Former node: ${nodeId} ${checkedToken(name)}\n`,
+  );
   return `${WRITTEN_BY_QUORATE}\n${former.join("")}${block(sections, "")}`;
 }
 
@@ -77,13 +79,13 @@ type Item = readonly [key: string, value: string | number | readonly Item[]];
 function tuned(section: keyof typeof TUNABLE, { tuning = {} }: CorosyncConfig): Item[] {
   return Object.keys(TUNABLE[section]).flatMap((key): Item[] => {
     const value = tuning[`${section}.${key}`];
-    return value === undefined ? [] : [[key, word(value)]];
+    return value === undefined ? [] : [[key, checkedToken(value)]];
   });
 }
 
 function nodeItems({ name, nodeId, votes, addresses }: ConfigNode): Item[] {
   return [
-    ["name", word(name)],
+    ["name", checkedToken(name)],
     ["nodeid", nodeId],
     ["quorum_votes", votes],
     ...addresses.map(({ link, address }): Item => {
@@ -102,12 +104,12 @@ function device({ host, port, algorithm, tieBreaker, votes }: ConfigQDevice): It
     [
       "net",
       [
-        ["host", isIP(host) === 0 ? word(host) : host],
+        ["host", isIP(host) === 0 ? checkedToken(host) : host],
         ["port", port],
         // `required`: votes are always encrypted, without a silent fall-back.
         ["tls", "required"],
         ["algorithm", algorithm],
-        ...(algorithm === "ffsplit" ? [["tie_breaker", word(tieBreaker)] as const] : []),
+        ...(algorithm === "ffsplit" ? [["tie_breaker", checkedToken(tieBreaker)] as const] : []),
       ],
     ],
   ];
@@ -127,7 +129,7 @@ function block(items: readonly Item[], indent: string): string {
 }
 
 /** Validates a name or keyword for corosync.conf, rejecting any character that could end a line or a section. */
-function word(text: string): string {
+function checkedToken(text: string): string {
   if (!/^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/.test(text)) throw unfit(JSON.stringify(text));
   return text;
 }

@@ -181,8 +181,8 @@ function membersKey(snapshot: CacheSnapshot, published: Published | undefined, c
 function isLoaded(published: Published | undefined, snapshot: CacheSnapshot): boolean {
   const agents = snapshot.agents();
   return snapshot.nodes.every(({ metadata: { name }, status }) => {
-    const isHeard = agents.get(name)?.liveness.state === "Alive" && status?.corosync?.running === true;
-    return !isHeard || status.corosync?.configVersion === published?.version;
+    const isReporting = agents.get(name)?.liveness.state === "Alive" && status?.corosync?.running === true;
+    return !isReporting || status.corosync?.configVersion === published?.version;
   });
 }
 
@@ -201,13 +201,13 @@ function remember(
   };
   const isSame = before?.clusters === uids;
   const agentsSinceMs = isSame ? before.agentsSinceMs : undefined;
-  const isHeard = [...agents.values()].some(({ liveness }) => liveness.state === "Alive");
+  const isAnyAgentAlive = [...agents.values()].some(({ liveness }) => liveness.state === "Alive");
   return {
     ...known,
     clusters: uids,
     declared: isSame ? before.declared : "",
     keyGoodUntilMs: isSame ? before.keyGoodUntilMs : 0,
-    agentsSinceMs: agentsSinceMs ?? (isHeard ? nowMs : undefined),
+    agentsSinceMs: agentsSinceMs ?? (isAnyAgentAlive ? nowMs : undefined),
   };
 }
 

@@ -33,7 +33,7 @@ export function watchdogTimeouts(
   const { config, awaitedWatchdogTimeoutSeconds: awaited = 0, timings } = cluster.status ?? {};
   const { watchdogTimeoutSeconds: given, longestWatchdogTimeoutSeconds: noted } = config ?? {};
   const wanted = accepted ? cluster.spec.ha.watchdogTimeoutSeconds : given;
-  const said = Math.max(0, ...nodes.map(reportedWatchdog));
+  const longestReported = Math.max(0, ...nodes.map(reportedWatchdog));
   const stay = (longest: number): WatchdogTimeouts => ({
     ...(given === undefined ? {} : { watchdogTimeoutSeconds: given }),
     longestWatchdogTimeoutSeconds: longest,
@@ -42,15 +42,16 @@ export function watchdogTimeouts(
     // Older releases recorded the watchdog timeout only in `status.timings`. If that is missing too, assume the worst.
     const shown = Math.floor((timings?.watchdog?.milliseconds ?? 0) / 1000);
     const lost = shown === 0 && published !== undefined ? LONGEST_WATCHDOG_SECONDS : 0;
-    return stay(Math.max(wanted ?? cluster.spec.ha.watchdogTimeoutSeconds, given ?? 0, said, shown, lost));
+    return stay(Math.max(wanted ?? cluster.spec.ha.watchdogTimeoutSeconds, given ?? 0, longestReported, shown, lost));
   }
-  if (wanted === undefined) return stay(Math.max(noted, said));
+  if (wanted === undefined) return stay(Math.max(noted, longestReported));
   // Before raising the maximum timeout, wait for the CRM's acknowledgement (`awaited`) of an earlier, higher maximum to
   // be withdrawn. It would be mistaken for an acknowledgement of the new one.
   if (wanted > noted) return stay(awaited >= wanted ? noted : wanted);
-  if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, said));
-  if (wanted !== given) return { watchdogTimeoutSeconds: wanted, longestWatchdogTimeoutSeconds: Math.max(noted, said) };
-  const longest = Math.max(wanted, said);
+  if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, longestReported));
+  if (wanted !== given)
+    return { watchdogTimeoutSeconds: wanted, longestWatchdogTimeoutSeconds: Math.max(noted, longestReported) };
+  const longest = Math.max(wanted, longestReported);
   return stay(longest < noted && !allHaveReported(nodes, published) ? noted : longest);
 }
 

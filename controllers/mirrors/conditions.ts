@@ -88,7 +88,7 @@ function changeOfRoles(site: Site, record: GuestMirror): Explanation | undefined
   if (obstacle !== undefined && peer?.request !== undefined)
     return ["NotStopped", `the peer asks for the guest, and ${obstacle}`];
   if (reason !== undefined) return [reason, message];
-  const words = {
+  const messages = {
     Promoting: "this site has become the primary; a Promotion starts the guest here, and one at the peer takes it back",
     Stopping: "the peer is being promoted, so the guest is stopped here",
     Sending: "the guest is stopped, and the rest of its data are sent to the peer",
@@ -96,7 +96,7 @@ function changeOfRoles(site: Site, record: GuestMirror): Explanation | undefined
     Releasing: "the guest is released, and its disks become copies",
     Released: "the guest is released, and the peer has yet to take it",
   };
-  return phase === undefined || phase === "Active" || phase === "Following" ? undefined : [phase, words[phase]];
+  return phase === undefined || phase === "Active" || phase === "Following" ? undefined : [phase, messages[phase]];
 }
 
 function transferProblem(site: Site, record: GuestMirror): Explanation | undefined {

@@ -149,7 +149,7 @@ export function siteOf(
   const agents = snapshot.agents();
   const alive = [...agents].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const beats = beatsIn(snapshot.leases);
-  const boots = (those: readonly LeaseBeat[]) => those.map(({ bootId }) => bootId).sort();
+  const boots = (leaseBeats: readonly LeaseBeat[]) => leaseBeats.map(({ bootId }) => bootId).sort();
   const renewed = beats.filter((beat) =>
     before.some(({ bootId, milliseconds }) => bootId === beat.bootId && milliseconds < beat.milliseconds),
   );

@@ -141,8 +141,12 @@ export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | und
       volumes: volumes.map((volume) => ({ ...volume, storageName: mapped("storage", volume.storageName, peer) })),
     };
     requirePrivileges(spec, peer, local);
-    const words = hardware === undefined ? [] : [hardware.machineType, hardware.cpuModel, hardware.uuid ?? "0"];
-    if (![...words, instanceId ?? "0"].every((word) => typeof word === "string" && /^\w[\w.-]{0,199}$/.test(word)))
+    const identifiers = hardware === undefined ? [] : [hardware.machineType, hardware.cpuModel, hardware.uuid ?? "0"];
+    if (
+      ![...identifiers, instanceId ?? "0"].every(
+        (identifier) => typeof identifier === "string" && /^\w[\w.-]{0,199}$/.test(identifier),
+      )
+    )
       throw new TypeError();
     return {
       spec,

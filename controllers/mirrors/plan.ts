@@ -226,9 +226,9 @@ function showPromotion(site: Site, promotion: Promotion, guests: PromotedGuest[]
     phase === "Failed"
       ? ({ type: "Warning", reason: "PromotionFailed" } as const)
       : ({ type: "Normal", reason: "Promoted" } as const);
-  const told =
+  const eventWork =
     phase === "Running" ? NOTHING : recordEvent(ready.message, { regarding: promotion, action: "Promote", ...event });
-  return inOrder(...show(PROMOTIONS, promotion, was, status, true), told);
+  return inOrder(...show(PROMOTIONS, promotion, was, status, true), eventWork);
 }
 
 /** Patches a status if it changed. `isDecision` adds a resourceVersion precondition. */

@@ -144,10 +144,10 @@ function request({ site, promotion, record, entry, turn }: Case): Progress {
       entry: now(entry, "Waiting", "WaitsForTurn", `it runs at the peer, and waits for ${turn.stopsAfter}`),
       promotionRequest,
     };
-  const says = isConnected(site, peerOf(site, record))
+  const message = isConnected(site, peerOf(site, record))
     ? (AT_PEER[peer?.phase ?? "Following"] ?? "the peer gives the guest up")
     : "no agent reaches the peer. If that site is off, delete this Promotion and promote unplanned";
-  return { entry: now(entry, "Waiting", "WaitsForPeer", says), promotionRequest };
+  return { entry: now(entry, "Waiting", "WaitsForPeer", message), promotionRequest };
 }
 
 const AT_PEER: Partial<Record<MirrorPhase, string>> = {
@@ -235,7 +235,7 @@ export function summary(
 ): { phase: "Running" | "Completed" | "Failed"; ready: Finding } {
   const failures = entries.filter(({ phase }) => phase === "Failed");
   const open = entries.find(({ phase }) => phase !== "Failed" && phase !== "Completed");
-  const said = (status: Finding["status"], reason: string, message: string) => ({
+  const finding = (status: Finding["status"], reason: string, message: string) => ({
     type: "Ready",
     status,
     reason,
@@ -244,12 +244,12 @@ export function summary(
   if (open !== undefined)
     return {
       phase: "Running",
-      ready: said("Unknown", open.reason ?? open.phase, `"${open.name}": ${open.message ?? "it begins"}`),
+      ready: finding("Unknown", open.reason ?? open.phase, `"${open.name}": ${open.message ?? "it begins"}`),
     };
   if (entries.length === 0)
     return {
       phase: "Failed",
-      ready: said(
+      ready: finding(
         "False",
         "NotMirrored",
         `no GuestMirror here is of Mirror "${spec.mirrorName}"; see kubectl get guestmirrors`,
@@ -259,10 +259,10 @@ export function summary(
   if (first === undefined)
     return {
       phase: "Completed",
-      ready: said("True", "Completed", `this site is the primary of ${counted(entries.length, "guest")}`),
+      ready: finding("True", "Completed", `this site is the primary of ${counted(entries.length, "guest")}`),
     };
   const message = `${listed(failures.map(({ name }) => name))} failed. "${first.name}": ${first.message}`;
-  return { phase: "Failed", ready: said("False", first.reason ?? "Failed", message) };
+  return { phase: "Failed", ready: finding("False", first.reason ?? "Failed", message) };
 }
 
 export function refusedByApi(entry: PromotedGuest, { message }: Error): PromotedGuest {

@@ -70,8 +70,10 @@ export function beatsIn(leases: readonly Lease[]): LeaseBeat[] {
  */
 export function isStoppedEverywhere(site: Site, guest: string, leases: readonly Lease[]): boolean {
   return leases.every((lease) => {
-    const said = lease.metadata.annotations?.[GUESTS_ANNOTATION];
-    return said === undefined || parseRunningGuests(said)?.has(guest) === false || isConfirmedOff(site, lease);
+    const annotation = lease.metadata.annotations?.[GUESTS_ANNOTATION];
+    return (
+      annotation === undefined || parseRunningGuests(annotation)?.has(guest) === false || isConfirmedOff(site, lease)
+    );
   });
 }
 

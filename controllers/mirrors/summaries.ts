@@ -99,15 +99,15 @@ export function peerStatus(site: Site, peer: ClusterPeer, roots: readonly string
     .filter(Boolean)
     .sort()
     .at(-1);
-  const told = links.find(({ name, reason }) => reason !== undefined && site.alive.includes(name));
+  const failedLink = links.find(({ name, reason }) => reason !== undefined && site.alive.includes(name));
   const { trustRoots } = peer.spec;
   const untrusted = trustRoots.length === 0 ? "is empty" : "has only revoked authorities";
   const problem: Explanation =
     withoutRevoked(trustRoots, site.cluster.metadata.annotations).length === 0
       ? ["NotTrusted", `spec.trustRoots ${untrusted}; pair the sites with kubectl quorate peer pair`]
-      : told === undefined
+      : failedLink === undefined
         ? ["NotConnected", "no agent has a connection with the peer; check the addresses at both sites, and port 8474"]
-        : [told.reason ?? "", `${told.name}: ${told.message}`];
+        : [failedLink.reason ?? "", `${failedLink.name}: ${failedLink.message}`];
   return {
     ...shown(site, peer, isConnected(site, peer) ? undefined : problem, [
       "Connected",

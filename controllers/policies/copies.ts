@@ -33,13 +33,13 @@ export function isUpToDate(each: Copying, nodes: ReadonlyMap<string, ClusterNode
   const { job, source, target } = each;
   const { sourceNodeName, targetNodeName, nextSyncTime = "" } = job.status ?? {};
   // Jobs with an interval do not write their status after every run.
-  const unheardMs = job.spec.intervalSeconds === undefined ? 0 : SHOWN_EVERY_SECONDS * 1000;
+  const statusLagMs = job.spec.intervalSeconds === undefined ? 0 : SHOWN_EVERY_SECONDS * 1000;
   return (
     copyTimeOf(each) !== undefined &&
     sourceNodeName === source &&
     targetNodeName === target &&
     findCondition(job, "Ready")?.status === "True" &&
-    Date.parse(nextSyncTime) + unheardMs > wallMs &&
+    Date.parse(nextSyncTime) + statusLagMs > wallMs &&
     isOnline(nodes.get(target ?? ""))
   );
 }

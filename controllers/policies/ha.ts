@@ -77,15 +77,15 @@ function ready(
   overlaps: readonly Overlap[],
   missingGroup: string | undefined,
 ): Finding {
-  const say = (status: Finding["status"], reason: string, message: string) => {
+  const finding = (status: Finding["status"], reason: string, message: string) => {
     return { type: "Ready", status, reason, message: message + leftToOthers(overlaps) };
   };
   if (missingGroup !== undefined) {
     const message = `no HAGroup "${missingGroup}" in this namespace; apply it, or correct spec.groupName`;
-    return say("False", "GroupNotFound", message);
+    return finding("False", "GroupNotFound", message);
   }
-  if (guests.length === 0) return say("False", "NoGuests", "spec.guestSelector selects no Guest");
-  if (waiting.length === 0) return say("True", "AllReady", "every guest is in the requested state");
+  if (guests.length === 0) return finding("False", "NoGuests", "spec.guestSelector selects no Guest");
+  if (waiting.length === 0) return finding("True", "AllReady", "every guest is in the requested state");
   const message = `not in the requested state: ${waiting.length} of ${counted(guests.length, "guest")}, ${listed(waiting)}; the condition Ready of their HAResources says why`;
-  return say("False", "GuestsNotReady", message);
+  return finding("False", "GuestsNotReady", message);
 }

@@ -36,23 +36,24 @@ export function replicationStatus(policy: ReplicationPolicy, progress: Progress,
 
 function ready({ metadata, spec }: ReplicationPolicy, { guests, overlaps }: Progress, wallMs: number): Finding {
   const { count } = spec.targets;
-  const say = (status: Finding["status"], reason: string, message: string): Finding => {
+  const finding = (status: Finding["status"], reason: string, message: string): Finding => {
     return { type: "Ready", status, reason, message: message + leftToOthers(overlaps) };
   };
   const refused = scheduleProblem(spec, wallMs);
-  if (refused !== undefined) return say("False", refused.reason, refused.message);
+  if (refused !== undefined) return finding("False", refused.reason, refused.message);
   if (guests.length === 0)
-    return say("False", "NoGuests", "spec.guestSelector selects no Guest with a volume that can be replicated");
+    return finding("False", "NoGuests", "spec.guestSelector selects no Guest with a volume that can be replicated");
   const lacking = guests.filter((guest) => guest.isPlaced && guest.targets < count);
   if (lacking.length > 0) {
     const message = `fewer nodes than spec.targets asks for can have a copy of ${namesOf(lacking)}; add nodes, or change spec.targets`;
-    return say("False", "TooFewNodes", message);
+    return finding("False", "TooFewNodes", message);
   }
   const waiting = guests.filter(({ copies }) => copies < count);
-  if (waiting.length === 0) return say("True", "Covered", `every guest has copies on ${counted(count, "other node")}`);
+  if (waiting.length === 0)
+    return finding("True", "Covered", `every guest has copies on ${counted(count, "other node")}`);
   const where = `kubectl get replicationjobs -n ${metadata.namespace} -l ${POLICY_LABEL}=${metadata.name}`;
   const message = `copies are missing for ${waiting.length} of ${counted(guests.length, "guest")}: ${namesOf(waiting)}; see ${where}`;
-  return say("False", "Copying", message);
+  return finding("False", "Copying", message);
 }
 
 /** Why the schedule is invalid, or too infrequent for `maxDataAgeSeconds`. */

@@ -40,7 +40,7 @@ export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallM
       (job) => isManaged(job) && !policyOf.has(job.spec.guestName) && job.metadata.deletionTimestamp === undefined,
     )
     .map((job) => planUnselected(job, guests, policies, context));
-  const said = policies.flatMap((policy) => {
+  const statusWrites = policies.flatMap((policy) => {
     const progress = {
       guests: plans.flatMap((each) => (each.policy === policy ? [each.plan] : [])),
       unselected: unselected.filter(({ owner }) => owner === policy),
@@ -51,7 +51,7 @@ export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallM
   const isReplacing = plans.some(({ plan }) => plan.isReplacing);
   const hasTimes = unselected.length > 0 || policies.some(({ spec }) => spec.maxDataAgeSeconds !== undefined);
   return {
-    work: apart(...plans.flatMap(({ plan }) => plan.work), ...unselected.map(({ work }) => work), ...said),
+    work: apart(...plans.flatMap(({ plan }) => plan.work), ...unselected.map(({ work }) => work), ...statusWrites),
     ...(isReplacing ? { requeueAfterMs: REPLACING_MS } : hasTimes ? { requeueAfterMs: TIMES_MS } : {}),
   };
 }

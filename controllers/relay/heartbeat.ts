@@ -9,7 +9,7 @@ const MISSED_LIMIT = 4;
  */
 export function keepAlive(socket: WebSocket): void {
   let missed = 0;
-  const heard = () => {
+  const onActivity = () => {
     missed = 0;
   };
   const timer = setInterval(() => {
@@ -18,6 +18,6 @@ export function keepAlive(socket: WebSocket): void {
   }, HEARTBEAT_MS);
   // An error is followed by "close".
   socket.on("error", () => {});
-  socket.on("ping", heard).on("message", heard);
+  socket.on("ping", onActivity).on("message", onActivity);
   socket.once("close", () => clearInterval(timer));
 }

@@ -282,14 +282,14 @@ function scheduled(
   const last = status?.lastRun;
   const why = `${failCount} runs in a row failed, the last with ${last?.reason ?? "an error"}: ${last?.message ?? ""}`;
   if ("skip" in plan) {
-    const says: Record<SkipReason, string> = {
+    const messages: Record<SkipReason, string> = {
       Suspended: "spec.suspend is set; runs only by spec.runNow",
       TargetOffline: `${why}; it is tried again when ${target} is back`,
       NeverFires: `spec.schedule "${spec.schedule}" has no future time; runs only by spec.runNow`,
       TargetIsSource: `the guest lives on ${target}, so there is nowhere to send it`,
       GuestNotFound: `there is no Guest "${spec.guestName}"`,
     };
-    return refuse(plan.skip, says[plan.skip]);
+    return refuse(plan.skip, messages[plan.skip]);
   }
   // A new job is due at once. Its next run is shown as the time when it was made.
   const isScheduled =

@@ -142,11 +142,11 @@ class Runner<Memory, Facts extends object> {
     const fingerprintOf = this.#controller.reads[kind];
     if (typeof fingerprintOf === "function") {
       const object = this.#caches[kind].get(key) as ObjectOf<Name> | undefined;
-      const word = fingerprintOf(object, () => this.#snapshot(namespace));
+      const fingerprint = fingerprintOf(object, () => this.#snapshot(namespace));
       const id = `${kind} ${key}`;
-      if ((this.#fingerprints.get(id) ?? "") === word) return;
-      if (word === "") this.#fingerprints.delete(id);
-      else this.#fingerprints.set(id, word);
+      if ((this.#fingerprints.get(id) ?? "") === fingerprint) return;
+      if (fingerprint === "") this.#fingerprints.delete(id);
+      else this.#fingerprints.set(id, fingerprint);
     }
     this.#count(namespace);
     this.#queue.add(namespace);

@@ -73,7 +73,9 @@ function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]
   // Apply retention to replicated snapshots separately, so that copies keep theirs until newer ones arrive.
   const copied = good.filter((one) => findCondition(one, "Replicated")?.status === "True");
   const timeOf = ({ status }: GuestSnapshot) => Date.parse(status?.creationTime ?? "");
-  const kept = new Set([good, copied].flatMap((those) => [...retained(those, timeOf, spec.retention, spec.timeZone)]));
+  const kept = new Set(
+    [good, copied].flatMap((candidates) => [...retained(candidates, timeOf, spec.retention, spec.timeZone)]),
+  );
   return good.filter((one) => !kept.has(one) && one.status?.restore?.state !== "Running");
 }
 

@@ -59,12 +59,12 @@ function warning({ spec: { names } }: CrdManifest, formers: readonly FormerName[
 function guard({ spec: { names } }: CrdManifest, formers: readonly FormerName[]): object[] {
   const isHalfDone = `${managersOf(OLD)}.exists(m, m.?manager.orValue('') == '${UPGRADE_MANAGER}')`;
   const isUnconverted = [...formers.map((former) => isIn(OLD, former)), isHalfDone].join(" || ");
-  const said = `'${names.kind} "' + request.name + '" is stored with former names; run: kubectl quorate upgrade -n ' + request.namespace`;
+  const message = `'${names.kind} "' + request.name + '" is stored with former names; run: kubectl quorate upgrade -n ' + request.namespace`;
   const spec = {
     failurePolicy: "Fail",
     matchConstraints: matching(["UPDATE"], [names.plural, `${names.plural}/status`]),
     matchConditions: [{ name: "stored-with-former-names", expression: isUnconverted }],
-    validations: [{ expression: `${REQUESTER} == '${UPGRADE_MANAGER}'`, messageExpression: said }],
+    validations: [{ expression: `${REQUESTER} == '${UPGRADE_MANAGER}'`, messageExpression: message }],
   };
   return bound("ValidatingAdmissionPolicy", `quorate-unconverted-${names.singular}`, spec, {
     validationActions: ["Deny"],

@@ -16,7 +16,7 @@ The membership controller also writes the ConfigMap \`quorate-corosync\`. Each a
 export function writersTable(): string {
   const rows = WRITERS.map((writer) => {
     const also = [
-      ...(writer.sets ?? []).map(inWords),
+      ...(writer.sets ?? []).map(describeField),
       ...(writer.creates ? ["makes them"] : []),
       ...(writer.deletes ? ["deletes them"] : []),
     ];
@@ -30,7 +30,7 @@ function fieldsOf({ kind, owns }: Writer): string {
   const isRest = WRITERS.filter((other) => other.kind === kind).length > 1;
   const others = owns
     .filter((field) => !field.startsWith("status.conditions["))
-    .map((field) => (field === "status" && isRest ? "all else of `status`" : inWords(field)));
+    .map((field) => (field === "status" && isRest ? "all else of `status`" : describeField(field)));
   const conditions =
     types.length === 0
       ? []
@@ -38,7 +38,7 @@ function fieldsOf({ kind, owns }: Writer): string {
   return [...others, ...conditions].join(", ");
 }
 
-function inWords(field: string): string {
+function describeField(field: string): string {
   const name = /^metadata\.annotations\[(.*)\]$/.exec(field)?.[1];
   return name === undefined ? `\`${field}\`` : `annotation \`${name}\``;
 }

@@ -18,8 +18,8 @@ export const MAX_UIDS = 16;
  * may have been restored, and its guests may be running on unknown nodes.
  */
 export function isAdopted({ status }: Cluster): boolean {
-  const said = status?.conditions?.find(({ type }) => type === ADOPTED);
-  return said === undefined ? status?.config?.version !== undefined : said.status === "True";
+  const condition = status?.conditions?.find(({ type }) => type === ADOPTED);
+  return condition === undefined ? status?.config?.version !== undefined : condition.status === "True";
 }
 
 /**
@@ -29,10 +29,10 @@ export function isAdopted({ status }: Cluster): boolean {
 export function decidedOf({
   metadata: { uid, annotations },
 }: Pick<Guest | ClusterNode, "metadata">): "Adopt" | "StartAsNew" | undefined {
-  const said = annotations?.[ADOPT_ANNOTATION];
-  if (uid === undefined || said === undefined) return undefined;
-  if (said === uid || said.startsWith(adoptOn(uid, ""))) return "Adopt";
-  return said === startAsNew(uid) ? "StartAsNew" : undefined;
+  const annotation = annotations?.[ADOPT_ANNOTATION];
+  if (uid === undefined || annotation === undefined) return undefined;
+  if (annotation === uid || annotation.startsWith(adoptOn(uid, ""))) return "Adopt";
+  return annotation === startAsNew(uid) ? "StartAsNew" : undefined;
 }
 
 /** The value of the annotation for a Guest that continues with the data on this node. */

@@ -31,7 +31,7 @@ export function retained<T>(
   const newestOf = (count = 0, period: (time: string) => unknown) =>
     [...Map.groupBy(newestFirst, (item) => period(local.get(item) ?? "")).values()]
       .slice(0, count)
-      .flatMap((those) => those.slice(0, 1));
+      .flatMap((bucket) => bucket.slice(0, 1));
   return new Set([
     ...newestFirst.slice(0, Math.max(1, rules.last ?? 0)),
     ...newestOf(rules.hourly, (time) => time.slice(0, 13)),

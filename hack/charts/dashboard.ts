@@ -12,7 +12,7 @@ interface Panel {
   readonly field?: object;
 }
 
-const words = (...texts: readonly (readonly [value: number, text: string, color: string])[]) => ({
+const valueMappings = (...texts: readonly (readonly [value: number, text: string, color: string])[]) => ({
   noValue: "Unknown",
   color: { mode: "fixed", fixedColor: "text" },
   mappings: [
@@ -64,7 +64,7 @@ const ROWS: Readonly<Record<string, readonly Panel[]>> = {
       "Quorum",
       "Unknown while no controller leads.",
       "max(quorate_ha_quorate{IN})",
-      words([0, "Lost", "red"], [1, "Quorate", "green"]),
+      valueMappings([0, "Lost", "red"], [1, "Quorate", "green"]),
     ),
     stat(
       "Hosts lost",
@@ -111,7 +111,12 @@ const ROWS: Readonly<Record<string, readonly Panel[]>> = {
           hostsIn("Fence", 4),
         ].join(" or "),
       },
-      field: words([1, "Online", "green"], [2, "Maintenance", "blue"], [3, "Lost", "red"], [4, "Fence", "orange"]),
+      field: valueMappings(
+        [1, "Online", "green"],
+        [2, "Maintenance", "blue"],
+        [3, "Lost", "red"],
+        [4, "Fence", "orange"],
+      ),
     },
     graph(
       "Unreached peers",
@@ -174,7 +179,7 @@ const ROWS: Readonly<Record<string, readonly Panel[]>> = {
       width: 8,
       description: "Whether a host has a connection with the other site.",
       queries: { "{{peer}}": "max by (peer) (quorate_peer_connected{IN})" },
-      field: { ...words([0, "Not reached", "red"], [1, "Connected", "green"]), noValue: "No peers" },
+      field: { ...valueMappings([0, "Not reached", "red"], [1, "Connected", "green"]), noValue: "No peers" },
     },
     graph(
       "Age of mirrors",
@@ -243,7 +248,7 @@ const ROWS: Readonly<Record<string, readonly Panel[]>> = {
       width: 8,
       description: "Failed: missing, suspended or full for a minute.",
       queries: { "{{node}} {{storage}}": "min by (node, storage) (quorate_storage_available{IN})" },
-      field: words([0, "Failed", "red"], [1, "Available", "green"]),
+      field: valueMappings([0, "Failed", "red"], [1, "Available", "green"]),
     },
     graph(
       "Free space",

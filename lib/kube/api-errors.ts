@@ -56,9 +56,9 @@ interface Status {
  */
 export function errorOfAnswer(status: number, body: unknown, doing: string): ApiError {
   const answer: Status = typeof body === "object" && body !== null ? body : {};
-  const said =
+  const detail =
     answer.message ?? (typeof body === "string" && body.trim() !== "" ? body.trim().slice(0, 500) : `HTTP ${status}`);
-  const message = `${doing}: ${said}`;
+  const message = `${doing}: ${detail}`;
   switch (status) {
     case 400:
     case 405:
@@ -90,7 +90,7 @@ export function errorOfAnswer(status: number, body: unknown, doing: string): Api
       return new UnreachableError("TooManyRequests", status, message);
     case 500:
       // The server reports an unknown field in an apply as 500, although it is the caller's error.
-      return said.startsWith("failed to create typed patch object")
+      return detail.startsWith("failed to create typed patch object")
         ? new InvalidError("UnknownField", status, message)
         : new UnreachableError({ class: "transient", reason: answer.reason ?? "ServerError" }, status, message);
     default:

@@ -113,12 +113,12 @@ function drawLane({ name, spans, below, marks }: Lane, y: number, sheet: Sheet):
 function bar(lane: string, { from, to, state }: Span, y: number, height: number, { x, toneOf }: Sheet): string {
   const tone = toneOf(state);
   const width = Math.max(1, Math.round((x(to) - x(from)) * 10) / 10);
-  const said = tone === "gap" ? `${state} ${Math.round((to - from) * 10) / 10} s` : state;
+  const caption = tone === "gap" ? `${state} ${Math.round((to - from) * 10) / 10} s` : state;
   const title = `<title>${xmlText(`${lane}: ${state} from ${from} s to ${to} s`)}</title>`;
   const isThin = height < BAR;
   const remaining = isThin ? CHARACTER * 0.85 : CHARACTER;
-  const label = `<text class="in-${tone}" x="${x(from) + 4}" y="${y + height - (isThin ? 3 : 6)}" font-size="${isThin ? 9 : 11}">${xmlText(said)}</text>`;
-  const shown = width > said.length * remaining + 8 ? label : "";
+  const label = `<text class="in-${tone}" x="${x(from) + 4}" y="${y + height - (isThin ? 3 : 6)}" font-size="${isThin ? 9 : 11}">${xmlText(caption)}</text>`;
+  const shown = width > caption.length * remaining + 8 ? label : "";
   return `<rect class="${tone}" x="${x(from)}" y="${y}" width="${width}" height="${height}" rx="2">${title}</rect>${shown}`;
 }
 
@@ -206,15 +206,15 @@ function through({ t, label, accent }: Mark, x: number, from: number, to: number
   return `<line class="stem-${accent}" x1="${x}" x2="${x}" y1="${from}" y2="${to}" stroke-dasharray="2 3">${title}</line>`;
 }
 
-function text(x: number, y: number, words: string, style: string, title?: string): string {
+function text(x: number, y: number, content: string, style: string, title?: string): string {
   const more = title === undefined ? "" : `<title>${xmlText(title)}</title>`;
-  return `<text class="${style}" x="${x}" y="${y}">${xmlText(words)}${more}</text>`;
+  return `<text class="${style}" x="${x}" y="${y}">${xmlText(content)}${more}</text>`;
 }
 
-function shortened(words: string, most: number): string {
-  return words.length <= most ? words : `${words.slice(0, most - 1)}…`;
+function shortened(content: string, most: number): string {
+  return content.length <= most ? content : `${content.slice(0, most - 1)}…`;
 }
 
-function xmlText(words: string): string {
-  return words.replace(/[&<>"]/g, (char) => `&#${char.charCodeAt(0)};`);
+function xmlText(content: string): string {
+  return content.replace(/[&<>"]/g, (char) => `&#${char.charCodeAt(0)};`);
 }

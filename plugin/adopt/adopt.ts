@@ -33,21 +33,22 @@ export async function adopt(client: Api, namespace: string): Promise<string> {
   if (cluster === undefined)
     throw new QuorateError("NoCluster", `namespace "${namespace}" has no Cluster; apply one first`);
   const { name, uid } = (waiting ?? cluster).metadata;
-  const said = waiting?.status?.conditions?.find(({ type }) => type === ADOPTED);
-  if (said === undefined) {
+  const condition = waiting?.status?.conditions?.find(({ type }) => type === ADOPTED);
+  if (condition === undefined) {
     throw new QuorateError(
       "NothingToAdopt",
       `Cluster "${name}" has its hosts, or its agents have not reported what their hosts run: see kubectl quorate status -n ${namespace}. For a guest: kubectl quorate adopt GUEST`,
     );
   }
-  if (said.reason !== "NotAdopted") throw new QuorateError({ class: "user", reason: said.reason }, said.message);
+  if (condition.reason !== "NotAdopted")
+    throw new QuorateError({ class: "user", reason: condition.reason }, condition.message);
   await client.mergePatch(
     CLUSTERS,
     { namespace, name },
     { metadata: { uid, annotations: { [ADOPT_ANNOTATION]: uid } } },
     AS_PLUGIN,
   );
-  return `Cluster "${name}": you have confirmed this: ${said.message.replace(/ To \w+: kubectl quorate adopt -n \S+$/, "")}`;
+  return `Cluster "${name}": you have confirmed this: ${condition.message.replace(/ To \w+: kubectl quorate adopt -n \S+$/, "")}`;
 }
 
 /**
@@ -76,13 +77,13 @@ export async function adoptGuest(
       "NothingToAdopt",
       `Guest "${name}" is imported from ${importedFrom}, and starts with no empty disks; for a new guest, apply one without spec.source`,
     );
-  const said = findCondition(guest, "Ready");
-  if (said?.reason !== "NotAdopted" && !((asNew || node !== undefined) && said?.reason === "PlaceUnclear"))
+  const condition = findCondition(guest, "Ready");
+  if (condition?.reason !== "NotAdopted" && !((asNew || node !== undefined) && condition?.reason === "PlaceUnclear"))
     throw new QuorateError(
       "NothingToAdopt",
-      said === undefined
+      condition === undefined
         ? `Guest "${name}" has no status yet; try again, and check that the controllers run: kubectl quorate status -n ${namespace}`
-        : `Guest "${name}" waits for something else: ${said.message}`,
+        : `Guest "${name}" waits for something else: ${condition.message}`,
     );
   if (node !== undefined) await requireDisksOn(client, guest, node);
   const decided = asNew ? startAsNew(uid) : node === undefined ? uid : adoptOn(uid, node);
@@ -97,7 +98,7 @@ export async function adoptGuest(
   );
   if (node !== undefined)
     return `Guest "${name}": chose the data on ${node}; see kubectl get guest ${name} -n ${namespace}`;
-  if (importedFrom !== undefined) return `Guest "${name}": you have confirmed this: ${said.message}`;
+  if (importedFrom !== undefined) return `Guest "${name}": you have confirmed this: ${condition.message}`;
   return `Guest "${name}" ${asNew ? "is made with disks of its own" : "uses the disks that were found"}`;
 }
 

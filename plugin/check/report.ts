@@ -21,12 +21,12 @@ export function checkReport(
   links?: readonly ClusterLink[],
   controlPlane?: Finding,
 ): CheckReport {
-  const heard = [...answers.values()].filter((answer) => typeof answer !== "string");
+  const answered = [...answers.values()].filter((answer) => typeof answer !== "string");
   const hosts = [...answers].map(([name, answer]) => {
     const findings: readonly Finding[] =
       typeof answer === "string"
         ? [{ check: "agent", result: "Missing", message: answer }]
-        : [...answer.findings, ...(links?.flatMap((link, index) => onLink(answer, link, index)) ?? [shared(heard)])];
+        : [...answer.findings, ...(links?.flatMap((link, index) => onLink(answer, link, index)) ?? [shared(answered)])];
     return { name, ready: findings.every(({ result }) => result !== "Missing"), findings };
   });
   return {

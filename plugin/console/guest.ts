@@ -26,14 +26,14 @@ export async function openGuest(
 
 /**
  * Opens a VNC session, retrying while the guest is starting and has no screen yet.
- * @param tell called whenever the reason for waiting changes
+ * @param notify called whenever the reason for waiting changes
  */
 export async function openScreen(
   place: SessionContext,
   name: string,
-  tell: (line: string) => void,
+  notify: (line: string) => void,
 ): Promise<{ tunnel: Duplex; node: string }> {
-  let told = "";
+  let lastMessage = "";
   for (;;) {
     const node = await nodeOf(place, { name, type: "VNC" });
     try {
@@ -41,8 +41,8 @@ export async function openScreen(
     } catch (error) {
       const { reason, message } = classify(error);
       if (reason !== "NotStarted") throw error;
-      if (message !== told) tell(`waiting: ${message}`);
-      told = message;
+      if (message !== lastMessage) notify(`waiting: ${message}`);
+      lastMessage = message;
     }
     await place.clock.sleep(REFUSED_AGAIN_MS, place.signal);
   }
@@ -78,24 +78,24 @@ export async function stayConnected(
 ): Promise<void> {
   const { clock, signal } = place;
   let isPatient = wait;
-  let told = "";
-  const tellOnce = (line: string) => {
-    if (line !== told) tell(line);
-    told = line;
+  let lastLine = "";
+  const notifyOnce = (line: string) => {
+    if (line !== lastLine) tell(line);
+    lastLine = line;
   };
   while (!signal.aborted) {
     let pauseMs = AGAIN_MS;
     try {
       const { tunnel, node } = await openGuest(place, request);
       isPatient = true;
-      tellOnce(`connected to ${request.name} on ${node}`);
+      notifyOnce(`connected to ${request.name} on ${node}`);
       await use(tunnel).finally(() => tunnel.destroy());
-      if (!signal.aborted) tellOnce("disconnected; reconnecting");
+      if (!signal.aborted) notifyOnce("disconnected; reconnecting");
     } catch (error) {
       if (signal.aborted) return;
       const failure = classify(error);
       if (!isPatient || (failure.class !== "transient" && failure.reason !== "NotStarted")) throw error;
-      tellOnce(`waiting: ${failure.message}`);
+      notifyOnce(`waiting: ${failure.message}`);
       if (failure.reason === "Locked") pauseMs = REFUSED_AGAIN_MS;
     }
     await clock.sleep(pauseMs, signal).catch(() => {});

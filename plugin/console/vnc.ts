@@ -11,19 +11,19 @@ import type { SessionContext } from "./session.ts";
  * present node.
  */
 export async function serveScreen(place: SessionContext, name: string, port: number): Promise<void> {
-  const tell = (line: string) => process.stderr.write(`[${sanitize(line)}]\n`);
+  const notify = (line: string) => process.stderr.write(`[${sanitize(line)}]\n`);
   // Connect once, to report a missing permission or screen before a viewer connects.
-  (await openScreen(place, name, tell)).tunnel.destroy();
+  (await openScreen(place, name, notify)).tunnel.destroy();
   const show = async (viewer: Socket) => {
     const left = new AbortController();
     viewer.on("error", () => {}).once("close", () => left.abort());
     const signal = AbortSignal.any([place.signal, left.signal]);
     try {
-      const { tunnel, node } = await openScreen({ ...place, signal }, name, tell);
-      tell(`a viewer is connected to ${name} on ${node}`);
+      const { tunnel, node } = await openScreen({ ...place, signal }, name, notify);
+      notify(`a viewer is connected to ${name} on ${node}`);
       await pipeline(viewer, tunnel, viewer).catch(() => {});
     } catch (error) {
-      if (!signal.aborted) tell(classify(error).message);
+      if (!signal.aborted) notify(classify(error).message);
       viewer.destroy();
     }
   };

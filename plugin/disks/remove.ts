@@ -178,12 +178,16 @@ function requireUnused(vmid: number | undefined, guests: readonly Guest[]): void
     );
 }
 
-function requireConfirmed(word: string, disks: readonly { readonly nodeName: string }[], { confirm }: Removal): void {
-  if (confirm === word) return;
+function requireConfirmed(
+  expected: string,
+  disks: readonly { readonly nodeName: string }[],
+  { confirm }: Removal,
+): void {
+  if (confirm === expected) return;
   const nodes = [...new Set(disks.map(({ nodeName }) => nodeName))].sort().join(", ");
   const found = disks.length === 0 ? "no node reports any" : `${disks.length} on ${nodes}`;
   throw usageError(
-    `this destroys all its disks, snapshots, copies and recovery points permanently (${found}). Confirm with --confirm ${word}`,
+    `this destroys all its disks, snapshots, copies and recovery points permanently (${found}). Confirm with --confirm ${expected}`,
   );
 }
 

@@ -75,14 +75,14 @@ function failoverFacts(node: ClusterNode, objects: FailoverObjects): FailoverFac
   const { name, namespace } = node.metadata;
   const fencedMs = Date.parse(proof.decisionTime);
   const witnesses = (proof.memberships ?? []).flatMap(({ reports }) => reports.map((each) => witness(each, fencedMs)));
-  const heard = witnesses.flatMap(({ deafMs }) => deafMs ?? []);
+  const silenceStarts = witnesses.flatMap(({ deafMs }) => deafMs ?? []);
   const leaseMs = fencedMs - (proof.lease.unchangedMilliseconds ?? 0);
-  const beganMs = heard.length > 0 ? Math.max(...heard) : leaseMs;
+  const beganMs = silenceStarts.length > 0 ? Math.max(...silenceStarts) : leaseMs;
   return {
     node: name,
     namespace,
     beganMs,
-    wasHeard: heard.length > 0,
+    wasHeard: silenceStarts.length > 0,
     fencedMs,
     leaseMs,
     reset: resetOf(proof, witnesses, beganMs),

@@ -92,7 +92,7 @@ function reasonsFor(
 /** The steps of a watchdog fence proof, which show that the host was reset before its Lease was taken. */
 function timeSteps(node: string, proof: FenceProof, timings: ProofTimings, question: GateQuestion): ProofStep[] {
   const { evidence = "Membership" } = proof;
-  const heard = attestations(question, 0, evidence);
+  const attested = attestations(question, 0, evidence);
   const { leaseDurationMilliseconds: leaseDuration } = timings;
   const { holder = "nobody", epoch = 0, unchangedMilliseconds: unchanged = 0 } = proof.lease;
   const isUnchanged = unchanged >= leaseDuration;
@@ -100,11 +100,11 @@ function timeSteps(node: string, proof: FenceProof, timings: ProofTimings, quest
     waitStep(timings, evidence),
     ...(proof.memberships ?? []).flatMap(({ ringId = "?", members, reports }) =>
       reports.map((report) => {
-        const word = heard.find(({ reporter }) => reporter === report.nodeName);
-        return reportStep(node, report, word, evidence, `${ringId} (${members.join(", ")})`);
+        const attestation = attested.find(({ reporter }) => reporter === report.nodeName);
+        return reportStep(node, report, attestation, evidence, `${ringId} (${members.join(", ")})`);
       }),
     ),
-    votesStep(question, heard, evidence),
+    votesStep(question, attested, evidence),
     {
       holds: isUnchanged,
       says: `The Lease of ${node} had not changed for ${compared(unchanged, "L", leaseDuration)}. ${holder} held it under epoch ${epoch}.`,
@@ -130,18 +130,18 @@ function waitStep(timings: ProofTimings, evidence: FenceEvidence): ProofStep {
 function reportStep(
   node: string,
   report: ProofReport,
-  word: Attestation | undefined,
+  attestation: Attestation | undefined,
   evidence: FenceEvidence,
   ring: string,
 ): ProofStep {
   const { nodeName: reporter, renewedMilliseconds: renewed } = report;
   const who = `${reporter} (${counted(report.votes)})`;
-  if (word === undefined)
+  if (attestation === undefined)
     return {
       holds: false,
       says: `The report of ${who} does not count: it is too old (${renewed} ms), from before the last renewal of ${node} had run out, or of a membership that has ${node} or lacks ${reporter}: ${ring}.`,
     };
-  const { proven, needed } = word;
+  const { proven, needed } = attestation;
   const says =
     evidence === "Silence"
       ? `${who} had received nothing from ${node} for ${compared(proven, "S", needed)}. Its report was ${renewed} ms old, of the membership ${ring}.`
@@ -149,8 +149,8 @@ function reportStep(
   return { holds: proven >= needed, says };
 }
 
-function votesStep({ input }: GateQuestion, heard: readonly Attestation[], evidence: FenceEvidence): ProofStep {
-  const proving = heard.filter(({ proven, needed }) => proven >= needed);
+function votesStep({ input }: GateQuestion, attested: readonly Attestation[], evidence: FenceEvidence): ProofStep {
+  const proving = attested.filter(({ proven, needed }) => proven >= needed);
   const ofNodes = proving.reduce((sum, { reporter }) => sum + (input.votes[reporter] ?? 0), 0);
   const given = proving.map(({ reporter }) => input.observations[reporter]?.report?.qdeviceVotes ?? 0);
   // The QDevice may be voting for the lost node, so its votes are no evidence of that node's silence.

@@ -79,9 +79,9 @@ function rulesFor(port: RequiredPort, nodes: readonly ClusterNode[], closes: boo
   const what = `${protocol.toLowerCase()} dport ${ports}`;
   if (!/^\d{1,5}(-\d{1,5})?$/.test(ports) || addresses.length === 0) return [];
   const accepted = (["ipv4", "ipv6"] as const).flatMap((family) => {
-    const those = addresses.filter((address) => familyOf(address) === family);
-    const word = family === "ipv4" ? "ip" : "ip6";
-    return those.length === 0 ? [] : [`${word} saddr { ${those.join(", ")} } ${what} accept`];
+    const inFamily = addresses.filter((address) => familyOf(address) === family);
+    const keyword = family === "ipv4" ? "ip" : "ip6";
+    return inFamily.length === 0 ? [] : [`${keyword} saddr { ${inFamily.join(", ")} } ${what} accept`];
   });
   return [`# ${purpose.replaceAll(/[^ -~]/g, " ")}`, ...accepted, ...(closes ? [`${what} drop`] : [])];
 }

@@ -135,7 +135,7 @@ function contentOf(
   name: string,
   { storage = "guests", vmid, name: guest, notices }: Domain,
 ): object {
-  const say = (text: string) => notices.add(element.place, text);
+  const addNotice = (text: string) => notices.add(element.place, text);
   const [, zvol] = /^\/dev\/zvol\/(.+)$/.exec(path) ?? [];
   const isAdopted = zvol !== undefined && vmid !== undefined && (element.of("driver").type ?? "raw") === "raw";
   const image = isAdopted ? undefined : `${guest}-${name}`;
@@ -143,13 +143,13 @@ function contentOf(
   const source =
     pool === undefined ? shellWord(path) : `"$(virsh vol-path --pool ${shellWord(pool)} ${shellWord(volume)})"`;
   if (image !== undefined)
-    say(`the disk is imported from a file. With the machine off: ${exportCommands(source, image)}`);
+    addNotice(`the disk is imported from a file. With the machine off: ${exportCommands(source, image)}`);
   else
-    say(
+    addNotice(
       `the zvol is adopted in place. With the machine off: zfs rename ${shellWord(zvol ?? "")} DATASET/vm-${vmid}-${name}, where DATASET is that of storage ${storage}`,
     );
-  if (zvol !== undefined && vmid === undefined) say("to adopt this zvol without a copy, give --node and --vmid");
-  say(
+  if (zvol !== undefined && vmid === undefined) addNotice("to adopt this zvol without a copy, give --node and --vmid");
+  addNotice(
     `a domain's XML has no disk sizes; write the capacity that virsh domblkinfo shows into the size of volume ${name}`,
   );
   return { name, storageName: storage, size: "1Mi", image };
@@ -165,7 +165,7 @@ function networksOf(devices: Element, { notices, isQ35 }: Domain): object[] {
     slot: number | undefined;
   }[] = [];
   for (const [index, card] of devices.all("interface").entries()) {
-    const say = (text: string) => notices.add(card.place, text);
+    const addNotice = (text: string) => notices.add(card.place, text);
     const { network, bridge = network === "default" ? "virbr0" : "" } = card.of("source");
     const mac = card.of("mac").address?.toLowerCase() ?? "";
     const tags =
@@ -178,27 +178,29 @@ function networksOf(devices: Element, { notices, isQ35 }: Domain): object[] {
     const isOneVlan =
       !isTrunk && tags.length <= 1 && tags.every((tag) => Number.isInteger(tag) && tag >= 1 && tag <= 4094);
     if (!isBridge(bridge) || !isOneVlan || card.of("link").state === "down" || networks.length >= MAX_NETWORKS) {
-      say(
+      addNotice(
         `the card ${quoted(mac)} is left out; add it to machine.networks with a bridge of the hosts and at most one VLAN, which the guest sees untagged, or keep a trunk with --driver libvirt. A machine has at most ${MAX_NETWORKS}, all connected`,
       );
       continue;
     }
     if (network !== undefined)
-      say(
+      addNotice(
         `Quorate makes no networks and no NAT, so the card is plugged into ${bridge}; keep libvirt's network ${quoted(network)} on every node, or name another bridge`,
       );
     const { type: model = "rtl8139" } = card.of("model");
     const isVirtio = model.startsWith("virtio");
     if (!isVirtio && model !== "e1000e")
-      say(`the ${quoted(model)} becomes an E1000e, which the guest sees as a new card; give it its address again`);
+      addNotice(
+        `the ${quoted(model)} becomes an E1000e, which the guest sees as a new card; give it its address again`,
+      );
     const macAddress = isMacAddress(mac) && !networks.some((other) => other.macAddress === mac) ? mac : undefined;
-    if (macAddress === undefined) say("the card has no MAC address of its own, and gets a new one");
+    if (macAddress === undefined) addNotice("the card has no MAC address of its own, and gets a new one");
     // On the root bus of an i440fx, Linux names a card by its slot.
     const address = card.of("address");
     const at = !isQ35 && Number(address.bus) === 0 && Number(address.function ?? 0) === 0 ? Number(address.slot) : 0;
     const slot =
       Number.isInteger(at) && at >= 1 && at <= 31 && !networks.some((other) => other.slot === at) ? at : undefined;
-    if (slot === undefined) say(`${INTERFACE_NAMES}, or import with --driver libvirt`);
+    if (slot === undefined) addNotice(`${INTERFACE_NAMES}, or import with --driver libvirt`);
     card.all("alias", "target", "driver");
     for (const { name, place } of card.unread())
       notices.add(place, `<${name}> of a card is not taken over; check that the machine can do without it`);

@@ -19,10 +19,10 @@ export function addMaintenance(top: Command): void {
     .argument("<nodes...>", "names of the ClusterNodes, followed by on or off", objectNames)
     .hook("preAction", (_, { args }) => void isOn(args));
   addWaitFlags(addSelection(maintenance, "ClusterNodes", 1), "OnRequest", "the guests have left or returned").action(
-    withConnection(async (at, words: readonly string[], flags: SelectionFlags & WaitFlags) => {
+    withConnection(async (at, args: readonly string[], flags: SelectionFlags & WaitFlags) => {
       const { client, namespace } = at;
-      const nodes = await selectedNames(client, CLUSTER_NODES, namespace, words.slice(0, -1), flags);
-      const [on, waiter] = [isOn(words), waiterOf(flags)];
+      const nodes = await selectedNames(client, CLUSTER_NODES, namespace, args.slice(0, -1), flags);
+      const [on, waiter] = [isOn(args), waiterOf(flags)];
       // Imported lazily, because these modules load the HA controller's placement code.
       if (on) await (await import("./pauses.ts")).warnOfPauses(at, nodes);
       const wait = async (node: string) => (await import("./wait.ts")).waitForMaintenance(at, node, on, waiter);
@@ -36,8 +36,8 @@ export function addMaintenance(top: Command): void {
 }
 
 /** @throws QuorateError Usage */
-function isOn(words: readonly string[]): boolean {
-  const last = words.at(-1);
+function isOn(args: readonly string[]): boolean {
+  const last = args.at(-1);
   if (last !== "on" && last !== "off") throw usageError('end with "on" or "off", such as: maintenance n1 on');
   return last === "on";
 }

@@ -40,7 +40,7 @@ export interface Order extends MoveRequest {
 const STALE_MS = 10_000;
 
 /** With `wait`, one guest moves at a time, which spares the storages. Nothing is written if any move is refused. */
-export async function moveDisks(at: Connection, order: Order, waiter: Waiter, tell: (problem: string) => void) {
+export async function moveDisks(at: Connection, order: Order, waiter: Waiter, onProblem: (problem: string) => void) {
   const { client, namespace } = at;
   const [cluster, guests, jobs, mirrors] = await Promise.all([
     findCluster(client, namespace),
@@ -57,7 +57,7 @@ export async function moveDisks(at: Connection, order: Order, waiter: Waiter, te
   const context = { cluster, jobs: jobs.items, mirrored: new Set(mirrors.items.map(({ metadata }) => metadata.name)) };
   checkAll(guests, order, context);
   const names = guests.map(({ metadata }) => metadata.name).sort();
-  await forEachOf(names, (name) => moveGuest(at, name, order, context, waiter), tell);
+  await forEachOf(names, (name) => moveGuest(at, name, order, context, waiter), onProblem);
   if (order.from !== undefined && order.guest === undefined)
     waiter.printer.line(`before you remove ${order.from}, repeat this command: it lists what remains there`);
 }
@@ -108,22 +108,22 @@ async function moveGuest(at: Connection, name: string, order: Order, context: Mo
     const plan = planMove(guest, order, context);
     return [plan.patch, [guest, plan] as const];
   });
-  const tell = (volumes: readonly string[], text: string): undefined => {
+  const printVolumes = (volumes: readonly string[], text: string): undefined => {
     for (const volume of volumes) printer.line(`${name}: volume "${volume}" ${text}`);
   };
   const volumes = [...moving, ...cancelled];
-  if (volumes.length === 0) return tell(chosenVolumes(before, order), `is on ${to} already`);
+  if (volumes.length === 0) return printVolumes(chosenVolumes(before, order), `is on ${to} already`);
   if (!order.wait) {
     const result = `the condition ${VOLUMES_MOVED} has the result`;
-    tell(cancelled, `stays on ${to}, or moves back if its switch has begun; ${result}`);
-    return tell(moving, `will move to ${to}; ${result}`);
+    printVolumes(cancelled, `stays on ${to}, or moves back if its switch has begun; ${result}`);
+    return printVolumes(moving, `will move to ${to}; ${result}`);
   }
   const after = await follow(at, before, { moving, cancelled }, to, waiter);
   const stayed = cancelled.filter((volume) => moveCountOf(after, volume) === moveCountOf(before, volume));
   const returned = cancelled.filter((volume) => !stayed.includes(volume));
-  tell(stayed, `stays on ${to}; its move is cancelled`);
-  tell(returned, `is on ${to} again; it was too late to cancel its move, so it has moved back`);
-  tell(moving, `is on ${to}`);
+  printVolumes(stayed, `stays on ${to}; its move is cancelled`);
+  printVolumes(returned, `is on ${to} again; it was too late to cancel its move, so it has moved back`);
+  printVolumes(moving, `is on ${to}`);
   if (stayed.length < volumes.length)
     printer.line(`${name}: each old disk is kept; see kubectl quorate recovery-points -n ${at.namespace}`);
   return undefined;

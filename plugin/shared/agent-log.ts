@@ -38,8 +38,8 @@ function logOf(client: Api, { metadata }: Pod): Promise<string> {
 function runIn(line: string, job: string, namespace: string | undefined): readonly string[] {
   if (!line.includes(`"run":[`)) return [];
   try {
-    const told = JSON.parse(line) as { job?: unknown; namespace?: unknown; run?: unknown };
-    return told.job === job && told.namespace === namespace && Array.isArray(told.run) ? told.run.map(String) : [];
+    const entry = JSON.parse(line) as { job?: unknown; namespace?: unknown; run?: unknown };
+    return entry.job === job && entry.namespace === namespace && Array.isArray(entry.run) ? entry.run.map(String) : [];
   } catch {
     return [];
   }

@@ -21,10 +21,10 @@ export function addSelection(command: Command, objects: string, rest = 0): Comma
     .option("-l, --selector <selector>", `all ${objects} with these labels, such as tier=web`)
     .option("--all", `all ${objects} of the cluster`)
     .hook("preAction", (_, action) => {
-      const [words = []] = action.processedArgs as [string[]?];
+      const [operands = []] = action.processedArgs as [string[]?];
       const { selector, all = false } = action.opts<SelectionFlags>();
-      const ways = [words.length > rest, selector !== undefined, all].filter((way) => way);
-      if (ways.length !== 1 || words.length < rest)
+      const ways = [operands.length > rest, selector !== undefined, all].filter((way) => way);
+      if (ways.length !== 1 || operands.length < rest)
         throw usageError(`name the ${objects}, or choose them with -l or with --all; see --help`);
     });
 }
@@ -60,7 +60,7 @@ type Completion = () => Promise<void>;
 export async function forEachOf(
   names: readonly string[],
   act: (name: string) => Promise<Completion | undefined>,
-  tell: (problem: string) => void,
+  onProblem: (problem: string) => void,
 ): Promise<void> {
   const failed: string[] = [];
   const attempt = async <T>(name: string, work: () => Promise<T>) => {
@@ -69,7 +69,7 @@ export async function forEachOf(
     } catch (error) {
       // Without the API server all others would fail, too, each after its timeout.
       if (names.length === 1 || error instanceof UnreachableError || !(error instanceof QuorateError)) throw error;
-      tell(failureOf(error).text);
+      onProblem(failureOf(error).text);
       failed.push(name);
       return undefined;
     }

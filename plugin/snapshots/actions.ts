@@ -120,7 +120,7 @@ export async function restoreSnapshot(
   );
   if (!flags.wait) return `${guestName}: restore requested`;
   const advice = definition && "Its disks are still restored, but the guest's definition stays as it is";
-  const said = await waitForObject(
+  const outcome = await waitForObject(
     at,
     { type: GUEST_SNAPSHOTS, name, advice },
     waiterOf(flags),
@@ -134,14 +134,14 @@ export async function restoreSnapshot(
       return `${guestName}: ${restore.message}`;
     },
   );
-  if (definition === undefined) return said;
+  if (definition === undefined) return outcome;
   const { spec } = await read(at, GUESTS, guestName);
   const [present, earlier] = [hardwareOf(spec), hardwareOf(withAddressesOf(spec, definition))];
-  if (isDeepStrictEqual(present, earlier)) return said;
+  if (isDeepStrictEqual(present, earlier)) return outcome;
   const change = { metadata: { uid: guest.metadata.uid }, spec: mergePatchOf(present, earlier) };
   await client.mergePatch(GUESTS, guest.metadata, change, AS_PLUGIN);
   const back = JSON.stringify({ spec: mergePatchOf(earlier, present) });
-  return `${said}\n${guestName}: its ${spec.container ? "container" : "machine"}, resources and readiness probe are as in ${name}. This merge patch undoes that: ${back}`;
+  return `${outcome}\n${guestName}: its ${spec.container ? "container" : "machine"}, resources and readiness probe are as in ${name}. This merge patch undoes that: ${back}`;
 }
 
 /** The earlier spec with the present IP and MAC addresses, because another guest may now use the earlier ones. */

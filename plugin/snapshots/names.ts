@@ -24,12 +24,12 @@ export async function nameForNew({ client, namespace }: Place, guest: string, na
 
 /**
  * Finds one snapshot. An ambiguous name is an error, because the caller may restore or destroy the result.
- * @param words `NAME`, `GUEST.NAME`, or `GUEST` and `NAME`
+ * @param args `NAME`, `GUEST.NAME`, or `GUEST` and `NAME`
  * @throws QuorateError Usage, GuestSnapshotNotFound
  */
-export async function findSnapshot({ client, namespace }: Place, ...words: readonly string[]): Promise<GuestSnapshot> {
-  if (words.length > 2) throw usageError("name one snapshot: NAME, GUEST.NAME or GUEST NAME");
-  const [first = "", second] = words;
+export async function findSnapshot({ client, namespace }: Place, ...args: readonly string[]): Promise<GuestSnapshot> {
+  if (args.length > 2) throw usageError("name one snapshot: NAME, GUEST.NAME or GUEST NAME");
+  const [first = "", second] = args;
   const name = second === undefined ? first : qualify(first, second);
   const all = await client.list(GUEST_SNAPSHOTS, { namespace });
   const items = all.items.filter(({ spec }) => second === undefined || spec.guestName === first);

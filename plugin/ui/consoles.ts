@@ -11,19 +11,23 @@ import type { ConsoleOpening } from "./model.ts";
 export async function serveConsole(page: WebSocket, connection: Connection, request: GuestSession): Promise<void> {
   const left = new AbortController();
   page.once("close", () => left.abort());
-  const tell = (opening: ConsoleOpening) => page.send(JSON.stringify(opening));
+  const sendOpening = (opening: ConsoleOpening) => page.send(JSON.stringify(opening));
   try {
     const session = request.type === "Serial" ? { ...request, replay: true } : request;
     const { tunnel, replayed, node } = await openGuest({ ...connection, clock, signal: left.signal }, session);
     if (left.signal.aborted) return void tunnel.destroy();
-    tell({ node, replayed: replayed.toString("base64") });
+    sendOpening({ node, replayed: replayed.toString("base64") });
     const stream = createWebSocketStream(page);
     await Promise.race([pipeline(stream, tunnel), pipeline(tunnel, stream)].map((each) => each.catch(() => {})));
     tunnel.destroy();
   } catch (error) {
     const failure = classify(error);
     const retry = failure.class === "transient" || failure.reason === "NotStarted";
-    tell({ error: sanitize(failure.message), retry, isFinal: /^(Forbidden|GuestNotFound)$/.test(failure.reason) });
+    sendOpening({
+      error: sanitize(failure.message),
+      retry,
+      isFinal: /^(Forbidden|GuestNotFound)$/.test(failure.reason),
+    });
   }
   page.close();
 }

@@ -78,7 +78,7 @@ async function viewMessage({ objects, namespace, rights, flags }: Backend, path:
       safeguards,
       status: statusReport(cluster, safeguards),
       may: async (...needed) => objects.lost === undefined && rights.has(...needed),
-      kubectl: (words) => ["kubectl", words, "-n", namespace, ...where].join(" "),
+      kubectl: (args) => ["kubectl", args, "-n", namespace, ...where].join(" "),
     });
     return { type: "view", path, view, outOfDate: outOfDate(cluster) };
   } catch (error) {

@@ -97,13 +97,13 @@ function splicesOf(text: string, root: Span | undefined, { path, name, value }: 
   const { key, value: old } = entry;
   if (name === undefined) return [removal(text, entry.inFlow, key.start, old.end)];
   const quoteOf = ({ start }: Span) => /^["']/.exec(text.charAt(start))?.[0] ?? "";
-  const word = ({ start, end }: Span, now: string, quote: string): Splice => ({
+  const replaceScalar = ({ start, end }: Span, now: string, quote: string): Splice => ({
     start,
     end,
     text: quote + now + quote,
   });
-  const renamed = word(key, name, quoteOf(key));
-  return value === undefined ? [renamed] : [renamed, word(old, value, quoteOf(old) || quoteOf(key))];
+  const renamed = replaceScalar(key, name, quoteOf(key));
+  return value === undefined ? [renamed] : [renamed, replaceScalar(old, value, quoteOf(old) || quoteOf(key))];
 }
 
 /** Removes the entry of a map that stands between `start` and `end`, with its line or its comma. */

@@ -172,7 +172,7 @@ function rulesOf(view: ClusterView, guest: string): RuleFacts[] {
     return [
       {
         name: rule.metadata.name,
-        says: saysOf(rule, guest),
+        says: describeRule(rule, guest),
         enabled: rule.spec.enabled,
         inForce: ready !== undefined && isInForce(rule),
         message,
@@ -182,7 +182,7 @@ function rulesOf(view: ClusterView, guest: string): RuleFacts[] {
 }
 
 /** Describes what the rule requires of the guest, such as `apart from web2`. */
-function saysOf(rule: ResolvedRule, guest: string): string {
+function describeRule(rule: ResolvedRule, guest: string): string {
   const { nodeAffinity, guestAffinity, spread } = rule.spec;
   if (nodeAffinity !== undefined) {
     const how = nodeAffinity.enforcement === "Required" ? "only on" : "preferably on";

@@ -53,10 +53,11 @@ function guestText(guest: GuestFacts | undefined, nowMs: number): string {
   if (guest === undefined) return "no Guest has this name";
   const { state = "not reported yet", nodeName, lastNodeName, lock, message } = guest;
   const owner = nodeName === undefined ? "bound to no node" : `bound to ${nodeName}`;
-  const told = lastNodeName === undefined || lastNodeName === nodeName ? "" : `, last reported by ${lastNodeName}`;
+  const reporterNote =
+    lastNodeName === undefined || lastNodeName === nodeName ? "" : `, last reported by ${lastNodeName}`;
   const held = lock === undefined ? "" : `, locked: ${lock}`;
   const age = ageOf(guest.unconfirmedSince, nowMs);
-  return `${state}${age === undefined ? "" : ` for ${age}`}, ${owner}${told}${held}${message === undefined ? "" : `: ${message}`}`;
+  return `${state}${age === undefined ? "" : ` for ${age}`}, ${owner}${reporterNote}${held}${message === undefined ? "" : `: ${message}`}`;
 }
 
 function resultText({ outcome, message = "" }: CommandFacts): string {

@@ -10,7 +10,7 @@ export class ApiLink {
   /** @param change fields that are left out stay the same */
   set(change: Partial<LinkState>): void {
     this.#state = { ...this.#state, ...change };
-    for (const tell of [...this.#onChange]) tell();
+    for (const listener of [...this.#onChange]) listener();
   }
 
   mend(): void {

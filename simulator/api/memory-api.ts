@@ -101,7 +101,7 @@ export class MemoryApi {
     this.#admit = admit;
     this.#withDefaults = withDefaults;
     this.#onWrite = onWrite;
-    this.#store.onChange = (type, change) => this.#tell(type, change);
+    this.#store.onChange = (type, change) => this.#notify(type, change);
   }
 
   /** Takes a backup of etcd. @returns a function that restores it and breaks all watches */
@@ -397,7 +397,7 @@ export class MemoryApi {
     return after;
   }
 
-  #tell({ plural }: ResourceType, change: Change): void {
+  #notify({ plural }: ResourceType, change: Change): void {
     const watches = this.#watches.get(plural);
     for (const each of watches ?? []) {
       if (each.caller.isDead) watches?.delete(each);

@@ -109,8 +109,8 @@ export class Transfers {
     const from = pool.node;
     await agent.sleep(REQUEST_MS);
     const server = serverOf();
-    const isHeard = () => server?.agent.runs === true && this.reaches(from, node);
-    if (server === undefined || !isHeard()) {
+    const isReachable = () => server?.agent.runs === true && this.reaches(from, node);
+    if (server === undefined || !isReachable()) {
       await agent.sleep(CONNECT_WITHIN_MS);
       throw new QuorateError("NetworkUnreachable", `node "${node}" cannot be reached`);
     }
@@ -122,8 +122,8 @@ export class Transfers {
     );
     const over = new AbortController();
     try {
-      const result = await Promise.race([answered, silence(agent, isHeard, over.signal)]);
-      if (!isHeard()) await silence(agent, () => false, over.signal);
+      const result = await Promise.race([answered, silence(agent, isReachable, over.signal)]);
+      if (!isReachable()) await silence(agent, () => false, over.signal);
       return result;
     } catch (error) {
       throw classify(error);
@@ -169,9 +169,9 @@ function receiving(agent: Process, sending: Sending): NonNullable<ServedVolumes[
 }
 
 /** Rejects when the other side is unreachable at one of the periodic checks. */
-async function silence(agent: Process, isHeard: () => boolean, over: AbortSignal): Promise<never> {
+async function silence(agent: Process, isReachable: () => boolean, over: AbortSignal): Promise<never> {
   do await agent.sleep(SILENCE_MS, over);
-  while (isHeard());
+  while (isReachable());
   throw new QuorateError("ConnectionLost", "the other node is silent");
 }
 

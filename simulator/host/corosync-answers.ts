@@ -89,8 +89,8 @@ export function cmapEntries(corosync: Corosync, host: string): CmapEntries {
 }
 
 /** As `corosync-quorumtool -s -i` writes it. */
-export function quorumText(word: QuorumState): string {
-  const { nodeId, ringId, quorate, members, votes, flags, qdeviceVotes } = word;
+export function quorumText(quorum: QuorumState): string {
+  const { nodeId, ringId, quorate, members, votes, flags, qdeviceVotes } = quorum;
   const row = (id: number, count: number, rest: string) =>
     `${String(id).padStart(10)} ${String(count).padStart(10)} ${rest}\n`;
   const isQdevice = qdeviceVotes !== undefined;

@@ -97,11 +97,11 @@ export class GuestUnits implements GuestDriver {
     await beforeLaunch?.();
     this.#parts.disks.attach(name, volumes);
     this.#parts.disks.open(name, this.#parts.node, volumes);
-    return this.#told(this.#start(name));
+    return this.#deliver(this.#start(name));
   }
 
   stop({ name }: GuestProcess, { timeoutSeconds }: { timeoutSeconds: number }): Promise<void> {
-    return this.#told(this.#stop(name, timeoutSeconds));
+    return this.#deliver(this.#stop(name, timeoutSeconds));
   }
 
   readonly reconcile: NonNullable<GuestDriver["reconcile"]> = async ({ name, volumes, spec }, { grow }) => {
@@ -158,7 +158,7 @@ export class GuestUnits implements GuestDriver {
   }
 
   /** Delivers the result of `work` to the agent, unless the agent has died. */
-  #told(work: Promise<void>): Promise<void> {
+  #deliver(work: Promise<void>): Promise<void> {
     const { agent } = this.#parts;
     return new Promise((resolve, reject) => {
       work.then(

@@ -176,9 +176,9 @@ export class KeeperUnit {
       process.deliver(() => {
         void answer(request)
           .catch(refusal)
-          .then((said) => {
+          .then((response) => {
             this.#parts.time.cancel(late);
-            caller.deliver(() => reply.resolve(said));
+            caller.deliver(() => reply.resolve(response));
           });
       });
       return reply.promise;

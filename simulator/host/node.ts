@@ -335,9 +335,9 @@ export class SimulatedNode {
   /** Answers the keeper's quorum query. Throws if corosync is not running. */
   async #askCorosync() {
     const { corosync, name, seams } = this.#parts;
-    const word = quorumState(corosync, name);
-    if (word === undefined) throw new Error("it does not run");
-    return seams.corosync?.(word, name) ?? word;
+    const quorum = quorumState(corosync, name);
+    if (quorum === undefined) throw new Error("it does not run");
+    return seams.corosync?.(quorum, name) ?? quorum;
   }
 }
 

@@ -112,7 +112,7 @@ export class SimulatedHost implements Host {
 
   #do(command: string, args: readonly string[]): { stdout?: string; exitCode?: number } {
     const { corosync, disk, name, reloadRing } = this.#parts;
-    const word = quorumState(corosync, name);
+    const quorum = quorumState(corosync, name);
     switch (command) {
       case "systemctl":
         return this.#systemctl(
@@ -122,7 +122,9 @@ export class SimulatedHost implements Host {
       case "corosync":
         return { stdout: "Corosync Cluster Engine, version '3.1.7'\n" };
       case "corosync-quorumtool":
-        return word === undefined ? { exitCode: 1 } : { stdout: quorumText(word), exitCode: word.quorate ? 0 : 2 };
+        return quorum === undefined
+          ? { exitCode: 1 }
+          : { stdout: quorumText(quorum), exitCode: quorum.quorate ? 0 : 2 };
       case "corosync-cmapctl": {
         const { config, statistics } = cmapEntries(corosync, name);
         return { stdout: mapText(args.includes("stats") ? statistics : config) };

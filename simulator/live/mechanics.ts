@@ -201,10 +201,10 @@ export class MemoryMechanics implements Mechanics {
   async complete(move: Move): Promise<void> {
     await this.#step("flush", move);
     // The last memory pages may be in flight, and the target cannot detect that the sender has died.
-    const isHeard = () =>
+    const isReachable = () =>
       this.#world.disks.transfers.reaches(move.source, move.target) &&
       this.#world.disks.migrations.peers.get(move.source)?.agent.runs;
-    while (this.#receives.has(move.guest) && !isHeard()) await this.#world.agent.sleep(100);
+    while (this.#receives.has(move.guest) && !isReachable()) await this.#world.agent.sleep(100);
     if (!this.#receives.has(move.guest) || !this.#world.guests.isHeld(move.guest, this.#options.node))
       throw new QuorateError("Aborted", `no process of ${move.guest} waits`);
   }

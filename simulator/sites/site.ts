@@ -63,7 +63,7 @@ export class Site {
     this.admin = this.api.client();
     this.#corosync = new Corosync(time, this.network, () => undefined);
     const nothing = () => undefined;
-    const around = {
+    const nodeOptions = {
       ...shared,
       api: this.api,
       network: this.network,
@@ -81,7 +81,8 @@ export class Site {
       peers: (access: Parameters<SiteLink["of"]>[1]) => link.of(name, access),
     };
     this.nodes = Object.keys(scenario.nodes).map(
-      (node, i) => new SimulatedNode({ ...around, name: node, number: i + 1, log: recordingLog(recorder, now, node) }),
+      (node, i) =>
+        new SimulatedNode({ ...nodeOptions, name: node, number: i + 1, log: recordingLog(recorder, now, node) }),
     );
     const pod = { time, api: this.api, random, seams, log: recordingLog(recorder, now), releaseNamespace: RELEASE };
     this.pods = [

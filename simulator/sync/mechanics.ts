@@ -38,14 +38,14 @@ export function memorySync(here: Here): SyncMechanics {
     serve: (prepare) => void disks.sync.peers.set(node, { agent, prepare }),
     async ask({ metadata: { name: guest } }, target, id, signal) {
       const peer = disks.sync.peers.get(target);
-      const isHeard = () => peer?.agent.runs && disks.transfers.reaches(node, target);
+      const isReachable = () => peer?.agent.runs && disks.transfers.reaches(node, target);
       let answer: { error?: unknown } | undefined;
-      if (isHeard())
+      if (isReachable())
         peer?.prepare(node, { guest, id }).then(
           () => (answer = {}),
           (error: unknown) => (answer = { error: classify(error) }),
         );
-      for (let ms = 0; answer === undefined || !isHeard(); ms += 100) {
+      for (let ms = 0; answer === undefined || !isReachable(); ms += 100) {
         if (ms >= ANSWER_WITHIN_MS) throw new QuorateError("ConnectionLost", `${target} does not answer`);
         await agent.sleep(100, signal);
       }

@@ -75,9 +75,9 @@ export class HostAssignment {
     const namespaces = found.map(({ metadata }) => metadata.namespace ?? "");
     const held = serves === undefined ? [] : [serves];
     const { refused } = assignHost({ node, namespaces, given: this.#given, held });
-    const said = refused.map(({ message }) => message).join("; ");
-    if (said !== this.#logged && said !== "") log.warn(said);
-    this.#logged = said;
+    const refusals = refused.map(({ message }) => message).join("; ");
+    if (refusals !== this.#logged && refusals !== "") log.warn(refusals);
+    this.#logged = refusals;
     try {
       // The agent of one namespace may only write in that namespace. Objects of this name elsewhere may be of other
       // hosts.

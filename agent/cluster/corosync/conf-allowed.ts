@@ -21,7 +21,7 @@ const is =
   (text: string) =>
     texts.includes(text);
 const number = (text: string) => /^(0|[1-9]\d{0,9})$/.test(text);
-const word = (text: string) => /^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/.test(text);
+const isToken = (text: string) => /^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/.test(text);
 const address = (text: string) => isIP(text) !== 0 && !text.includes("%");
 
 const RINGS = Object.fromEntries([0, 1, 2, 3, 4, 5, 6, 7].map((link) => [`ring${link}_addr`, address]));
@@ -38,7 +38,7 @@ const ROOT: Shape = {
     totem: {
       values: {
         version: is("2"),
-        cluster_name: word,
+        cluster_name: isToken,
         config_version: number,
         transport: is("knet"),
         link_mode: is("passive"),
@@ -68,7 +68,7 @@ const ROOT: Shape = {
       values: {},
       sections: {
         node: {
-          values: { name: word, nodeid: number, quorum_votes: number, ...RINGS },
+          values: { name: isToken, nodeid: number, quorum_votes: number, ...RINGS },
           required: ["name", "nodeid"],
           repeats: true,
         },
@@ -84,7 +84,7 @@ const ROOT: Shape = {
           sections: {
             net: {
               values: {
-                host: (text) => word(text) || address(text),
+                host: (text) => isToken(text) || address(text),
                 port: (text) => number(text) && Number(text) >= 1 && Number(text) <= 65535,
                 tls: is("required"),
                 algorithm: is("ffsplit", "lms"),

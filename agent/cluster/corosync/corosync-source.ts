@@ -38,9 +38,9 @@ export class CorosyncSource {
   /** @throws QuorateError CorosyncOutputUnreadable */
   async quorum(options: { timeoutMs: number; signal?: AbortSignal }): Promise<{ quorum: Quorum; ageMs: number }> {
     const reply = await this.#fromKeeper();
-    const told = reply === undefined ? undefined : quorumOf(reply);
-    if (told?.state === "Running") this.#contactMaxAgeMs = told.contact?.maxAgeMs;
-    if (told !== undefined) return { quorum: told, ageMs: reply?.ageMs ?? 0 };
+    const reported = reply === undefined ? undefined : quorumOf(reply);
+    if (reported?.state === "Running") this.#contactMaxAgeMs = reported.contact?.maxAgeMs;
+    if (reported !== undefined) return { quorum: reported, ageMs: reply?.ageMs ?? 0 };
     const read = await readQuorum(this.#host, options);
     if (read.state !== "Running" || this.#contactMaxAgeMs === undefined) return { quorum: read, ageMs: 0 };
     return { quorum: { ...read, contact: { maxAgeMs: this.#contactMaxAgeMs, silences: [] } }, ageMs: 0 };

@@ -30,11 +30,11 @@ export async function checkHostName(
 
 /** The node that corosync matches to this host name (case-sensitive). If undefined, it matches by address. */
 export function nodeForHostName(hostName: string, nodes: readonly NamedNode[]): NamedNode | undefined {
-  const words = hostName.split(".");
+  const labels = hostName.split(".");
   // Try the full name first, then drop domain labels from the right.
-  for (let length = words.length; length > 0; length -= 1) {
-    const found = nodes.find(({ name }) => name === words.slice(0, length).join("."));
+  for (let length = labels.length; length > 0; length -= 1) {
+    const found = nodes.find(({ name }) => name === labels.slice(0, length).join("."));
     if (found !== undefined) return found;
   }
-  return nodes.find(({ name }) => name.split(".", 1)[0] === words[0]);
+  return nodes.find(({ name }) => name.split(".", 1)[0] === labels[0]);
 }

@@ -14,8 +14,9 @@ export function needsRestart(present: string | undefined, published: string, quo
   const known = addressesOf(old);
   const common = [...addressesOf(next)].filter(([end]) => known.has(end));
   if (common.some(([end, address]) => known.get(end) !== address)) return true;
-  const isHeard = common.length > 0 && old.crypto.cipher === next.crypto.cipher && old.crypto.hash === next.crypto.hash;
-  return !quorate && (!isHeard || hasUnknownVoter(old, next) || hasUnknownVoter(next, old));
+  const canCommunicate =
+    common.length > 0 && old.crypto.cipher === next.crypto.cipher && old.crypto.hash === next.crypto.hash;
+  return !quorate && (!canCommunicate || hasUnknownVoter(old, next) || hasUnknownVoter(next, old));
 }
 
 /** Whether `one` has a voter that `other` lacks. Consecutive versions never do: nodes join and leave voteless. */

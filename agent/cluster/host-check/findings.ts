@@ -163,8 +163,8 @@ async function watchdog(host: Host): Promise<Verdict> {
 }
 
 async function clock(host: Host): Promise<Verdict> {
-  const said = await output(host, "timedatectl", "show", "--property=NTPSynchronized", "--value");
-  return said === "yes"
+  const synchronized = await output(host, "timedatectl", "show", "--property=NTPSynchronized", "--value");
+  return synchronized === "yes"
     ? ["OK", "synchronized"]
     : ["Warning", "the clock is not known to be synchronized; run chrony or systemd-timesyncd"];
 }

@@ -4,7 +4,7 @@ import type { Logger } from "../../../lib/log.ts";
 
 const DAY_MS = 86_400_000;
 const SOON_MS = 30 * DAY_MS;
-const TELL_EVERY_MS = DAY_MS;
+const LOG_EVERY_MS = DAY_MS;
 
 export interface SignIn {
   readonly reason: "Valid" | "EndsSoon" | "Ended";
@@ -49,7 +49,7 @@ export class SignInWatch {
     if (certificate === undefined) return;
     const { reason, message } = signInBy(certificate, this.#clock.wallMs());
     const now = this.#clock.elapsedMs();
-    if (reason === this.#lastLogged && (reason === "Valid" || now - this.#loggedAt < TELL_EVERY_MS)) return;
+    if (reason === this.#lastLogged && (reason === "Valid" || now - this.#loggedAt < LOG_EVERY_MS)) return;
     this.#lastLogged = reason;
     this.#loggedAt = now;
     if (reason === "Ended") this.#log.error({ reason }, message);

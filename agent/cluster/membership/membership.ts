@@ -66,9 +66,9 @@ export class Membership {
     if (leave && !this.#left) await this.#prepareToLeave();
     const authkey = config !== undefined && published?.admitted ? await key.read(config, published.key) : undefined;
     const running = corosync.status?.running;
-    const says = [quorum.state, quorum.state === "Running" && quorum.nodeId];
+    const quorumKey = [quorum.state, quorum.state === "Running" && quorum.nodeId];
     const runs = [running?.configVersion, running?.configuredNodes];
-    const what = JSON.stringify([published, nodeId, leave, says, runs]);
+    const what = JSON.stringify([published, nodeId, leave, quorumKey, runs]);
     if (authkey !== undefined && !this.#loaded.isDue(what)) return;
     const replacesForeign = decidedOf(self) === "StartAsNew";
     const input = { published, authkey, nodeId, quorum, running, leave, replacesForeign };

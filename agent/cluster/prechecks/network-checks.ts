@@ -56,11 +56,11 @@ function ports(contacts: readonly PathContact[], now: number): Precheck {
 function closedOn(link: number, bad: readonly PathContact[], now: number): string[] {
   const here = bad.filter(({ path }) => path.link === link);
   const port = `UDP ${here[0]?.path.port} (link ${link})`;
-  const unheard = here.filter(({ contact }) => !isFresh(contact.heard?.at, now));
-  const notHeardThere = here.filter((one) => !unheard.includes(one));
+  const noInbound = here.filter(({ contact }) => !isFresh(contact.heard?.at, now));
+  const noOutbound = here.filter((one) => !noInbound.includes(one));
   return [
-    ...(unheard.length === 0 ? [] : [`nothing from ${names(unheard)} arrives at ${port} of this host`]),
-    ...(notHeardThere.length === 0 ? [] : [`nothing from this host arrives at ${port} of ${names(notHeardThere)}`]),
+    ...(noInbound.length === 0 ? [] : [`nothing from ${names(noInbound)} arrives at ${port} of this host`]),
+    ...(noOutbound.length === 0 ? [] : [`nothing from this host arrives at ${port} of ${names(noOutbound)}`]),
   ];
 }
 

@@ -105,11 +105,12 @@ export class AdoptionScanner {
 
   async #withLineage(disks: readonly FoundDisk[]): Promise<FoundDisk[]> {
     const unread = disks.filter((disk) => !this.#lineages.has(disk));
-    for (const [storageName, those] of Map.groupBy(unread, (disk) => disk.storageName)) {
+    for (const [storageName, storageDisks] of Map.groupBy(unread, (disk) => disk.storageName)) {
       const driver = this.#options.storage(storageName);
       if (driver?.replication === undefined) continue;
-      const states = await driver.inspect(those.map(({ vmid, volume }) => ({ vmid, volume })));
-      for (const [index, disk] of those.entries()) this.#lineages.set(disk, lineageOf(storageName, states[index]));
+      const states = await driver.inspect(storageDisks.map(({ vmid, volume }) => ({ vmid, volume })));
+      for (const [index, disk] of storageDisks.entries())
+        this.#lineages.set(disk, lineageOf(storageName, states[index]));
     }
     return disks.map((disk) => ({ ...disk, ...this.#lineages.get(disk) }));
   }

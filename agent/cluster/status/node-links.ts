@@ -63,11 +63,11 @@ export function linksHealthy(facts: LinkFacts): Finding {
   const missed = missedPeers(links, corosync?.quorum);
   const wrong = missed.filter(({ link }) => !optionalLinks?.has(link));
   if (wrong.length > 0) {
-    const message = `${wrong.length} of ${links.length} links do not reach every member: ${missedInWords(wrong, names)}`;
+    const message = `${wrong.length} of ${links.length} links do not reach every member: ${describeMissed(wrong, names)}`;
     return { type, status: "False", reason: "PeersDown", message };
   }
   if (missed.length > 0) {
-    const message = `links that may be down do not reach every member: ${missedInWords(missed, names)}`;
+    const message = `links that may be down do not reach every member: ${describeMissed(missed, names)}`;
     return { type, status: "True", reason: "OptionalLinkDown", message };
   }
   return { type, status: "True", reason: "AllPeersUp", message: "every link reaches every member" };
@@ -102,7 +102,7 @@ function missedPeers(links: readonly LinkStatus[], quorum: CorosyncStatus["quoru
 }
 
 /** Formats the unreached peers, such as `n3 not by link 0, 1; n4 not by link 1`. */
-function missedInWords(missed: readonly MissedPeers[], names: ReadonlyMap<number, string> | undefined): string {
+function describeMissed(missed: readonly MissedPeers[], names: ReadonlyMap<number, string> | undefined): string {
   const links = new Map<number, number[]>();
   for (const { link, nodeIds } of missed) for (const id of nodeIds) links.set(id, [...(links.get(id) ?? []), link]);
   return [...links]

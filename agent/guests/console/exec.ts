@@ -49,7 +49,7 @@ function isSize(value: number): boolean {
 function executionOf(request: Buffer): Request {
   try {
     const { command, terminal, followsSize } = JSON.parse(request.toString()) as Request;
-    const isCommand = command.length > 0 && command.every((word) => typeof word === "string" && !word.includes("\0"));
+    const isCommand = command.length > 0 && command.every((arg) => typeof arg === "string" && !arg.includes("\0"));
     const isTerminal =
       terminal === undefined ||
       (/^[\w.+-]{1,64}$/.test(terminal.name) && isSize(terminal.rows) && isSize(terminal.columns));

@@ -110,8 +110,8 @@ export class GuestRecords {
   async #keep(guest: Guest, isStart = false): Promise<void> {
     await this.hardware.keep(guest);
     const generation = Math.max(guest.metadata.generation ?? 0, isStart ? 0 : await this.#generation(guest));
-    const said = recordOf(guest);
-    const stored = said && { ...said, ...(generation > 0 && { generation }) };
+    const current = recordOf(guest);
+    const stored = current && { ...current, ...(generation > 0 && { generation }) };
     if (stored === undefined || JSON.stringify(stored) === JSON.stringify(await this.#read(stored.guest))) return;
     await writeGuestRecord(this.#host, this.#namespace, stored);
     this.#known.set(stored.guest, stored);
@@ -174,12 +174,12 @@ export class GuestRecords {
    * @param runs whether the guest runs on this host, whose record then takes precedence
    */
   async complete(guest: Guest, runs: boolean): Promise<Guest> {
-    const said = guest.status?.volumes ?? [];
-    const here = (await this.#of(guest))?.volumes ?? (runs && said.length === 0 ? presumed(guest) : []);
-    const [best, other] = runs ? [here, said] : [said, here];
+    const reported = guest.status?.volumes ?? [];
+    const here = (await this.#of(guest))?.volumes ?? (runs && reported.length === 0 ? presumed(guest) : []);
+    const [best, other] = runs ? [here, reported] : [reported, here];
     // If either Guest.status or this host's file says that the guest has used a volume, it counts as used.
     const isUsed = ({ name }: GuestVolumeStatus) => other.some((each) => each.name === name && each.unused === false);
-    const placed = runs ? best : said.map((volume) => withLaterMove(volume, here, guest.status?.run?.number ?? 0));
+    const placed = runs ? best : reported.map((volume) => withLaterMove(volume, here, guest.status?.run?.number ?? 0));
     const volumes = [
       ...placed.map((volume) => (isUsed(volume) ? { ...volume, unused: false } : volume)),
       ...other.filter(({ name }) => !best.some((known) => known.name === name)),
@@ -214,13 +214,17 @@ export class GuestRecords {
 }
 
 /**
- * Corrects a volume's status (`said`) with a move to another storage that only this host has saved (`here`), unless the
+ * Corrects a volume's `reported` status with a move to another storage that only this host saved (`here`), unless the
  * guest has since run elsewhere on the old storage.
  */
-function withLaterMove(said: GuestVolumeStatus, here: readonly GuestVolumeStatus[], run: number): GuestVolumeStatus {
-  const { storageName, moveCount = 0, movedInRun = 0 } = here.find(({ name }) => name === said.name) ?? {};
-  const isLater = storageName !== undefined && moveCount > (said.moveCount ?? 0) && run <= movedInRun;
-  return isLater ? { ...said, storageName, moveCount, movedInRun } : said;
+function withLaterMove(
+  reported: GuestVolumeStatus,
+  here: readonly GuestVolumeStatus[],
+  run: number,
+): GuestVolumeStatus {
+  const { storageName, moveCount = 0, movedInRun = 0 } = here.find(({ name }) => name === reported.name) ?? {};
+  const isLater = storageName !== undefined && moveCount > (reported.moveCount ?? 0) && run <= movedInRun;
+  return isLater ? { ...reported, storageName, moveCount, movedInRun } : reported;
 }
 
 /** The volumes assumed for a running guest whose list was lost: all of its spec, so none is recreated empty. */

@@ -223,9 +223,9 @@ export class GuestWatch extends GuestPoll {
    */
   #wasWithdrawn(guest: Guest): boolean {
     const renewedAt = this.#options.renewedAt() ?? Number.NEGATIVE_INFINITY;
-    const isHeard = () => this.#options.clock.elapsedMs() - renewedAt < FRESH_MS;
+    const isRenewalFresh = () => this.#options.clock.elapsedMs() - renewedAt < FRESH_MS;
     const { reason } = findCondition(guest, "Ready") ?? {};
-    return reason === NODE_CHANGED || (reason === NOT_CONFIRMED && isHeard());
+    return reason === NODE_CHANGED || (reason === NOT_CONFIRMED && isRenewalFresh());
   }
 
   async #status(guest: Guest, seen: GuestState | undefined, wall: string): Promise<GuestStatus> {

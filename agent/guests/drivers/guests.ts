@@ -47,15 +47,15 @@ export class Guests {
 
   /** The states of the guests, in their order. Never throws: a state that can't be determined is `Unknown`. */
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
-    const orEarlier = async (told: GuestStatus, guest: GuestProcess | undefined): Promise<GuestStatus> => {
-      if (told.state !== "Stopped" || guest === undefined) return told;
+    const orEarlier = async (status: GuestStatus, guest: GuestProcess | undefined): Promise<GuestStatus> => {
+      if (status.state !== "Stopped" || guest === undefined) return status;
       try {
-        return (await this.#states(await this.#ofOtherDrivers(guest)))[0] ?? told;
+        return (await this.#states(await this.#ofOtherDrivers(guest)))[0] ?? status;
       } catch (error) {
         return { state: "Unknown", message: classify(error).message };
       }
     };
-    return Promise.all((await this.#states(guests)).map((told, i) => orEarlier(told, guests[i])));
+    return Promise.all((await this.#states(guests)).map((status, i) => orEarlier(status, guests[i])));
   }
 
   /** Queries each guest's state from its configured driver only. */
@@ -105,11 +105,11 @@ export class Guests {
     if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
     if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;
     if (quiesce !== undefined) return quiesce.hold(guest, level);
-    const [told] = await this.states([guest]);
-    if (told?.state === "Stopped") return async () => ({ consistency: "Stopped" }) as const;
+    const [status] = await this.states([guest]);
+    if (status?.state === "Stopped") return async () => ({ consistency: "Stopped" }) as const;
     if (level === "Freeze") return async () => ({ consistency: "Crash" }) as const;
-    if (told?.state === "Unknown" && told.message !== undefined)
-      throw new QuorateError("UnitUnknown", `whether guest "${guest.name}" runs is not known: ${told.message}`);
+    if (status?.state === "Unknown" && status.message !== undefined)
+      throw new QuorateError("UnitUnknown", `whether guest "${guest.name}" runs is not known: ${status.message}`);
     throw new QuorateError(
       "CannotPause",
       `guest "${guest.name}" is a ${guest.driver.toLowerCase()}, which cannot be paused, and its volumes cannot be snapshotted at one moment: on several storages, or on userland ZFS, the snapshots would show different moments. Keep one volume for it, or all on one storage with kernel ZFS, or set replicate: false on the others`,
@@ -199,9 +199,9 @@ export class Guests {
       for (const name of suspects.nameless) here.set(name, { state: "Running" });
     }
     const asked = [...ask.values()];
-    const told = await this.#states(asked);
+    const statuses = await this.#states(asked);
     asked.forEach(({ name }, i) => {
-      here.set(name, told[i] ?? { state: "Unknown" });
+      here.set(name, statuses[i] ?? { state: "Unknown" });
     });
     return here;
   }

@@ -27,7 +27,7 @@ export class Hangs {
 
   /** Updates the hang timers from a poll. @returns the states with hang faults added, and the guests to kill */
   observe(
-    told: ReadonlyMap<string, GuestStatus>,
+    reported: ReadonlyMap<string, GuestStatus>,
     now: number,
     contextOf: (guest: string) => HangContext,
   ): { states: Map<string, GuestStatus>; overdue: string[] } {
@@ -35,9 +35,9 @@ export class Hangs {
     this.#observedAt = now;
     const before = new Map(this.#hungMs);
     this.#hungMs.clear();
-    const states = new Map(told);
+    const states = new Map(reported);
     const overdue: string[] = [];
-    for (const [name, status] of told) {
+    for (const [name, status] of reported) {
       if (status.state === "Running" || status.state === "Paused") this.forget(name);
       if (status.unresponsive === undefined) continue;
       const { spared, isMigrating } = contextOf(name);
@@ -52,7 +52,7 @@ export class Hangs {
     }
     for (const name of overdue) this.#killed.add(name);
     for (const name of this.#killed)
-      if ((told.get(name)?.state ?? "Stopped") === "Stopped") states.set(name, { state: "Stopped", fault: KILLED });
+      if ((reported.get(name)?.state ?? "Stopped") === "Stopped") states.set(name, { state: "Stopped", fault: KILLED });
     return { states, overdue };
   }
 

@@ -41,16 +41,16 @@ export class UnitFreezer {
   }
 
   async #each(verb: "freeze" | "thaw", units: readonly string[]): Promise<void> {
-    const told = await Promise.allSettled(
+    const results = await Promise.allSettled(
       units.map((unit) =>
         this.#host.run("systemctl", ["--no-ask-password", verb, "--", unit], { timeoutMs: TIMEOUT_MS }),
       ),
     );
-    const failed = units.filter((_, i) => told[i]?.status === "rejected");
+    const failed = units.filter((_, i) => results[i]?.status === "rejected");
     // A unit that has ended meanwhile needs no thaw.
     const still = verb === "freeze" ? failed : await this.#stillFrozen(failed);
     if (still.length === 0) return;
-    const why = told.find((one) => one.status === "rejected")?.reason;
+    const why = results.find((one) => one.status === "rejected")?.reason;
     throw new QuorateError(
       verb === "freeze" ? "NotHeld" : "NotReleased",
       `systemd did not ${verb} ${still.join(", ")}: ${classify(why).message}`,
@@ -58,13 +58,13 @@ export class UnitFreezer {
   }
 
   async #stillFrozen(units: readonly string[]): Promise<string[]> {
-    const told = await Promise.all(
+    const results = await Promise.all(
       units.map((unit) =>
         this.#host.run("systemctl", ["show", "--property=FreezerState", "--value", "--", unit], {
           timeoutMs: TIMEOUT_MS,
         }),
       ),
     );
-    return units.filter((_, i) => told[i]?.stdout.trim() !== "running");
+    return units.filter((_, i) => results[i]?.stdout.trim() !== "running");
   }
 }

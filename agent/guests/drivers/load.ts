@@ -27,9 +27,9 @@ const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup
 /** The loads of running units, by name. Units without readable data are left out. */
 export async function unitLoads(host: Host, units: readonly string[]): Promise<Map<string, UnitLoad>> {
   if (units.length === 0) return new Map();
-  const told = (await host.systemd?.watch(units, PROPERTIES, COUNTERS)) ?? (await show(host, units));
+  const unitProperties = (await host.systemd?.watch(units, PROPERTIES, COUNTERS)) ?? (await show(host, units));
   const loads = new Map<string, UnitLoad>();
-  for (const properties of told) {
+  for (const properties of unitProperties) {
     const value = (name: string) => properties.get(name) ?? "";
     const mainPid = Number(value("MainPID"));
     if (!(mainPid > 0)) continue;

@@ -70,15 +70,15 @@ export class HostUnits {
   async statuses(units: readonly string[]): Promise<Map<string, UnitStatus>> {
     const asked = [...new Set(units)];
     if (asked.length === 0) return new Map();
-    const told = await this.#host.systemd?.watch(asked, PROPERTIES);
-    const blocks = told ?? (await this.#show(asked));
+    const watched = await this.#host.systemd?.watch(asked, PROPERTIES);
+    const blocks = watched ?? (await this.#show(asked));
     if (blocks.length !== asked.length)
       throw unknown(asked.join(", "), new Error(`systemctl show reported ${blocks.length} units`));
     return new Map(
       asked.flatMap((unit, i) => {
         const block = blocks[i];
         // D-Bus is queried per unit, so only the output of systemctl needs its name checked.
-        const isOfUnit = told || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
+        const isOfUnit = watched || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
         if (block === undefined || !isOfUnit) return [];
         const status = parsed.get(block) ?? statusOf(block, unit);
         parsed.set(block, status);
@@ -90,13 +90,13 @@ export class HostUnits {
   /** The states of guests, from a single query. Never throws: a state that cannot be determined is `Unknown`. */
   async guestStates(
     guests: readonly GuestProcess[],
-    stateOf: (guest: GuestProcess, told: UnitStatus) => Promise<GuestStatus>,
+    stateOf: (guest: GuestProcess, unitStatus: UnitStatus) => Promise<GuestStatus>,
   ): Promise<GuestStatus[]> {
     try {
       const statuses = await this.statuses(guests.map(({ unit }) => unit));
       const one = (guest: GuestProcess): Promise<GuestStatus> | GuestStatus => {
-        const told = statuses.get(guest.unit);
-        if (told !== undefined) return stateOf(guest, told);
+        const unitStatus = statuses.get(guest.unit);
+        if (unitStatus !== undefined) return stateOf(guest, unitStatus);
         return { state: "Unknown", message: `systemd of this host does not report the state of ${guest.unit}` };
       };
       return await Promise.all(guests.map(one));
@@ -126,7 +126,7 @@ export class HostUnits {
         ...properties.map((property) => `--property=${property}`),
         "--",
         // systemd replaces `$NAME` by variables of its environment, also in arguments.
-        ...command.map((word) => word.replaceAll("$", "$$$$")),
+        ...command.map((arg) => arg.replaceAll("$", "$$$$")),
       ],
       { timeoutMs: TIMEOUT_MS },
     );

@@ -54,10 +54,10 @@ export class Converter {
   async #run(folder: string, program: readonly string[], exitCodes: readonly number[], signal: AbortSignal) {
     const { exitCode, stdout, stderr } = await this.#sandbox.run(folder, program, signal);
     if (exitCodes.includes(exitCode)) return stdout;
-    const said = stderr.trim().split("\n")[0]?.replaceAll(`${folder}/`, "").slice(0, 300) || `exit code ${exitCode}`;
+    const detail = stderr.trim().split("\n")[0]?.replaceAll(`${folder}/`, "").slice(0, 300) || `exit code ${exitCode}`;
     if (NO_SPACE.test(stderr))
       throw new QuorateError("NoSpace", `the file system of ${folder} is full; free some space there`);
-    throw refused(`${program[0]} cannot read it (${said}); it may be truncated or damaged, so get it again`);
+    throw refused(`${program[0]} cannot read it (${detail}); it may be truncated or damaged, so get it again`);
   }
 }
 

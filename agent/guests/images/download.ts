@@ -84,7 +84,7 @@ function failure(
   result: { exitCode: number; stdout: string; stderr: string },
 ): QuorateError {
   // curl quotes a proxy that it cannot parse, with its password.
-  const said = result.stderr
+  const detail = result.stderr
     .replace(/^curl: \(\d+\) /, "")
     .replaceAll(/\S*@/g, "")
     .trim()
@@ -93,5 +93,5 @@ function failure(
     result.exitCode === EXIT.httpError || result.exitCode === EXIT.tooLarge
       ? `check ${field}`
       : `check ${field}, the server, and the host's network and proxy settings`;
-  return new QuorateError("DownloadFailed", `${redactedUrl(url)} could not be downloaded: ${said}; ${remedy}`);
+  return new QuorateError("DownloadFailed", `${redactedUrl(url)} could not be downloaded: ${detail}; ${remedy}`);
 }

@@ -162,9 +162,9 @@ export class Imports {
   async #write(data: Readable, path: string, signal: AbortSignal): Promise<void> {
     const [command = "", ...args] = [...asUser(IMAGE_USER), "dd", `of=${path}`, "bs=1M", "status=none"];
     const child = this.#host.spawn(command, args, { stdio: ["pipe", "ignore", "pipe"] });
-    let said = "";
+    let stderr = "";
     child.stderr?.on("data", (text: Buffer) => {
-      said += text;
+      stderr += text;
     });
     const [sent, ended] = await Promise.allSettled([
       child.stdin && pipeline(data, child.stdin, { signal }),
@@ -173,7 +173,7 @@ export class Imports {
     if (ended.status === "rejected" || ended.value[0] !== 0)
       throw new QuorateError(
         "FileNotWritten",
-        `the upload could not be stored (${said.trim()}); check the host's disk`,
+        `the upload could not be stored (${stderr.trim()}); check the host's disk`,
       );
     if (sent.status === "rejected")
       throw new QuorateError("StreamBroken", "the upload ended early; upload the file again", { cause: sent.reason });

@@ -9,7 +9,7 @@ import { requestIn } from "./requests.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
 
-export interface LiveMovesOptions extends MoveParts {
+export interface LiveMigrationsOptions extends MoveParts {
   readonly locks: GuestLocks;
 }
 
@@ -18,7 +18,7 @@ const FIRST_POLL_MS = 125;
 const LAST_POLL_MS = 1_000;
 
 /** The live migrations from and to this node. */
-export class LiveMoves {
+export class LiveMigrations {
   readonly #parts: MoveParts;
   readonly #source: Source;
   readonly #target: Target;
@@ -27,7 +27,7 @@ export class LiveMoves {
   #signal: AbortSignal | undefined;
   #loaded: Promise<void> | undefined;
 
-  constructor(context: ContextOf<LiveMovesOptions>, collaborators: Collaborators<LiveMovesOptions>) {
+  constructor(context: ContextOf<LiveMigrationsOptions>, collaborators: Collaborators<LiveMigrationsOptions>) {
     const options = { ...context, ...collaborators };
     const { locks, marks } = options;
     marks.subscribe((mark) => {
@@ -64,7 +64,7 @@ export class LiveMoves {
     const { guest, source } = mark.move;
     const recorded = new AbortController();
     this.#recorded.set(mark, recorded);
-    let [said, isWoken] = ["", false];
+    let [lastLogged, isWoken] = ["", false];
     for (let pause = FIRST_POLL_MS; ; pause = Math.min(2 * pause, LAST_POLL_MS)) {
       const signals = [this.#signal, isWoken ? undefined : recorded.signal].filter((signal) => signal !== undefined);
       await clock.sleep(pause, AbortSignal.any(signals)).catch(() => undefined);
@@ -74,8 +74,8 @@ export class LiveMoves {
         await (source === node ? this.#source : this.#target).settle(mark);
       } catch (error) {
         const { reason, message } = classify(error);
-        if (message !== said) log.warn({ guest, reason }, `the live migration is not settled yet: ${message}`);
-        said = message;
+        if (message !== lastLogged) log.warn({ guest, reason }, `the live migration is not settled yet: ${message}`);
+        lastLogged = message;
       }
     }
   }
@@ -131,8 +131,10 @@ export class LiveMoves {
 
   /** The migration reports for the node's Lease. @param isGuarded whether an armed watchdog guards the guest */
   reports(isGuarded: (guest: string) => boolean): MoveReports {
-    const told = this.#incoming().filter((mark) => mark.phase === "Resumed" || !this.#parts.marks.stuck.has(mark));
-    const here = told.map(({ move: { guest, ...move }, guestUid, phase }) => {
+    const reportable = this.#incoming().filter(
+      (mark) => mark.phase === "Resumed" || !this.#parts.marks.stuck.has(mark),
+    );
+    const here = reportable.map(({ move: { guest, ...move }, guestUid, phase }) => {
       return [guest, { phase, ...move, guestUid, armed: isGuarded(guest) } as MoveReport] as const;
     });
     return new Map([...this.#source.reports(), ...here]);

@@ -29,17 +29,17 @@ export interface StartDisksOptions extends Pick<NodeContext, "node" | "namespace
 
 /**
  * Takes over copies, and creates an empty disk for each new volume. Any other missing disk is reported as data loss.
- * @param told the Guest, whose status must list every volume that it is known to have used
+ * @param requested the Guest, whose status must list every volume that it is known to have used
  * @param chosen set if the CRM chose the local data for this start, even if they are from an earlier run
  * @returns whether the guest starts from copies
  * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`
  */
 export async function prepareDisks(
-  told: Guest,
+  requested: Guest,
   options: StartDisksOptions,
   chosen?: { readonly verify: () => Promise<void> },
 ): Promise<boolean> {
-  const guest = await withoutUnusedGaps(await withCopies(told, options), options);
+  const guest = await withoutUnusedGaps(await withCopies(requested, options), options);
   const fresh = new Set(newVolumes(guest));
   let isFromCopies = false;
   // Check the existing volumes first, so that no disk is created if one is missing.

@@ -37,9 +37,9 @@ export class FenceAgent {
   /** Queries the device for the host's power state. @throws QuorateError DeviceFailed */
   async status(limitMs = this.timeoutMs): Promise<Power> {
     const { stdout } = await this.#run("status", limitMs, STATUS_CODES);
-    const said = /^\s*status:\s*(on|off)\s*$/im.exec(stdout)?.[1]?.toLowerCase();
-    if (said === undefined) throw this.#failed("status", "it reports neither on nor off");
-    return said === "off" ? "Off" : "On";
+    const power = /^\s*status:\s*(on|off)\s*$/im.exec(stdout)?.[1]?.toLowerCase();
+    if (power === undefined) throw this.#failed("status", "it reports neither on nor off");
+    return power === "off" ? "Off" : "On";
   }
 
   /** Commands the device to cut the power. Only a later `status` proves success. @throws QuorateError DeviceFailed */
@@ -82,8 +82,8 @@ export class FenceAgent {
 function reasonOf({ reason, exitCode, stdout, stderr }: CommandError, timeoutMs: number, secrets: readonly string[]) {
   if (reason === "CommandNotFound") return "it is not installed on this host; on Debian: apt install fence-agents";
   if (reason === "CommandTimeout") return `no answer within ${timeoutMs / 1000} s`;
-  const said = withoutSecrets(stderr, secrets) || withoutSecrets(stdout, secrets);
-  return said || `exit code ${exitCode ?? "unknown"}, and nothing that can be shown`;
+  const detail = withoutSecrets(stderr, secrets) || withoutSecrets(stdout, secrets);
+  return detail || `exit code ${exitCode ?? "unknown"}, and nothing that can be shown`;
 }
 
 /**

@@ -13,10 +13,10 @@ export function withoutSecrets(text: string, secrets: readonly string[]): string
   const lines = text.split("\n").map((line) => line.trim());
   // Prefer the fence agent's ERROR lines to Python's own warnings.
   const errors = lines.flatMap((line) => /^[\d-]+ [\d:,]+ ERROR: (.+)/.exec(line)?.[1] ?? []);
-  const told = (errors.length > 0 ? errors : lines)
+  const safeLines = (errors.length > 0 ? errors : lines)
     .filter((line) => line !== "" && !line.startsWith("Please use '-h'"))
     .filter((line) => !forms.some((form) => lettersOf(line).includes(form)));
-  return told.slice(-2).join("; ").slice(0, LIMIT);
+  return safeLines.slice(-2).join("; ").slice(0, LIMIT);
 }
 
 /** Normalizes text to lowercase letters and digits for comparison, because other characters may be escaped. */

@@ -82,11 +82,12 @@ export class Witnesses {
     const renewed = testimonies.filter(({ isRenewed }) => isRenewed);
     const objecting = renewed.filter(({ node, reportsRestore }) => reportsRestore && members.includes(node));
     if (objecting.length > 0) return objecting.map(({ node }) => node);
-    const heard = new Set([own, ...renewed.flatMap(({ node, reportsRestore }) => (reportsRestore ? [] : node))]);
+    const confirming = new Set([own, ...renewed.flatMap(({ node, reportsRestore }) => (reportsRestore ? [] : node))]);
     const votes = (nodes: readonly ClusterNode[]) => nodes.reduce((sum, { status }) => sum + (status?.votes ?? 0), 0);
-    if (2 * votes(caches.nodes().filter(({ metadata }) => heard.has(metadata.name))) > votes(caches.nodes())) return [];
+    if (2 * votes(caches.nodes().filter(({ metadata }) => confirming.has(metadata.name))) > votes(caches.nodes()))
+      return [];
     const mayKnowMore = testimonies.flatMap((testimony) => (this.#isExcused(testimony) ? [] : testimony.node));
-    return [...new Set([...members, ...mayKnowMore])].filter((node) => !heard.has(node));
+    return [...new Set([...members, ...mayKnowMore])].filter((node) => !confirming.has(node));
   }
 
   /**
@@ -99,10 +100,10 @@ export class Witnesses {
     if (node === undefined || ledger.verification.absent?.includes(name) !== false) return true;
     if (ringId !== undefined && ringId === this.#rings.get(name)) return true;
     if (Date.parse(caches.cluster()?.spec.quorumOverride?.expirationTime ?? "") > clock.wallMs()) return true;
-    const said = offConfirmationOf(node);
+    const confirmation = offConfirmationOf(node);
     // Accept a new `confirm-off` annotation even if it does not match the Lease: the resulting fence changes that.
-    const isNew = this.#confirmations !== undefined && said !== this.#confirmations.get(name);
-    return said === term || (said !== undefined && isNew);
+    const isNew = this.#confirmations !== undefined && confirmation !== this.#confirmations.get(name);
+    return confirmation === term || (confirmation !== undefined && isNew);
   }
 
   #record(): void {

@@ -13,7 +13,7 @@ import type { CorosyncObserver, Quorum } from "../../cluster/corosync/index.ts";
 import type { Membership } from "../../cluster/membership/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
-import type { LiveMoves } from "../../guests/migration/index.ts";
+import type { LiveMigrations } from "../../guests/migration/index.ts";
 import type { ShutdownWatch } from "../shutdown/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { boundHere, commanded, guestsHere } from "./guests.ts";
@@ -23,7 +23,7 @@ export interface LrmInputSources {
   readonly corosync: CorosyncObserver;
   readonly keeper: KeeperSupervisor;
   readonly guests: GuestWatch;
-  readonly moves?: LiveMoves | undefined;
+  readonly moves?: LiveMigrations | undefined;
   readonly shutdown: ShutdownWatch;
   readonly membership: Pick<Membership, "hasLeft">;
 }

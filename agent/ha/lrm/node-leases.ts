@@ -36,8 +36,8 @@ export async function readNodeLeases(
 function factOf(node: string, lease: Lease): NodeLeaseFact {
   const { annotations = {} } = lease.metadata;
   const beat = parseBeat(annotations[BEAT_ANNOTATION]);
-  const said = annotations[GUESTS_ANNOTATION];
-  const guests = parseRunningGuests(said);
+  const annotation = annotations[GUESTS_ANNOTATION];
+  const guests = parseRunningGuests(annotation);
   return {
     node,
     holder: leaseHolder(lease),
@@ -47,6 +47,6 @@ function factOf(node: string, lease: Lease): NodeLeaseFact {
     ringId: parseNodeMembership(annotations[MEMBERSHIP_ANNOTATION])?.ringId,
     entries: parseLedger(annotations[LEDGER_ANNOTATION]),
     ...(beat === undefined ? {} : { beat }),
-    ...(said === undefined ? {} : { guests: guests === undefined ? "unreadable" : new Set(guests.keys()) }),
+    ...(annotation === undefined ? {} : { guests: guests === undefined ? "unreadable" : new Set(guests.keys()) }),
   };
 }

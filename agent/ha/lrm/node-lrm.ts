@@ -128,10 +128,10 @@ export class NodeLrm {
   }
 
   /** Remembers the LRM's latest inputs and passes them on. Awaits nothing, so that they cannot become stale. */
-  #observed(around: LrmInputs): LrmInputs {
-    this.#last = around;
-    void this.#shutdowns.observe(around.guests);
-    return around;
+  #observed(inputs: LrmInputs): LrmInputs {
+    this.#last = inputs;
+    void this.#shutdowns.observe(inputs.guests);
+    return inputs;
   }
 
   #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {

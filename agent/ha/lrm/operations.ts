@@ -3,7 +3,7 @@ import { type ChosenData, GUEST_SHUT_DOWN, isOnDemand, resultMessage } from "../
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
-import type { LiveMoves } from "../../guests/migration/index.ts";
+import type { LiveMigrations } from "../../guests/migration/index.ts";
 import type { GuestOwner } from "../../guests/owner/index.ts";
 import type { NodeSync } from "../../replication/sync/index.ts";
 import type { SelfShutdowns } from "./self-shutdowns.ts";
@@ -12,7 +12,7 @@ export interface OperationsParts {
   readonly caches: NodeCaches;
   readonly owner: GuestOwner;
   readonly guests: GuestWatch;
-  readonly moves: LiveMoves;
+  readonly moves: LiveMigrations;
   readonly sync: Pick<NodeSync, "beforeMove"> | undefined;
 }
 

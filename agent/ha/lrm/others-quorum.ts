@@ -37,8 +37,8 @@ function peerReportsIn(leases: readonly Lease[], node: string): PeerMembership[]
   return leases.flatMap((lease) => {
     const peer = nodeOfLease(lease.metadata.name);
     if (peer === undefined || peer === node || !isAgentOf(peer, leaseHolder(lease))) return [];
-    const { [BEAT_ANNOTATION]: beat = "", [MEMBERSHIP_ANNOTATION]: said } = lease.metadata.annotations ?? {};
-    const report = parseNodeMembership(said);
+    const { [BEAT_ANNOTATION]: beat = "", [MEMBERSHIP_ANNOTATION]: annotation } = lease.metadata.annotations ?? {};
+    const report = parseNodeMembership(annotation);
     if (report?.quorate !== true || report.names === undefined) return [{ node: peer, beat }];
     return [{ node: peer, beat, membership: report.names.includes(node) ? "with this host" : "without this host" }];
   });

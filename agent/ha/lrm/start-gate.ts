@@ -35,7 +35,7 @@ export interface StartGateOptions extends Pick<NodeContext, "node" | "namespace"
 }
 
 /** After this agent begins renewing its Lease, guest starts wait this long at most for all members to renew too. */
-const HEARD_WITHIN_MS = 30_000;
+const REPORT_WITHIN_MS = 30_000;
 
 /** Authorizes each guest start by uncached API reads, because the caches may predate a fence or an etcd restore. */
 export class StartGate {
@@ -90,15 +90,15 @@ export class StartGate {
     this.#began = { beats: new Map(beats), at: this.#options.clock.elapsedMs() };
   }
 
-  #unheard(leases: readonly LeaseFact[]): string[] {
+  #silentNodes(leases: readonly LeaseFact[]): string[] {
     const { node: own, clock, members, leaseMs } = this.#options;
     if (this.#began === undefined) this.#note(leases);
     const { beats, at } = this.#began ?? { beats: new Map<string, string>(), at: Number.NEGATIVE_INFINITY };
     const since = clock.elapsedMs() - at;
-    if (since >= Math.max(HEARD_WITHIN_MS, leaseMs())) return [];
+    if (since >= Math.max(REPORT_WITHIN_MS, leaseMs())) return [];
     const now = new Map(leases.map(({ node, beat }) => [node, beat === undefined ? undefined : formatBeat(beat)]));
     // Also wait for members without a Lease: etcd may have been restored to a time before they joined.
-    const awaited = new Set(since < HEARD_WITHIN_MS ? members() : []);
+    const awaited = new Set(since < REPORT_WITHIN_MS ? members() : []);
     // An isolated host is not a member, but may run guests as long as it renews its Lease.
     for (const { node, holder } of since < leaseMs() ? leases : [])
       if (node !== own && isAgentOf(node, holder)) awaited.add(node);
@@ -135,7 +135,7 @@ export class StartGate {
       command,
       own,
       leases,
-      unheard: this.#unheard(leases),
+      unheard: this.#silentNodes(leases),
       object: object === undefined ? undefined : factOf(object),
       ...(before === undefined ? {} : { before: factOf(before) }),
       resource: inForce && { state, node: place, command: asked?.uid ?? "", onBoot },
@@ -171,7 +171,7 @@ export class StartGate {
     if (members().includes(lastOn)) throw new QuorateError("WrongData", message);
     // The returning host's agent may renew its Lease before its corosync has joined.
     const isJoining = leases.some((lease) => lease.node === lastOn && isRenewed(lease, this.#began?.beats));
-    if (isJoining && clock.elapsedMs() - early.at < HEARD_WITHIN_MS) throw new StartRefused("NotHeardYet", message);
+    if (isJoining && clock.elapsedMs() - early.at < REPORT_WITHIN_MS) throw new StartRefused("NotHeardYet", message);
   }
 
   /** @throws StartRefused unless this site is the guest's primary, and has stayed up since that was confirmed */

@@ -46,8 +46,8 @@ export async function isUp(host: Host): Promise<boolean> {
 }
 
 async function systemState(host: Host): Promise<string> {
-  const told = await host.systemd?.state();
-  if (told !== undefined) return told;
+  const reported = await host.systemd?.state();
+  if (reported !== undefined) return reported;
   const { stdout } = await host.run("systemctl", ["is-system-running"], {
     timeoutMs: TIMEOUT_MS,
     exitCodes: [0, 1, 2, 3, 4],

@@ -176,17 +176,17 @@ export class KeeperSupervisor {
     const cluster = caches.cluster();
     if (this.#status === undefined || cluster?.status?.config?.expectedVotes === undefined) return;
     const { expectedVotes, overrideRisk } = cluster.status.config;
-    const told = this.#status.overrideExpirationTime;
+    const current = this.#status.overrideExpirationTime;
     const { expirationTime = "" } = cluster.spec.quorumOverride ?? {};
     const leftMs = Date.parse(expirationTime) - clock.wallMs();
     if (leftMs > 0) {
-      if (told === expirationTime) return;
+      if (current === expirationTime) return;
       const endsAtMs = (await this.#client.clock()) + leftMs;
       await this.#client.override({ expirationTime, endsAtMs, neededVotes: Math.floor(expectedVotes / 2) + 1 });
     } else {
       const isCurrent = cluster.status.observedGeneration === cluster.metadata.generation;
       const isPast = (corosync.status?.running?.configVersion ?? 0) > (overrideRisk?.version ?? 0);
-      if (told === undefined || !isCurrent || !isPast) return;
+      if (current === undefined || !isCurrent || !isPast) return;
       await this.#client.override(undefined);
     }
     await this.#refreshStatus();

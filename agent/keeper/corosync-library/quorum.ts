@@ -179,13 +179,18 @@ class QuorumClient implements QuorumLibrary {
     }
   }
 
-  async #membersOf(library: Bindings, votes: bigint, said: Notification, own: Info): Promise<QuorumState["members"]> {
-    const of = JSON.stringify([said, { ...own }]);
+  async #membersOf(
+    library: Bindings,
+    votes: bigint,
+    notification: Notification,
+    own: Info,
+  ): Promise<QuorumState["members"]> {
+    const of = JSON.stringify([notification, { ...own }]);
     const known = this.#members;
     if (known?.of === of && ++known.asked < MEMBERS_EVERY) return known.list;
     const hasQdevice = (own.flags & QDEVICE.registered) !== 0;
     const list: QuorumState["members"] = [];
-    for (const nodeId of [...said.members].sort((a, b) => a - b)) {
+    for (const nodeId of [...notification.members].sort((a, b) => a - b)) {
       const { nodeVotes, flags } = nodeId === own.nodeId ? own : await info(library, votes, nodeId);
       list.push({ nodeId, votes: nodeVotes, ...(hasQdevice ? { qdevice: registration(flags) } : {}) });
     }

@@ -40,10 +40,10 @@ async function readTraffic(maps: Maps): Promise<LinkTraffic> {
     await maps.statistics(named.flatMap(({ name }) => [`${name}.latency_samples`, `${name}.rx_ping_packets`])),
   );
   const counted = named.flatMap(({ nodeId, link, name }): PeerLink[] => {
-    const [answered, heard] = [counts.get(`${name}.latency_samples`), counts.get(`${name}.rx_ping_packets`)];
-    return answered === undefined || heard === undefined
+    const [answered, received] = [counts.get(`${name}.latency_samples`), counts.get(`${name}.rx_ping_packets`)];
+    return answered === undefined || received === undefined
       ? []
-      : [{ nodeId, link, answered: Number(answered), heard: Number(heard) }];
+      : [{ nodeId, link, answered: Number(answered), heard: Number(received) }];
   });
   const answeredWithinMs = await longestWait(maps, links);
   return { links: counted, ...(answeredWithinMs === undefined ? {} : { answeredWithinMs }) };

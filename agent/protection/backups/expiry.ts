@@ -30,9 +30,9 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   );
   const old = (isPaused ? [] : policies).flatMap(({ metadata, spec: { retention, timeZone } }) => {
     const own = good.filter(({ policy, uid }) => policy === metadata.name && guests.has(uid));
-    return [...Map.groupBy(own, ({ guest, uid }) => `${guest} ${uid}`).values()].flatMap((those) => {
-      const kept = retention && retained(those, ({ timeMs }) => timeMs, retention, timeZone);
-      return those.filter((each) => kept?.has(each) === false);
+    return [...Map.groupBy(own, ({ guest, uid }) => `${guest} ${uid}`).values()].flatMap((guestBackups) => {
+      const kept = retention && retained(guestBackups, ({ timeMs }) => timeMs, retention, timeZone);
+      return guestBackups.filter((each) => kept?.has(each) === false);
     });
   });
   const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>

@@ -62,12 +62,12 @@ export async function load(
     return { ...target, fileSystem, pieces, bytes: pieces.reduce((sum, { bytes }) => sum + bytes, 0) };
   });
   const total = volumes.reduce((sum, { bytes }) => sum + bytes, 0);
-  for (const [scratch, those] of Map.groupBy(volumes, ({ scratch }) => scratch)) {
-    const lacking = those.reduce((sum, { bytes }) => sum + bytes, 0) - (await freeBytes(restic.host, scratch));
+  for (const [scratch, sharing] of Map.groupBy(volumes, ({ scratch }) => scratch)) {
+    const lacking = sharing.reduce((sum, { bytes }) => sum + bytes, 0) - (await freeBytes(restic.host, scratch));
     if (lacking > 0)
       throw new QuorateError(
         "NoSpace",
-        `the storage of volume "${those[0]?.name}" lacks ${Math.ceil(lacking / 2 ** 20)} MiB for the backup; free some space, or choose another storage`,
+        `the storage of volume "${sharing[0]?.name}" lacks ${Math.ceil(lacking / 2 ** 20)} MiB for the backup; free some space, or choose another storage`,
       );
   }
   let done = 0;
@@ -76,7 +76,7 @@ export async function load(
     if (fileSystem === undefined) {
       const what = [`${id}:/volumes/${name}`, `--target=${scratch}/volumes/${name}`];
       await restic.run(["restore", "--json", "--no-lock", ...what], {
-        onMessage: (said) => onDone(said.bytes_restored),
+        onMessage: (progress) => onDone(progress.bytes_restored),
       });
       await pourPieces(restic.host, { folder: scratch, disk: path, pieces }, restic.signal);
     } else await loadFiles(restic, id, { ...fileSystem, scratch, isPrivileged }, onDone);

@@ -124,8 +124,8 @@ export class Restic {
 
   #failure(command: string | undefined, result: { code: number | null; said: string }): QuorateError {
     const reason = reasonOf(command, result.code, result.said);
-    const said = this.#options.secrets.reduce((text, secret) => text.replaceAll(secret, "***"), result.said);
-    const lines = said.trim().replaceAll(/\s*\n\s*/g, " | ");
+    const output = this.#options.secrets.reduce((text, secret) => text.replaceAll(secret, "***"), result.said);
+    const lines = output.trim().replaceAll(/\s*\n\s*/g, " | ");
     return new QuorateError(reason, `BackupStore "${this.store}": ${REMEDIES[reason]} (${lines.slice(-600)})`);
   }
 
@@ -159,7 +159,7 @@ export class Restic {
     signal.addEventListener("abort", stop);
     let output = "";
     let retries = 0;
-    const said: string[] = [];
+    const messages: string[] = [];
     if (child.stdout !== null && child.stderr !== null) {
       createInterface(child.stdout).on("line", (line) => {
         if (onMessage === undefined) output += `${line}\n`;
@@ -167,16 +167,16 @@ export class Restic {
       });
       createInterface(child.stderr).on("line", (line) => {
         if (retries > 2) return;
-        if (said.push(parsed(line).message ?? line) > 12) said.splice(4, 1);
+        if (messages.push(parsed(line).message ?? line) > 12) messages.splice(4, 1);
         if ((CONFIG_RETRY.test(line) || (/retrying after/.test(line) && FULL.test(line))) && ++retries > 2) stop();
       });
     }
     const code = await new Promise<number | null>((resolve) => {
-      child.on("close", resolve).on("error", (error) => resolve(-said.push(error.message)));
+      child.on("close", resolve).on("error", (error) => resolve(-messages.push(error.message)));
     });
     signal.removeEventListener("abort", stop);
     signal.throwIfAborted();
-    return { code, output, said: said.join("\n") };
+    return { code, output, said: messages.join("\n") };
   }
 }
 
@@ -188,17 +188,17 @@ function parsed(line: string): Message & { message?: string } {
   }
 }
 
-function reasonOf(command: string | undefined, code: number | null, said: string): keyof typeof REMEDIES {
+function reasonOf(command: string | undefined, code: number | null, output: string): keyof typeof REMEDIES {
   if (code === 12) return "WrongPassword";
   if (code === 11) return "StoreLocked";
   if (code === 3 && command === "backup") return "BackupIncomplete";
-  if (FULL.test(said) && command !== "restore") return "StoreFull";
-  if (DENIED.test(said)) return "StoreAccessDenied";
-  if (UNWRITABLE.test(said) && command !== "restore") return "StoreAccessDenied";
-  if (UNREACHABLE.test(said)) return "StoreUnreachable";
-  if (code === 10 || /bucket does not exist/i.test(said)) return "StoreMissing";
-  if (command === "backup" && /no matching ID|failed to load snapshot/.test(said)) return "BackupIncomplete";
-  if (command === "dump" && /cannot dump|loading tree/.test(said)) return "StoreDamaged";
+  if (FULL.test(output) && command !== "restore") return "StoreFull";
+  if (DENIED.test(output)) return "StoreAccessDenied";
+  if (UNWRITABLE.test(output) && command !== "restore") return "StoreAccessDenied";
+  if (UNREACHABLE.test(output)) return "StoreUnreachable";
+  if (code === 10 || /bucket does not exist/i.test(output)) return "StoreMissing";
+  if (command === "backup" && /no matching ID|failed to load snapshot/.test(output)) return "BackupIncomplete";
+  if (command === "dump" && /cannot dump|loading tree/.test(output)) return "StoreDamaged";
   if (code === null || code === 130) return "CommandAborted";
-  return /repository contains errors/.test(said) ? "StoreDamaged" : "StoreFailed";
+  return /repository contains errors/.test(output) ? "StoreDamaged" : "StoreFailed";
 }

@@ -51,14 +51,14 @@ export async function mountShare(host: Host, store: string, share: Share, run: s
   } catch (error) {
     signal.throwIfAborted();
     const { reason, message } = classify(error);
-    const said = (error instanceof CommandError && error.stderr.trim().split("\n")[0]) || message;
-    const failed = (remedy: string) => `BackupStore "${store}": ${share.source} is not mounted; ${remedy} (${said})`;
+    const detail = (error instanceof CommandError && error.stderr.trim().split("\n")[0]) || message;
+    const failed = (remedy: string) => `BackupStore "${store}": ${share.source} is not mounted; ${remedy} (${detail})`;
     if (reason === "CommandNotFound")
       throw new QuorateError("StoreFailed", failed(`install ${share.debianPackage} on this node`));
     // An NFS server also reports "access denied" for a path that it does not export.
-    if (DENIED.test(said))
+    if (DENIED.test(detail))
       throw new QuorateError("StoreAccessDenied", failed("check its name, the server's rules, and the Secret"));
-    if (MISSING.test(said)) throw new QuorateError("StoreMissing", failed("check its name on the server"));
+    if (MISSING.test(detail)) throw new QuorateError("StoreMissing", failed("check its name on the server"));
     throw new QuorateError("StoreUnreachable", failed("check the server, and the network of this node"));
   }
 }

@@ -155,23 +155,23 @@ export class ConsistentSets {
   /**
    * Restores a stopped guest's disks from a snapshot, and keeps their current content as recovery points. After a
    * failure or a crash, the journal remains, and this must be called again with it.
-   * @param tell progress callbacks, both called while the journal exists
+   * @param hooks progress callbacks, both called while the journal exists
    */
   async restore(
     journal: RestoreJournal,
     signal: AbortSignal,
-    tell?: Record<"begun" | "done", () => Promise<unknown>>,
+    hooks?: Record<"begun" | "done", () => Promise<unknown>>,
   ): Promise<void> {
     const { host } = this.#options;
     await writeJournal(host, journal);
-    await tell?.begun();
+    await hooks?.begun();
     for (const ref of journal.volumes) {
       const driver = this.#driver(ref);
       const { path } = await driver.activate(ref, ref.guest);
       await driver.snapshots.restore(ref, { version: journal.set, disk: path, keptAt: journal.keptAt, signal });
     }
     this.restores++;
-    await tell?.done();
+    await hooks?.done();
     await host.removeFile(journalFile(journal.vmid));
   }
 
@@ -200,10 +200,10 @@ function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[])
       ? versions.flatMap((version) => (version.job === undefined ? [] : { ref, version }))
       : [];
   });
-  return [...Map.groupBy(all, ({ version }) => version.name)].map(([name, those]) => ({
+  return [...Map.groupBy(all, ({ version }) => version.name)].map(([name, members]) => ({
     name,
-    createdAt: those[0] === undefined ? 0 : timeOf(those[0].version),
-    volumes: those.map(({ ref, version }) => ({ ...ref, id: version.id })),
+    createdAt: members[0] === undefined ? 0 : timeOf(members[0].version),
+    volumes: members.map(({ ref, version }) => ({ ...ref, id: version.id })),
   }));
 }
 

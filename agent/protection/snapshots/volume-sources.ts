@@ -172,7 +172,7 @@ export class VolumeSources {
       if (!shared || locks.waiting(fill.guest).some(({ operation }) => operation === "Start")) lock.release();
     });
     let reportedMs = 0;
-    const tell = (message: string) => {
+    const reportProgress = (message: string) => {
       reportedMs = clock.elapsedMs();
       report({ state: "Filling", message }).catch(() => {});
     };
@@ -181,11 +181,11 @@ export class VolumeSources {
       signal: lock.signal,
       check: (...offer) => {
         requireFit(order, ...offer);
-        tell("copying");
+        reportProgress("copying");
       },
       onProgress: (bytes, total) => {
         if (clock.elapsedMs() - reportedMs >= PROGRESS_MS)
-          tell(`downloading, ${Math.floor((100 * bytes) / (total || 1))} %`);
+          reportProgress(`downloading, ${Math.floor((100 * bytes) / (total || 1))} %`);
       },
     };
     await this.#keep(fill);

@@ -15,7 +15,7 @@ export function keptByGrid(snapshots: readonly Snapshot[], grid = ""): ReadonlyS
   return new Set(
     partsOf(grid).flatMap(({ count, intervalOf }) => {
       const intervals = Map.groupBy(snapshots, ({ createdAt }) => intervalOf(createdAt));
-      return [...intervals.values()].slice(-count).flatMap((those) => those.slice(0, 1));
+      return [...intervals.values()].slice(-count).flatMap((bucket) => bucket.slice(0, 1));
     }),
   );
 }
@@ -33,7 +33,7 @@ export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallM
         ({ name }) => intervalOf(wallMs / 1000) - intervalOf(timeInName(name) / 1000),
       );
       // The sender's clock may be a little ahead.
-      return [...intervals].flatMap(([ago, those]) => (ago >= -1 && ago <= count ? those.slice(0, 1) : []));
+      return [...intervals].flatMap(([ago, bucket]) => (ago >= -1 && ago <= count ? bucket.slice(0, 1) : []));
     }),
   );
 }

@@ -20,7 +20,7 @@ import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { JobRunner } from "./job-runner.ts";
 import { nodesOf, targetOf } from "./job-status.ts";
-import { type CloneGuard, type MirroredGuests, Reception } from "./reception.ts";
+import { type CloneGuard, type MirroredGuests, ReplicationReceiver } from "./reception.ts";
 import type { QuiesceLevel, ReplicationParts, ReplicationRequest } from "./request.ts";
 import { type MigratedDisks, ReverseReplication } from "./reverse-replication.ts";
 import { startTransferServer, TransferClient, type TransferPeer } from "./transfer/index.ts";
@@ -61,7 +61,7 @@ const LAST_WITHIN_MS = 60_000;
 /** Once one target has the final sync, the others get this long, or as long as the first took if that is more. */
 const OTHERS_WITHIN_MS = 2_000;
 
-/** Replication on this node. It sends for its jobs and for moves; its `Reception` receives copies. */
+/** Replication on this node. It sends for its jobs and for moves; its `ReplicationReceiver` receives copies. */
 export class NodeReplication {
   readonly #options: NodeReplicationOptions;
   readonly #transport: Transport;
@@ -72,7 +72,7 @@ export class NodeReplication {
   readonly #reverseReplication: ReverseReplication;
   /** Until when runs avoid pausing each guest, by name, in `Clock.elapsedMs` time. */
   readonly #sparedUntil = new Map<string, number>();
-  readonly #reception: Reception;
+  readonly #receiver: ReplicationReceiver;
 
   constructor(context: ContextOf<NodeReplicationOptions>, collaborators: Collaborators<NodeReplicationOptions>) {
     const options = { ...context, ...collaborators };
@@ -99,7 +99,7 @@ export class NodeReplication {
     });
     caches.subscribe(() => this.#reverseReplication.follow());
     this.#bandwidth = new Bandwidth(caches, clock);
-    this.#reception = new Reception({
+    this.#receiver = new ReplicationReceiver({
       ...options,
       transport: this.#transport,
       bandwidth: this.#bandwidth,
@@ -129,11 +129,11 @@ export class NodeReplication {
 
   /** Ends all transfers that still write to this guest's volumes on this host. */
   abortReceives(vmid: number): Promise<void> {
-    return this.#reception.abortReceives(vmid);
+    return this.#receiver.abortReceives(vmid);
   }
 
   serveMirrors(mirrored: MirroredGuests): void {
-    this.#reception.mirrored = mirrored;
+    this.#receiver.mirrored = mirrored;
   }
 
   async identity() {
@@ -171,7 +171,7 @@ export class NodeReplication {
   }
 
   /** Call when a recovery point was created or removed. */
-  readonly onRecoveryPoint = (): void => void this.#reception.recoveryPointsCreated++;
+  readonly onRecoveryPoint = (): void => void this.#receiver.recoveryPointsCreated++;
 
   /** Whether the guest runs here. A guest that is about to start counts too: it may already have opened its disks. */
   #running(guest: string): boolean | "unknown" {
@@ -254,20 +254,20 @@ export class NodeReplication {
 
   /** @param isAwaited admits a node without checking ClusterNodes, because a paused guest waits for its answer */
   serveChannels(handler: ChannelHandler, isAwaited: (peer: string) => boolean): void {
-    this.#reception.channels = { handler, isAwaited };
+    this.#receiver.channels = { handler, isAwaited };
   }
 
   guardClones(guard: CloneGuard): void {
-    this.#reception.clones = guard;
+    this.#receiver.clones = guard;
   }
 
   /** See `CloneGuard.save`. */
   async saveClones(vmid: number): Promise<void> {
-    await this.#reception.clones?.save(vmid);
+    await this.#receiver.clones?.save(vmid);
   }
 
   serveChannel(name: string, handler: ChannelHandler): void {
-    this.#reception.named.set(name, handler);
+    this.#receiver.named.set(name, handler);
   }
 
   /** For `clientAt` and `serveAt`: the node's addresses in the cluster's network for migrations, and on all links. */
@@ -286,7 +286,7 @@ export class NodeReplication {
   }
 
   serveAt(addresses: readonly string[]): Promise<void> {
-    return this.#reception.serveAt(addresses);
+    return this.#receiver.serveAt(addresses);
   }
 
   /** Finds a Migration in the watch cache, which may lack a new one. */
@@ -318,7 +318,7 @@ export class NodeReplication {
   async finalSync(guest: Guest, signal: AbortSignal): Promise<void> {
     const { node, caches, clock } = this.#options;
     if (this.#options.locks.isHeld(guest.metadata.name, "Standby", "Activation")) return;
-    const mirrored = this.#reception.mirrored?.finalSync(guest.metadata.name, signal);
+    const mirrored = this.#receiver.mirrored?.finalSync(guest.metadata.name, signal);
     const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
     const over = new AbortController();
     const limit = AbortSignal.any([signal, over.signal]);
@@ -350,32 +350,32 @@ export class NodeReplication {
 
   /** A change counter, incremented when incoming replication creates or removes a recovery point on this node. */
   get recoveryPointsCreated(): number {
-    return this.#reception.recoveryPointsCreated;
+    return this.#receiver.recoveryPointsCreated;
   }
 
-  get endpoint(): Reception["endpoint"] {
-    return this.#reception.endpoint;
+  get endpoint(): ReplicationReceiver["endpoint"] {
+    return this.#receiver.endpoint;
   }
 
   /** Keeps the transfer server listening on the node's links and transfer networks, once it has a certificate. */
   async serve(): Promise<void> {
     const { caches } = this.#options;
     this.#migrations.start().catch(() => undefined);
-    await this.#reception.keep();
+    await this.#receiver.keep();
     const ofJobs = caches.jobs().map(({ spec }) => spec.transfer.network);
     const ofMoves = this.#migrations
       .list()
       .filter(isOpen)
       .map(({ spec }) => spec.network);
     const networks = new Set([undefined, caches.cluster()?.spec.migration.network, ...ofJobs, ...ofMoves]);
-    await this.#reception.listenOn([...networks].flatMap((network) => this.addresses(network)));
+    await this.#receiver.listenOn([...networks].flatMap((network) => this.addresses(network)));
   }
 
   /** Resolves when all runs have ended and the transfer server is closed. */
   async close(): Promise<void> {
     await this.#migrations.stop();
     await this.#jobs.idle();
-    await this.#reception.close();
+    await this.#receiver.close();
   }
 
   /** Builds the dependencies of a run to this target. @throws QuorateError if the target has no usable endpoint */

@@ -532,7 +532,7 @@ function runOnce(world: World, how: Step, name: string): void {
   const left = new Set(names(leftovers(job, source, target, { source: 1, target: 1 })));
   world.source.versions = world.source.versions.filter(({ id }) => !left.has(id));
   const base = plan.kind === "incremental" ? plan.base : undefined;
-  const point =
+  const diverged =
     plan.kind === "incremental" && plan.beyond.startsWith("Keep")
       ? target.versions.slice(target.versions.findIndex((snapshot) => snapshot.id === base?.id) + 1)
       : [];
@@ -565,7 +565,11 @@ function runOnce(world: World, how: Step, name: string): void {
       );
   };
   survive(before.source, world.source.versions, (snapshot) => !snapshot.name.startsWith("quorate-100-0"));
-  survive(before.target, [...world.target.versions, ...point], (snapshot) => !snapshot.name.startsWith("quorate-100-"));
+  survive(
+    before.target,
+    [...world.target.versions, ...diverged],
+    (snapshot) => !snapshot.name.startsWith("quorate-100-"),
+  );
 }
 
 test("neither names nor clocks decide: with any other names and times the base is the same", () => {

@@ -23,7 +23,8 @@ export interface MirroredGuests {
   abortReceives(vmid: number): Promise<void>;
 }
 
-interface ReceptionOptions extends Pick<NodeContext, "node" | "host" | "clock" | "log" | "caches" | "storages"> {
+interface ReplicationReceiverOptions
+  extends Pick<NodeContext, "node" | "host" | "clock" | "log" | "caches" | "storages"> {
   readonly ledger: Pick<Ledger, "knowsLaterRun">;
   readonly transport: Transport;
   readonly bandwidth: Bandwidth;
@@ -49,7 +50,7 @@ export interface CloneGuard {
 }
 
 /** The receiving side of replication: runs the node's transfer server and connects it to the admission checks. */
-export class Reception {
+export class ReplicationReceiver {
   mirrored: MirroredGuests | undefined;
   /** Serves the channels of live migrations. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
@@ -57,13 +58,13 @@ export class Reception {
   readonly named = new Map<string, ChannelHandler>();
   clones: CloneGuard | undefined;
   recoveryPointsCreated = 0;
-  readonly #options: ReceptionOptions;
+  readonly #options: ReplicationReceiverOptions;
   readonly #starts = new KeyedMutex();
   #server: TransferServer | undefined;
   #served: TlsIdentity | undefined;
   #identityAt = Number.NEGATIVE_INFINITY;
 
-  constructor(options: ReceptionOptions) {
+  constructor(options: ReplicationReceiverOptions) {
     this.#options = options;
   }
 

@@ -48,13 +48,13 @@ export class Contact {
     const { clock, caches } = this.#parts;
     const mirrors = this.#parts.mirrors().filter(({ spec }) => spec.peerName === this.#peer);
     const links = this.#links.of(this.#peer);
-    const said = JSON.stringify(
+    const statements = JSON.stringify(
       mirrors.map((mirror) => {
         const statement = statementOf(mirror, caches.guest(mirror.metadata.name));
         return [mirror.metadata.uid, { ...statement, snapshotName: undefined, dataTime: undefined }];
       }),
     );
-    if (said !== this.#lastStatements) for (const link of links) link.ask("changed").catch(() => undefined);
+    if (statements !== this.#lastStatements) for (const link of links) link.ask("changed").catch(() => undefined);
     const unanswered = mirrors.map(({ metadata, status }) => [
       metadata.uid,
       status?.contactRequest,
@@ -63,7 +63,7 @@ export class Contact {
     ]);
     const needed = JSON.stringify([peer.metadata.generation, unanswered]);
     if (needed !== this.#needed) this.askSoon();
-    [this.#lastStatements, this.#needed] = [said, needed];
+    [this.#lastStatements, this.#needed] = [statements, needed];
     const link = links[this.#turn % links.length];
     if (link !== undefined && this.#asking === undefined && clock.elapsedMs() >= this.#askAt)
       this.#asking = this.#ask(link).finally(() => {

@@ -148,8 +148,8 @@ export class Exchange {
     const earlier = this.#lastReports;
     const complete = ({ statement, ...one }: GuestReport): GuestReport => {
       const same = earlier.get(one.name);
-      const said = statement ?? (same?.digest === one.digest ? same?.statement : undefined);
-      return said !== undefined && isOfUse(one) ? { ...one, statement: said } : one;
+      const latest = statement ?? (same?.digest === one.digest ? same?.statement : undefined);
+      return latest !== undefined && isOfUse(one) ? { ...one, statement: latest } : one;
     };
     this.#lastReports = new Map(guests.slice(0, MOST_GUESTS).map((one) => [one.name, complete(one)]));
     let again = [...this.#lastReports.values()].some((one) => one.digest && !one.statement && isOfUse(one));
@@ -190,16 +190,16 @@ export class Exchange {
   async #record(mirror: GuestMirror, runsWithoutRecord: boolean): Promise<void> {
     const { client, clock, node } = this.#parts;
     const { metadata, spec, status = {} } = mirror;
-    const heard = this.#lastReports.get(metadata.name);
-    const isOther = heard !== undefined && heard.id !== spec.id;
-    const said =
-      heard === undefined || isOther
+    const report = this.#lastReports.get(metadata.name);
+    const isOther = report !== undefined && report.id !== spec.id;
+    const peerStatement =
+      report === undefined || isOther
         ? withoutRecord(runsWithoutRecord, status.peer)
-        : (heard.statement as Statement | undefined);
-    if (said === undefined) return;
-    const { snapshotName } = said;
+        : (report.statement as Statement | undefined);
+    if (peerStatement === undefined) return;
+    const { snapshotName } = peerStatement;
     const now = {
-      ...said,
+      ...peerStatement,
       ...(snapshotName && status.vmid && { snapshotName: withVmid(status.vmid, snapshotName) }),
       ...(status.contactRequest !== undefined && { answers: status.contactRequest }),
     };

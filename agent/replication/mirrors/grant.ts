@@ -40,7 +40,7 @@ export function grantOf(
       "NameTaken",
       `the standby site has another guest named "${name}"; rename or delete one of them`,
     );
-  const { role, phase, vmid, nodeNames = [], peer: heard, refusal, epoch: own = 0 } = mirror.status ?? {};
+  const { role, phase, vmid, nodeNames = [], peer: peerStatus, refusal, epoch: own = 0 } = mirror.status ?? {};
   if (epoch < own)
     throw new QuorateError(
       "StaleEpoch",
@@ -56,7 +56,7 @@ export function grantOf(
     throw notAccepted(sender.peer, `volumes of ${sizeBytes} bytes for guest "${name}"`, "room");
   if (!receives(mirror) || phase === "Releasing" || vmid === undefined || nodeNames[0] !== node)
     throw notReady(`does not receive it on node "${node}" at present; see its GuestMirror there`);
-  if (heard?.role !== "Primary" || heard.epoch !== epoch || own !== epoch)
+  if (peerStatus?.role !== "Primary" || peerStatus.epoch !== epoch || own !== epoch)
     throw notReady(`has not learned yet that the sender is the primary of epoch ${epoch}`);
   const used = mirrors
     .filter((other) => other !== mirror && other.spec.peerName === sender.peer && other.status?.role === "Standby")

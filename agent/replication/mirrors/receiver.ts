@@ -169,7 +169,7 @@ export class Receiver {
       if (snapshot?.job !== job) throw refused(`use the snapshot ${id}, which is not the mirror's,`);
       return { id, name: snapshot.name };
     };
-    const stamped = (name: string, told: unknown) => this.#stamp(name, asStamp(told), context);
+    const stamped = (name: string, received: unknown) => this.#stamp(name, asStamp(received), context);
     switch (request.op) {
       case "receive": {
         const { to, from, resumes, name: theirs = "" } = request.stream;
@@ -215,9 +215,9 @@ export class Receiver {
    * peer's numbers may be lower. So all snapshots of an epoch get this site's last run number plus one, and are ordered
    * by the time in their names, which is the same for all volumes.
    */
-  #stamp(name: string, told: Stamp | undefined, { sender, grant, states }: Context): Stamp {
+  #stamp(name: string, received: Stamp | undefined, { sender, grant, states }: Context): Stamp {
     // A stream that is resumed may be of an earlier epoch.
-    if (told?.epoch === undefined || told.epoch > sender.epoch)
+    if (received?.epoch === undefined || received.epoch > sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
     const snapshots = states.flatMap((state) => state.versions);
     const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
@@ -225,7 +225,7 @@ export class Receiver {
     // The Guest's run number follows its disks, so it is used only for the first snapshot of an epoch.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
-    const { dataTime: sourceDataTime, volumes } = told;
+    const { dataTime: sourceDataTime, volumes } = received;
     const dataTime = rfc3339(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer));
     const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, epoch: sender.epoch, volumes });
     if (stamp !== undefined && stamp.sequence > 0) return stamp;

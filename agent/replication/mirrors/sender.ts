@@ -94,12 +94,19 @@ export class Sender {
       // A handover, during which the guest is down, and a host shutdown do not wait for a transfer slot.
       const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
       const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
-      const heard = [peer?.role, peer?.phase, peer?.epoch, peer?.nodeName, peer?.refusal, this.#options.news(mirror)];
+      const peerState = [
+        peer?.role,
+        peer?.phase,
+        peer?.epoch,
+        peer?.nodeName,
+        peer?.refusal,
+        this.#options.news(mirror),
+      ];
       const fingerprint = JSON.stringify([
         runKeyOf(mirror),
         why,
         mirror.status?.settings,
-        heard,
+        peerState,
         this.#done.get(name)?.beganMs,
       ]);
       if (why === undefined || !slots.isFree(kind) || !this.#tasks.isDue(name, fingerprint)) continue;

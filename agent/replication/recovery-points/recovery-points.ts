@@ -248,9 +248,9 @@ export class RecoveryPoints {
    */
   async #promoteOnce(point: Point, end: Expiry, signal: AbortSignal): Promise<Outcome> {
     const { metadata, status } = point.object;
-    const said = findCondition(point.object, "Ready");
+    const condition = findCondition(point.object, "Ready");
     const isAnswered = status?.observedGeneration === metadata.generation;
-    if (isAnswered && said !== undefined && said.status !== "Unknown") return { ready: said };
+    if (isAnswered && condition !== undefined && condition.status !== "Unknown") return { ready: condition };
     if (isAnswered || isUnedited(point.object))
       throw new QuorateError(
         "NotPromoted",

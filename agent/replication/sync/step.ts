@@ -164,9 +164,9 @@ export function hasMajorityContact(quorum: Quorum | undefined, withinMs: number,
   if (quorum?.state !== "Running" || withinMs < PING_NOTICED_MS) return false;
   // A host has a link to itself, which carries no pings.
   const silences = new Map(quorum.contact?.silences).set(quorum.nodeId, 0);
-  const heard = quorum.members.filter(
+  const inContact = quorum.members.filter(
     ({ nodeId }) => (silences.get(nodeId) ?? membershipChangeMs) <= withinMs - PING_NOTICED_MS,
   );
-  const votes = heard.reduce((sum, member) => sum + member.votes, 0);
-  return heard.length === quorum.members.length || votes >= quorum.votes.needed;
+  const votes = inContact.reduce((sum, member) => sum + member.votes, 0);
+  return inContact.length === quorum.members.length || votes >= quorum.votes.needed;
 }

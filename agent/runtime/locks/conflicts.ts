@@ -146,6 +146,6 @@ export function conflictOf(holder: Holder, request: Holder & { readonly operatio
 
 /** Describes a lock holder for messages, for example `backup web1-20260131`. */
 export function describeHolder({ operation, name }: Holder): string {
-  const words = { ...OPERATIONS, ...STATES }[operation];
-  return name === undefined ? words : `${words} ${name}`;
+  const label = { ...OPERATIONS, ...STATES }[operation];
+  return name === undefined ? label : `${label} ${name}`;
 }

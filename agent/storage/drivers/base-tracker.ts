@@ -48,8 +48,8 @@ export function isNeeded(
     versions.some(
       (other) => other.order > order && other.newestOn?.includes(node) === true && !other.newestOn.includes(ANY_NODE),
     );
-  const heardOf = versions.flatMap((other) => other.newestOn ?? []).filter((node) => node !== ANY_NODE);
-  return mayHave === undefined || [...mayHave, ...heardOf].some((node) => counts(node) && !isSettled(node));
+  const markedNodes = versions.flatMap((other) => other.newestOn ?? []).filter((node) => node !== ANY_NODE);
+  return mayHave === undefined || [...mayHave, ...markedNodes].some((node) => counts(node) && !isSettled(node));
 }
 
 /**
@@ -151,13 +151,13 @@ export class BaseTracker {
   /** The marks to send to the target: the base of each other node, and `newest` as this node's base. */
   marksFor({ versions }: VolumeState, newest: Snapshot): CopyMark[] {
     const { source, others } = this.#run;
-    const told = new Set<string>();
+    const marked = new Set<string>();
     const marks: CopyMark[] = [];
     for (const { id, newestOn = [] } of versions) {
       for (const node of newestOn) {
         if (node !== ANY_NODE && !others.counts(node)) continue;
-        marks.push({ node, id, ...(told.has(node) ? { also: true } : {}) });
-        told.add(node);
+        marks.push({ node, id, ...(marked.has(node) ? { also: true } : {}) });
+        marked.add(node);
       }
     }
     return [...marks, { node: source, id: newest.id }];

@@ -68,14 +68,14 @@ const SNAPSHOTS: Effects<SnapshotAccess> = {
 };
 
 export function withChanges(driver: StorageDriver, listener: (change: StorageChange) => void): StorageDriver {
-  const tell = (change: Change) => listener({ storage: driver.name, ...change });
+  const notify = (change: Change) => listener({ storage: driver.name, ...change });
   const watch = <T>(target: T, effects: Effects<T>): T => {
     const watched: Partial<Record<keyof T, unknown>> = {};
     for (const name in effects) {
       const [member, effect]: unknown[] = [target[name], effects[name]];
       if (typeof member !== "function") watched[name] = member;
       else if (typeof effect !== "function") watched[name] = member.bind(target);
-      else watched[name] = (...args: unknown[]) => member.apply(target, args).finally(() => tell(effect(...args)));
+      else watched[name] = (...args: unknown[]) => member.apply(target, args).finally(() => notify(effect(...args)));
     }
     return watched as T;
   };
@@ -83,7 +83,7 @@ export function withChanges(driver: StorageDriver, listener: (change: StorageCha
     ...watch(storage, REPLICATION),
     async receive(id, stream) {
       const receiving = await storage.receive(id, stream);
-      const arrived = (stamp?: Stamp) => tell({ vmid: id.vmid, snapshots: { stamp } });
+      const arrived = (stamp?: Stamp) => notify({ vmid: id.vmid, snapshots: { stamp } });
       return { ...receiving, commit: (arrival) => receiving.commit(arrival).finally(() => arrived(arrival.stamp)) };
     },
   });

@@ -89,7 +89,7 @@ async function replicate(host: Host, area: TrialArea, begin: (step: string) => v
     begin("snapshot");
     await source.replication.snapshot([SOURCE], name, JOB);
     const [state] = await source.inspect([SOURCE]);
-    const to = state?.versions.find((version) => version.name === name);
+    const to = state?.versions.find((snapshot) => snapshot.name === name);
     if (state === undefined || to === undefined) throw new QuorateError("DataMissing", `${name} is not listed`);
     const forms = state.encrypted ? (["Raw"] as const) : (["Compressed", "LargeBlocks"] as const);
     const form = forms.find((ability) => state.abilities?.includes(ability));

@@ -49,11 +49,11 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
   const hasTextAcls = /^\S{10}\+/m.test(listing);
   const { selection, names } = contentOf(listing, root !== undefined);
   const { stderr, exitCode } = await tar(...EXTRACT, ...(hasTextAcls ? ["--acls"] : []), ...selection);
-  const said = stderr.split("\n").filter(Boolean);
-  const faults = said.filter((line) => !HARMLESS.test(line));
+  const lines = stderr.split("\n").filter(Boolean);
+  const faults = lines.filter((line) => !HARMLESS.test(line));
   if (faults.some((line) => /: (Disk quota exceeded|No space left on device)$|: Wrote only \d+ of/.test(line)))
     throw new QuorateError("ImageTooLarge", `image ${archive} does not fit; enlarge the volume, or free its storage`);
-  if (faults.length > 0 || (exitCode !== 0 && said.length === 0))
+  if (faults.length > 0 || (exitCode !== 0 && lines.length === 0))
     throw new QuorateError(
       "ImageRefused",
       `image ${archive}: ${faults.slice(0, 3).join("; ").slice(0, 400)}. It must be a whole tar archive (plain, gzip, xz or zstd) whose owners are in the guest's id map`,

@@ -95,11 +95,11 @@ const isReportedGone: Check = (input, now, parameters) => {
   const total = totalVotes(input);
   const { votes, longest } = votesWithout(input, now, parameters);
   if (votes * 2 > total) return undefined;
-  const heard =
+  const progress =
     longest === undefined
       ? "no fresh report lacks it"
       : `the longest uninterrupted report has lasted for ${longest} of ${parameters.fenceDelay} ms`;
-  return `agents with ${votes} of ${total} votes have proven node ${input.node} gone, more than half is needed; ${heard}`;
+  return `agents with ${votes} of ${total} votes have proven node ${input.node} gone, more than half is needed; ${progress}`;
 };
 
 /** All votes, of which a majority is needed. */
@@ -163,8 +163,8 @@ function votesWithout(
     device = Math.max(device, Math.min(qdeviceVotes, observations[reporter]?.report?.qdeviceVotes ?? 0));
   }
   // The progress message also includes reports from before the Lease expired.
-  const said = [...missingFor(input, now, { ...parameters, leaseDuration: 0 }).values()];
-  return { votes: sum + device, longest: said.length === 0 ? undefined : Math.max(...said) };
+  const durations = [...missingFor(input, now, { ...parameters, leaseDuration: 0 }).values()];
+  return { votes: sum + device, longest: durations.length === 0 ? undefined : Math.max(...durations) };
 }
 
 /** Reporter -> how long the node was provably absent from its quorate membership. Omits stale and invalid reports. */

@@ -136,9 +136,11 @@ function observe(
   if (report?.quorate === true && report.members.includes(sample.node) && report.hasUnnamed !== true) {
     for (const node of nodes) {
       if (report.members.includes(node)) continue;
-      const said = continued ? old.lacking[node] : undefined;
+      const previous = continued ? old.lacking[node] : undefined;
       lacking[node] =
-        said === undefined ? { since: now, until: now } : { since: said.since, until: Math.max(said.until, saidAfter) };
+        previous === undefined
+          ? { since: now, until: now }
+          : { since: previous.since, until: Math.max(previous.until, saidAfter) };
     }
   }
   const [renewed, spoke] = [sample.holder === "agent", sample.holder !== "crm"];

@@ -27,7 +27,7 @@ const state = (web: GuestRecord, more: Partial<CrmState> = {}): CrmState => ({
 });
 const step = (before: CrmState, given: CrmView, now: number) => crmStep(before, given, now, DEFAULT_CRM_PARAMETERS);
 const kinds = (result: ReturnType<typeof crmStep>) => result.effects.map(({ type }) => type);
-const orderEvents = (result: ReturnType<typeof crmStep>) => result.events.map(({ kind }) => kind);
+const eventKinds = (result: ReturnType<typeof crmStep>) => result.events.map(({ kind }) => kind);
 const sign = { storeWentBack: ["n1 2026-11-30T00:00:00Z"] };
 /** All have renewed at `spokeAt`; what the given say of the guests. */
 const spoken = (spokeAt: number, change: Readonly<Record<string, Partial<NodeView>>> = {}) =>
@@ -41,7 +41,7 @@ describe("after an etcd restore", () => {
   test("evidence of it suspends all decisions, and is reported on the Cluster", () => {
     const result = step(state(record("Recovery", "n1")), view(sign), 1000);
     assert.deepEqual(kinds(result), ["setStoreWentBack"]);
-    assert.deepEqual(orderEvents(result), ["store.went-back"]);
+    assert.deepEqual(eventKinds(result), ["store.went-back"]);
     assert.equal(result.state.guests.web?.state, "Recovery");
     assert.equal(result.state.storeWentBack?.since, 1000);
   });
@@ -109,7 +109,7 @@ describe("after an etcd restore", () => {
       assert.deepEqual(kinds(result), ["setNodeOwner", "setResource", "setStoreWentBack"], before);
       const { state: now, node: on, guarded } = result.state.guests.web ?? {};
       assert.deepEqual([now, on, guarded], ["Started", "n2", false]);
-      assert.deepEqual([result.state.storeWentBack, orderEvents(result).at(-1)], [undefined, "store.settled"]);
+      assert.deepEqual([result.state.storeWentBack, eventKinds(result).at(-1)], [undefined, "store.settled"]);
       const again = step(result.state, { ...given, guests: { web: { ...web, owner: "n2" } } }, 6000);
       assert.equal(again.state.storeWentBack, undefined, "the same sign does not begin it again");
       const another = step(result.state, { ...given, storeWentBack: ["n2 later"] }, 6000);
@@ -144,7 +144,7 @@ describe("after an etcd restore", () => {
     const result = step(waiting(record("Started", "n1")), view({ ...sign, guests, nodes: spoken(2000) }), 5000);
     assert.equal(result.state.guests.web?.state, "Error");
     assert.equal(result.state.guests.web?.command.action, "None");
-    assert.ok(orderEvents(result).includes("guest.runs-twice"));
+    assert.ok(eventKinds(result).includes("guest.runs-twice"));
   });
 });
 
@@ -167,7 +167,7 @@ describe("a guest that another node reports as running", () => {
       assert.equal(step(begun, said(["n2"]), 1000).state.guests.web?.state, before, "it may have just ended there");
       const late = step(begun, said(["n2"]), 11_000);
       assert.equal(late.state.guests.web?.state, "Error", before);
-      assert.ok(orderEvents(late).includes("guest.runs-elsewhere"));
+      assert.ok(eventKinds(late).includes("guest.runs-elsewhere"));
     }
     assert.equal(step(state(record("RequestStart", "n1")), said(["n1"]), 11_000).state.guests.web?.state, "Started");
   });
@@ -183,7 +183,7 @@ describe("a guest that another node reports as running", () => {
   test("is an alarm when it runs where it belongs too; its record stays, by which the other one is ended", () => {
     const result = step(state(record("Started", "n1")), said(["n1", "n2"]), 11_000);
     assert.equal(result.state.guests.web?.state, "Started");
-    assert.ok(orderEvents(result).includes("guest.runs-twice"));
+    assert.ok(eventKinds(result).includes("guest.runs-twice"));
   });
 
   test("arrives where it was moved to only when its old node no longer says that it runs there", () => {

@@ -20,13 +20,13 @@ export function handleStoreWentBack(world: World): readonly AnyChange[] | undefi
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
   // An agent that still reports the restore has missed its settlement and is blocked, so settle it again.
-  const isUnheard = now - settledAt >= EVENT_REPEAT_INTERVAL;
-  const signs = (view.storeWentBack ?? []).filter((each) => isUnheard || !settledReturns.includes(each));
+  const isRepeatDue = now - settledAt >= EVENT_REPEAT_INTERVAL;
+  const signs = (view.storeWentBack ?? []).filter((each) => isRepeatDue || !settledReturns.includes(each));
   if (known === undefined) {
     if (signs.length === 0) return undefined;
     const begun: StoreWentBackRecord = { since: now, waitsFor: "all objects are being read again", signs };
-    const told = haEvent("store.went-back", undefined, { by: signs.join(", ") });
-    return [{ cluster: { storeWentBack: begun }, events: [told] }];
+    const event = haEvent("store.went-back", undefined, { by: signs.join(", ") });
+    return [{ cluster: { storeWentBack: begun }, events: [event] }];
   }
   const record = withSigns(known, signs, now);
   const waitsFor = firstWaitedFor(record.since, world);

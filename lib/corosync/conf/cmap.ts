@@ -30,12 +30,12 @@ export class Cmap {
   #node = 0;
 
   begin(path: string): string | undefined {
-    const around = this.#open.at(-1);
+    const parent = this.#open.at(-1);
     const kind = kindOf(path);
     if (path === "nodelist") this.#node = 0;
     // Corosync treats a section that it does not know as a part of the one around it.
-    if (kind === undefined) this.#open.push({ ...(around ?? newSection("other")), path });
-    else this.#open.push({ ...newSection(kind), path, members: kind === "member" ? (around?.members ?? []) : [] });
+    if (kind === undefined) this.#open.push({ ...(parent ?? newSection("other")), path });
+    else this.#open.push({ ...newSection(kind), path, members: kind === "member" ? (parent?.members ?? []) : [] });
     return undefined;
   }
 
@@ -87,9 +87,9 @@ export class Cmap {
       const number = problemOfNumber(path, value, range);
       return "problem" in number ? number.problem : this.#store(path, number.text);
     }
-    const words = own(content?.words, checked);
-    if (words !== undefined && !words.includes(value))
-      return `${path} is ${JSON.stringify(value)}, not one of ${words.join(", ")}`;
+    const allowed = own(content?.words, checked);
+    if (allowed !== undefined && !allowed.includes(value))
+      return `${path} is ${JSON.stringify(value)}, not one of ${allowed.join(", ")}`;
     return this.#store(path, value);
   }
 

@@ -25,8 +25,8 @@ export function membersOf(tree: Tree, notices: Notices): Members {
   const text = tree.files.get(FILE);
   const conf = text === undefined ? alone(tree, notices) : describe(text);
   const lines = linesOf(text ?? "");
-  const note = (word: string, said: string) =>
-    notices.add({ file: FILE, line: lines.find(({ content }) => content.includes(word))?.line ?? 1 }, said);
+  const note = (setting: string, notice: string) =>
+    notices.add({ file: FILE, line: lines.find(({ content }) => content.includes(setting))?.line ?? 1 }, notice);
   const called = ({ name, addresses }: ConfDescription["nodes"][number]) => name ?? addresses[0]?.address ?? "";
   const nodes = uniqueNames(conf.nodes, 63, (node) => ({ wanted: called(node), fallback: "node" }));
   const links = conf.links.filter(({ number }) => conf.nodes.some((node) => addressOn(node, number) !== undefined));
@@ -54,7 +54,7 @@ export function membersOf(tree: Tree, notices: Notices): Members {
   const name = labelOf(clusterName, 15);
   const token = Math.min(Math.max(tokenMilliseconds, 1000), 60_000);
   if (token !== tokenMilliseconds) note("token", `token becomes ${token}, the nearest value that Quorate allows`);
-  for (const [word, said] of lostSettings(conf)) note(word, said);
+  for (const [setting, notice] of lostSettings(conf)) note(setting, notice);
   const [preferred] = links.toSorted((a, b) => b.priority - a.priority);
   const upper = (value: string, pattern: RegExp) => (pattern.test(value) ? value.toUpperCase() : undefined);
   return {
@@ -132,8 +132,8 @@ function lostSettings({
     last_man_standing: quorum.lastManStanding,
   };
   const others = Object.keys(unknown).filter((name) => name !== "totem.ip_version" && !name.startsWith("logging."));
-  const words = [...Object.entries(set).flatMap(([word, isSet]) => (isSet ? word : [])), ...others];
-  const lost = words.map((name): [string, string] => [
+  const settingNames = [...Object.entries(set).flatMap(([setting, isSet]) => (isSet ? setting : [])), ...others];
+  const lost = settingNames.map((name): [string, string] => [
     name.slice(name.lastIndexOf(".") + 1),
     `${name}: not taken over; Quorate writes its own configuration, with encrypted knet and a plain majority`,
   ]);

@@ -17,12 +17,12 @@ export interface JobContext {
   readonly transfer: object | undefined;
 }
 
-export function replicationOf(context: Context, around: JobContext): Manifest[] {
+export function replicationOf(context: Context, jobContext: JobContext): Manifest[] {
   const jobs = new Map<string, Manifest>();
   const copied = new Set<Guest>();
   for (const section of parseSections(FILE, context.files.get(FILE), context.notices)) {
     const { id, settings } = section;
-    const ends = endsOf(section, context, around);
+    const ends = endsOf(section, context, jobContext);
     const name = typeof ends === "string" ? "" : `${ends.guest.name}.${ends.target}`;
     if (typeof ends === "string" || jobs.has(name)) {
       settings.drop(
@@ -37,15 +37,16 @@ export function replicationOf(context: Context, around: JobContext): Manifest[] 
       timeZone: context.timeZone,
       bandwidth: bandwidthOf(Math.round((settings.decimal("rate") ?? 0) * 1e6)),
       suspend: settings.flag("disable") || undefined,
-      transfer: around.transfer,
+      transfer: jobContext.transfer,
     };
     const notes = context.notices.notes(settings.place, percentDecoded(settings.text("comment") ?? ""));
     settings.finish({ advice: {} });
     jobs.set(name, { kind: "ReplicationJob", name, notes, spec });
     if (spec.suspend === undefined) copied.add(ends.guest);
   }
-  for (const guest of around.underHa) {
-    const isLocal = (storageName: string) => around.storages.find(({ name }) => name === storageName)?.shared !== true;
+  for (const guest of jobContext.underHa) {
+    const isLocal = (storageName: string) =>
+      jobContext.storages.find(({ name }) => name === storageName)?.shared !== true;
     const alone = guest.volumes.filter(
       ({ storageName, replicate }) => isLocal(storageName) && (replicate === false || !copied.has(guest)),
     );
@@ -62,10 +63,10 @@ export function replicationOf(context: Context, around: JobContext): Manifest[] 
 function endsOf(
   { id, settings }: Section,
   { nodes }: Context,
-  around: JobContext,
+  jobContext: JobContext,
 ): { guest: Guest; target: string } | string {
   if (settings.text("remove_job") !== undefined) return "it is being removed";
-  const guest = around.guests.find(id.replace(/-[0-9]+$/, ""));
+  const guest = jobContext.guests.find(id.replace(/-[0-9]+$/, ""));
   if (typeof guest === "string") return guest;
   const [source = "", wanted = ""] = [settings.text("source"), settings.text("target")];
   // After a failover, the file names the old direction until the next run.
@@ -75,7 +76,7 @@ function endsOf(
     return `${quoted(wanted)} is ${isReversed ? "the guest's own node" : "no node of the cluster"}; write a ReplicationJob to another one`;
   if (isReversed) settings.note("target", `the guest is on ${guest.node}, so the job copies to ${target}`);
   for (const { name, storageName, replicate } of guest.volumes) {
-    const storage = around.storages.find((each) => each.name === storageName);
+    const storage = jobContext.storages.find((each) => each.name === storageName);
     if (replicate === false || storage?.shared === true) continue;
     if (storage === undefined || storage.type === "Directory" || !isOn(target, storage))
       settings.say(

@@ -42,13 +42,13 @@ export const disks: GuestForm = {
   needs: [GUESTS],
   summary: (guest) => volumesText(guest) || "None",
   async open(context) {
-    const [guest, around] = await read(context);
+    const [guest, createContext] = await read(context);
     const { volumes = [], machine, container } = guest.spec;
     const columns = [
       nameColumn("disk"),
       {
         ...storageField(
-          around,
+          createContext,
           volumes.map(({ storageName }) => storageName),
         ),
         fixed: true,
@@ -112,13 +112,13 @@ export const cards: GuestForm = {
     return lines.join("\n") || "None";
   },
   async open(context) {
-    const [guest, around] = await read(context);
+    const [guest, createContext] = await read(context);
     const { machine, container } = guest.spec;
     const networks = networksOf(guest.spec);
     const bridges = networks.map(({ bridge }) => bridge);
     const columns = [
       nameColumn(machine ? "net" : "eth"),
-      bridgeField(around, bridges),
+      bridgeField(createContext, bridges),
       field("number", "vlan", "VLAN", { placeholder: "Untagged" }),
       ...(machine ? [choice("model", "Model", ["VirtIO", "E1000e"])] : []),
       ...(container || machine?.cloudInit
@@ -135,7 +135,7 @@ export const cards: GuestForm = {
       plan(input) {
         const next = orNone(merged(input, columns, networks));
         for (const row of input.rows("rows"))
-          if (!bridges.includes(row.given("bridge"))) checkBridge(row.given("bridge"), around.nodes);
+          if (!bridges.includes(row.given("bridge"))) checkBridge(row.given("bridge"), createContext.nodes);
         return planOf(
           guest,
           machine ? { machine: { ...machine, networks: next } } : { container: { ...container, networks: next } },

@@ -25,8 +25,8 @@ export const machine: Form = {
   label: "New machine",
   needs: [GUESTS],
   async open(context) {
-    const around = await readCreateContext(context.client, context.namespace);
-    const [disks, isos] = [imagesFor("Disk", around.images), imagesFor("ISO", around.images)];
+    const createContext = await readCreateContext(context.client, context.namespace);
+    const [disks, isos] = [imagesFor("Disk", createContext.images), imagesFor("ISO", createContext.images)];
     const sources = [
       ...(disks.length > 0 ? [["image", "A cloud or disk image"] as const] : []),
       ...(isos.length > 0 ? [["iso", "An installer ISO"] as const] : []),
@@ -35,11 +35,11 @@ export const machine: Form = {
     const [fromImage, fromIso] = [{ when: { source: "image" } }, { when: { source: "iso" } }];
     const fields = [
       NAME,
-      hostField(around),
+      hostField(createContext),
       choice("source", "Install from", sources),
       choice("image", "Image", disks, fromImage),
       choice("iso", "ISO", isos, fromIso),
-      ...sizeFields(around),
+      ...sizeFields(createContext),
       choice("firmware", "Firmware", ["BIOS", "UEFI", ["SecureBoot", "UEFI with Secure Boot"]]),
       choice("system", "Operating system", ["Linux", "Windows"], {
         ...fromIso,
@@ -47,7 +47,7 @@ export const machine: Form = {
       }),
       field("toggle", "tpm", "TPM 2.0"),
       field("toggle", "agent", "The image has the QEMU guest agent", { ...fromImage, value: "on" }),
-      ...networkFields(around, fromImage.when),
+      ...networkFields(createContext, fromImage.when),
       heading("Login", fromImage),
       field("text", "user", "User", { ...fromImage, placeholder: "The image's default user" }),
       field("password", "password", "Password", {
@@ -62,7 +62,7 @@ export const machine: Form = {
         placeholder: "#cloud-config",
         hint: "For cloud-init; stored in a Secret",
       }),
-      ...protectionFields(around),
+      ...protectionFields(createContext),
     ];
     const plan = (input: Input) =>
       planOf(context, input, {
@@ -80,20 +80,20 @@ export const container: Form = {
   label: "New container",
   needs: [GUESTS],
   async open(context) {
-    const around = await readCreateContext(context.client, context.namespace);
-    const images = imagesFor("Container", around.images);
+    const createContext = await readCreateContext(context.client, context.namespace);
+    const images = imagesFor("Container", createContext.images);
     if (images.length === 0) throw usageError(`the cluster has no tar image of a root file system; ${ADD_IMAGE}`);
     const fields = [
       NAME,
-      hostField(around),
+      hostField(createContext),
       choice("image", "Image", images),
-      ...sizeFields(around),
+      ...sizeFields(createContext),
       field("toggle", "nesting", "Nesting", { hint: "Docker and many systemd units need it" }),
       field("toggle", "keyctl", "System call keyctl", { hint: "Docker needs it" }),
-      ...networkFields(around, {}),
+      ...networkFields(createContext, {}),
       heading("Login"),
       SSH_KEYS,
-      ...protectionFields(around),
+      ...protectionFields(createContext),
     ];
     const plan = (input: Input) =>
       planOf(context, input, {
@@ -109,12 +109,12 @@ export const fromTemplate: Form = {
   label: "From template",
   needs: [GUESTS],
   async open(context) {
-    const around = await readCreateContext(context.client, context.namespace);
+    const createContext = await readCreateContext(context.client, context.namespace);
     const templates = await list(context, GUEST_TEMPLATES);
     const asTemplate = { placeholder: "As the template" };
     const fields = [
       NAME,
-      hostField(around),
+      hostField(createContext),
       choice("template", "Template", namesOf(templates), { required: true }),
       field("text", "address", "Static address", {
         placeholder: "DHCP",
@@ -123,11 +123,11 @@ export const fromTemplate: Form = {
       }),
       field("number", "cpu", "CPUs", asTemplate),
       field("text", "memory", "Memory", { ...asTemplate, hint: "Such as 512Mi or 4Gi" }),
-      ...protectionFields(around),
+      ...protectionFields(createContext),
     ];
     const plan = (input: Input) => {
       const template = templates.find(({ metadata }) => metadata.name === input.given("template")) as GuestTemplate;
-      const storage = template.spec.volumes?.[0]?.storageName ?? around.cluster.spec.storages?.[0]?.name;
+      const storage = template.spec.volumes?.[0]?.storageName ?? createContext.cluster.spec.storages?.[0]?.name;
       return planOf(context, input, {
         template,
         isContainer: template.spec.container !== undefined,
@@ -153,21 +153,21 @@ function hostField({ nodes }: CreateContext): Field {
   return choice("node", "Host", [["", "The least loaded one"], ...namesOf(nodes)], { flag: "node" });
 }
 
-function sizeFields(around: CreateContext): Field[] {
+function sizeFields(createContext: CreateContext): Field[] {
   return [
     heading("Hardware"),
     field("number", "cpu", "CPUs", { required: true, value: "1" }),
     field("text", "memory", "Memory", { required: true, value: "1Gi" }),
     field("text", "disk", "Disk size", { required: true, value: "10Gi", flag: "disk" }),
-    { ...storageField(around), name: "storage", flag: "storage" },
+    { ...storageField(createContext), name: "storage", flag: "storage" },
   ];
 }
 
 /** @param configurable the field values under which the static address field is shown */
-function networkFields(around: CreateContext, configurable: Readonly<Record<string, string>>): Field[] {
+function networkFields(createContext: CreateContext, configurable: Readonly<Record<string, string>>): Field[] {
   return [
     heading("Network"),
-    bridgeField(around, [], "No network"),
+    bridgeField(createContext, [], "No network"),
     field("number", "vlan", "VLAN", { when: { bridge: true }, placeholder: "Untagged" }),
     field("text", "address", "Static address", {
       when: { ...configurable, bridge: true },

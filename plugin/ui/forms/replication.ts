@@ -45,13 +45,13 @@ export const replication: GuestForm = {
   },
   async open(context) {
     const { client, namespace, subject: name } = context;
-    const [guest, around, allJobs] = await Promise.all([
+    const [guest, createContext, allJobs] = await Promise.all([
       guestOf(context),
       readCreateContext(client, namespace),
       list(context, REPLICATION_JOBS),
     ]);
-    const selecting = policyOf(guest, around.replicationPolicies);
-    const policy = selecting ?? ownPolicy(around.replicationPolicies, guest);
+    const selecting = policyOf(guest, createContext.replicationPolicies);
+    const policy = selecting ?? ownPolicy(createContext.replicationPolicies, guest);
     const isShared = policy !== undefined && !isOwn(policy, guest);
     const jobs = jobsOf(guest, allJobs);
     const manual = jobs.filter(isManual);
@@ -79,7 +79,7 @@ export const replication: GuestForm = {
         const count = input.count("copies") ?? 0;
         if (count < least)
           throw usageError(`--copies must be at least ${least}; a copy can be removed only with kubectl`);
-        if (count > Math.max(jobs.length, policy?.spec.targets.count ?? 0)) checkStorage(guest, count, around);
+        if (count > Math.max(jobs.length, policy?.spec.targets.count ?? 0)) checkStorage(guest, count, createContext);
         const changes: Change[] = separate.map((job) =>
           edited(REPLICATION_JOBS, job, timingOf(input, job.metadata.name, job)),
         );

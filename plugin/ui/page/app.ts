@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Badge, View } from "../model.ts";
 import { activity, failover, host } from "./details.ts";
 import { Guests, guest } from "./guests.ts";
-import { connect, heard, route, useRedraw, viewPath } from "./link.ts";
+import { connect, linkState, route, useRedraw, viewPath } from "./link.ts";
 import { overview } from "./overview.ts";
 import { type Content, el, note } from "./parts.ts";
 import { images } from "./settings.ts";
@@ -26,12 +26,12 @@ function App(): Content {
   const [showsLast, setShowsLast] = useState(false);
   const main = useRef<HTMLElement>(null);
   const path = viewPath();
-  const shown = heard.shown?.path === path ? heard.shown : undefined;
+  const shown = linkState.shown?.path === path ? linkState.shown : undefined;
   const doubt = doubtOf(shown?.outOfDate);
   const [section = "", name] = route();
   useEffect(() => {
     const place = name || SECTIONS[section as keyof typeof SECTIONS];
-    document.title = [doubt?.title, place, heard.heartbeat?.namespace, "Quorate"].filter(Boolean).join(" · ");
+    document.title = [doubt?.title, place, linkState.heartbeat?.namespace, "Quorate"].filter(Boolean).join(" · ");
     if (doubt === undefined) setShowsLast(false);
   });
   useEffect(() => {
@@ -63,8 +63,8 @@ function App(): Content {
 
 /** Why the displayed state may be stale; undefined while it is live. */
 function doubtOf(outOfDate: string | undefined): Staleness | undefined {
-  const lost = heard.heartbeat?.lost;
-  if (heard.isCutOff)
+  const lost = linkState.heartbeat?.lost;
+  if (linkState.isCutOff)
     return {
       title: "No connection to the plugin",
       text: "kubectl quorate ui has ended or is suspended. Start it again, and open the new address that it prints.",
@@ -78,7 +78,7 @@ function doubtOf(outOfDate: string | undefined): Staleness | undefined {
 }
 
 function topBar(section: string, doubt: Staleness | undefined): VNode {
-  const { namespace, user } = heard.heartbeat ?? {};
+  const { namespace, user } = linkState.heartbeat ?? {};
   const state: Badge = doubt
     ? { text: "Not live", tone: "bad" }
     : namespace

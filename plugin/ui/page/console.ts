@@ -66,7 +66,7 @@ export function Console({ guest, node, type }: ConsoleProps): VNode {
 }
 
 /** Keeps a console connected. @returns a function that forces a reconnect if the guest is on another node */
-function stayConnected(path: string, viewer: Viewer, tell: (status: Badge) => void, signal: AbortSignal): Follow {
+function stayConnected(path: string, viewer: Viewer, onStatus: (status: Badge) => void, signal: AbortSignal): Follow {
   let connected: { readonly socket: WebSocket; readonly node: string } | undefined;
   let wasConnected = false;
   const connect = () => {
@@ -80,7 +80,7 @@ function stayConnected(path: string, viewer: Viewer, tell: (status: Badge) => vo
       else {
         const { node, replayed } = opening;
         [connected, wasConnected] = [{ socket, node }, true];
-        tell({ text: `Connected on ${node}`, tone: "good" });
+        onStatus({ text: `Connected on ${node}`, tone: "good" });
         viewer.attach(
           socket,
           node,
@@ -95,8 +95,11 @@ function stayConnected(path: string, viewer: Viewer, tell: (status: Badge) => vo
       connected = undefined;
       // Once connected, keep retrying: while a machine stops or starts, its host may refuse for any reason.
       if (refusal?.retry === false && (refusal.isFinal || !wasConnected))
-        return tell({ text: refusal.error, tone: "bad" });
-      tell({ text: refusal === undefined ? "Disconnected; reconnecting…" : `Waiting: ${refusal.error}`, tone: "warn" });
+        return onStatus({ text: refusal.error, tone: "bad" });
+      onStatus({
+        text: refusal === undefined ? "Disconnected; reconnecting…" : `Waiting: ${refusal.error}`,
+        tone: "warn",
+      });
       setTimeout(connect, refusal === undefined ? RECONNECT_MS : REFUSED_MS);
     });
   };

@@ -51,7 +51,7 @@ function Confirmation({ action, dialog }: { action: Action; dialog: HTMLDialogEl
   const options = choices?.map(({ value }) => el("option", { value }, value));
   const remark = choices?.find(({ value }) => value === input)?.note;
   const field = options ? el("select", { value: input, onInput }, options) : el("input", { value: input, onInput });
-  const words =
+  const commandLine =
     input === "" ? action.command.replace(/ --\S+ \{\}/, "") : action.command.replace("{}", () => shellWord(input));
   return el(
     "form",
@@ -59,7 +59,7 @@ function Confirmation({ action, dialog }: { action: Action; dialog: HTMLDialogEl
     el("h2", { id: "dialog-title" }, `${label}: ${name}`),
     el("p", effect),
     inputLabel && el("label", inputLabel, field, remark && el("span.note", remark)),
-    command(words),
+    command(commandLine),
     refusal && el("p.banner.bad", { role: "alert" }, refusal),
     el(
       "div.actions",

@@ -8,7 +8,7 @@ const RECONNECT_MS = 1_000;
 /** The timeout for the plugin's heartbeat, sent every second. A plugin suspended by Ctrl-Z keeps its socket open. */
 const SILENT_MS = 10_000;
 
-export const heard: {
+export const linkState: {
   heartbeat?: Heartbeat;
   shown?: ToPage & { type: "view" };
   isCutOff: boolean;
@@ -62,9 +62,9 @@ export function act(request: ActionRequest): Promise<Outcome> {
 export function connect(): void {
   addEventListener("hashchange", () => {
     send({ type: "show", path: viewPath() });
-    tell("news");
+    notify("news");
   });
-  setInterval(() => tell("second"), 1_000);
+  setInterval(() => notify("second"), 1_000);
   open();
 }
 
@@ -82,26 +82,26 @@ function open(): void {
 }
 
 function take(message: ToPage): void {
-  const before = [heard.isCutOff, heard.heartbeat?.namespace, heard.heartbeat?.lost].join();
+  const before = [linkState.isCutOff, linkState.heartbeat?.namespace, linkState.heartbeat?.lost].join();
   clearTimeout(silence);
   silence = setTimeout(cutOff, SILENT_MS);
-  heard.isCutOff = false;
-  if (message.type === "view") heard.shown = message;
+  linkState.isCutOff = false;
+  if (message.type === "view") linkState.shown = message;
   if (message.type === "heartbeat") {
-    heard.heartbeat = message;
+    linkState.heartbeat = message;
     clockOffsetMs = message.nowMs - Date.now();
   }
   if (message.type === "done") {
     pending.get(message.id)?.(message);
     pending.delete(message.id);
   }
-  if (message.type === "view" || before !== [false, heard.heartbeat?.namespace, heard.heartbeat?.lost].join())
-    tell("news");
+  if (message.type === "view" || before !== [false, linkState.heartbeat?.namespace, linkState.heartbeat?.lost].join())
+    notify("news");
 }
 
 function cutOff(): void {
-  heard.isCutOff = true;
-  tell("news");
+  linkState.isCutOff = true;
+  notify("news");
 }
 
 function send(message: FromPage): boolean {
@@ -110,6 +110,6 @@ function send(message: FromPage): boolean {
   return true;
 }
 
-function tell(what: keyof typeof listeners): void {
+function notify(what: keyof typeof listeners): void {
   for (const listener of listeners[what]) listener();
 }

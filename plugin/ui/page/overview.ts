@@ -88,8 +88,8 @@ const REACHES: Readonly<Record<Reach, readonly [sign: string, words: string, ton
 
 function matrix({ title, nodes, rows }: Link): VNode {
   const cell = (reach: Reach, from = "", to = "") => {
-    const [sign, words, tone] = REACHES[reach];
-    return el(`td.${tone}`, { title: reach === "self" ? undefined : `${from} ${words} ${to}` }, sign);
+    const [sign, phrase, tone] = REACHES[reach];
+    return el(`td.${tone}`, { title: reach === "self" ? undefined : `${from} ${phrase} ${to}` }, sign);
   };
   return el(
     nodes.some(({ length }) => length > 3) ? "table.matrix.upright" : "table.matrix",

@@ -52,7 +52,8 @@ export function mirrorTiles({ status: { peers, mirrors } }: Scene): Overview["ti
   const detail = `${counted(mirrors.length, "guest")} at two sites`;
   const worst = (["bad", "warn", "busy"] as const).find((tone) => states.some((state) => state.tone === tone));
   if (worst === undefined) return [{ title, text: "On schedule", tone: "good", detail }];
-  const those = states.filter(({ tone }) => tone === worst);
-  const word = worst === "busy" ? "moving" : those.every(({ text }) => text === "Behind") ? "behind" : "in trouble";
-  return [{ title, text: `${those.length} ${word}`, tone: worst, detail }];
+  const worstStates = states.filter(({ tone }) => tone === worst);
+  const label =
+    worst === "busy" ? "moving" : worstStates.every(({ text }) => text === "Behind") ? "behind" : "in trouble";
+  return [{ title, text: `${worstStates.length} ${label}`, tone: worst, detail }];
 }

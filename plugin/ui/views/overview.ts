@@ -105,7 +105,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
     .filter((node) => node.status?.nodeId !== undefined)
     .sort((a, b) => byNumber(a.metadata.name, b.metadata.name));
   // Ignore the link reports of lost hosts, which may be stale.
-  const heard = new Set(
+  const reporting = new Set(
     status.nodes
       .filter((node) => node.linksUp !== undefined && node.agent.ready !== false && !isLost(node))
       .map(({ name }) => name),
@@ -114,7 +114,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
   return cluster.spec.links.map(({ number: given, network, optional }, index) => {
     const number = given ?? index;
     const rows = members.map((from) => {
-      const report = heard.has(from.metadata.name)
+      const report = reporting.has(from.metadata.name)
         ? from.status?.linkStatus?.find((link) => link.number === number)
         : undefined;
       return members.map((to): Reach => {

@@ -14,7 +14,7 @@ export interface Scene {
   readonly status: StatusReport;
   readonly may: (...rights: Right[]) => Promise<boolean>;
   /** Builds a kubectl command line with this cluster's namespace and connection flags. */
-  readonly kubectl: (words: string) => string;
+  readonly kubectl: (args: string) => string;
 }
 
 export function all<T extends KubeObject>({ objects, cluster }: Scene, type: ResourceType<T>): Promise<readonly T[]> {

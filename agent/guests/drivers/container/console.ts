@@ -40,13 +40,13 @@ export function containerConsole(host: Host): ConsoleAccess {
       await requireRunning(guest);
       const [attach = "lxc-attach"] = await programPaths(host, "lxc-attach");
       const variables = [`PATH=${PATH}`, "HOME=/root", "USER=root", ...(terminal ? [`TERM=${terminal.name}`] : [])];
-      const words = [
+      const argv = [
         // An unusable PATH keeps LXC from finding newuidmap, which refuses ids that /etc/subuid does not list.
         ...["env", "PATH=/nonexistent", attach, ...named(guest), "--clear-env"],
         ...variables.map((variable) => `--set-var=${variable}`),
         ...["--", ...command],
       ];
-      const [program = "", ...args] = terminal === undefined ? words : inTerminal(words, terminal);
+      const [program = "", ...args] = terminal === undefined ? argv : inTerminal(argv, terminal);
       if (terminal === undefined) return host.spawn(program, args, { stdio: "pipe" }) as ChildProcessWithoutNullStreams;
       const child = host.spawn(program, args, { stdio: ["pipe", "pipe", "pipe", "pipe"] });
       const sizes = (child.stdio[3] as Writable).on("error", () => {});
@@ -61,11 +61,11 @@ export function containerConsole(host: Host): ConsoleAccess {
  * Wraps a command in `script` to give it a terminal. `script` takes a shell line, so the arguments are passed in
  * environment variables and never parsed. Resizes arrive on file descriptor 3.
  */
-function inTerminal(words: readonly string[], { rows, columns }: NonNullable<Execution["terminal"]>): string[] {
+function inTerminal(argv: readonly string[], { rows, columns }: NonNullable<Execution["terminal"]>): string[] {
   const follow = 'while read -r rows cols; do stty -F /dev/tty rows "$rows" cols "$cols"; done <&3 >/dev/null 2>&1 &';
-  const line = `stty rows "$ROWS" cols "$COLS"; ${follow} exec ${words.map((_, i) => `"$W${i}"`).join(" ")} 3<&-`;
+  const line = `stty rows "$ROWS" cols "$COLS"; ${follow} exec ${argv.map((_, i) => `"$W${i}"`).join(" ")} 3<&-`;
   return [
-    ...["env", "SHELL=/bin/sh", `ROWS=${rows}`, `COLS=${columns}`, ...words.map((word, i) => `W${i}=${word}`)],
+    ...["env", "SHELL=/bin/sh", `ROWS=${rows}`, `COLS=${columns}`, ...argv.map((arg, i) => `W${i}=${arg}`)],
     ...["script", "--quiet", "--flush", "--return", "--command", line, "/dev/null"],
   ];
 }

@@ -84,7 +84,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
   }
 
   states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
-    return this.#units.guestStates(guests, (guest, told) => this.#state(guest, told));
+    return this.#units.guestStates(guests, (guest, unitStatus) => this.#state(guest, unitStatus));
   }
 
   async content(guest: Container, volume: string): Promise<VolumeContent | undefined> {
@@ -139,8 +139,8 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     await removeIdleShapers(this.#host);
   }
 
-  async #state(guest: GuestProcess, told: UnitStatus): Promise<GuestStatus> {
-    const { active, mainPid: pid, startedAt, result } = told;
+  async #state(guest: GuestProcess, unitStatus: UnitStatus): Promise<GuestStatus> {
+    const { active, mainPid: pid, startedAt, result } = unitStatus;
     if (active === "failed" || active === "inactive") {
       if (await this.#hasProcesses(guest)) return { state: "Stopping" };
       return { state: "Stopped", ...(active === "failed" && { message: `LXC ended: ${result}` }) };

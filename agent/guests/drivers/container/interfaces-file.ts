@@ -30,15 +30,15 @@ export function interfacesFile(present: string, networks: readonly GuestContaine
 function takeStanzas(text: string, isTaken: (name: string) => boolean, options: Options): string {
   let stanza: string | undefined;
   const kept = text.split("\n").flatMap((line) => {
-    const [word = "", ...rest] = line.trim().split(/\s+/);
-    if (/^(auto|allow-.*)$/.test(word)) {
+    const [keyword = "", ...rest] = line.trim().split(/\s+/);
+    if (/^(auto|allow-.*)$/.test(keyword)) {
       stanza = undefined;
       const others = rest.filter((name) => !isTaken(name));
-      return others.length === 0 ? [] : [word, ...others].join(" ");
+      return others.length === 0 ? [] : [keyword, ...others].join(" ");
     }
-    if (/^(iface|mapping|source.*)$/.test(word))
-      stanza = word === "iface" && isTaken(rest[0] ?? "") ? `${rest[0]} ${rest[1] ?? "inet"}` : undefined;
-    else if (stanza !== undefined && /^[^#]/.test(word) && !OF_THE_SPEC.test(line.trim()))
+    if (/^(iface|mapping|source.*)$/.test(keyword))
+      stanza = keyword === "iface" && isTaken(rest[0] ?? "") ? `${rest[0]} ${rest[1] ?? "inet"}` : undefined;
+    else if (stanza !== undefined && /^[^#]/.test(keyword) && !OF_THE_SPEC.test(line.trim()))
       options.set(stanza, [...(options.get(stanza) ?? []), `\t${line.trim()}`]);
     return stanza === undefined ? line : [];
   });

@@ -21,8 +21,8 @@ export async function lxcState(host: Host, key: GuestKey): Promise<string> {
 
 /** The host pid of the container's init. Undefined if it is stopped, or LXC does not respond. */
 export async function initPid(host: Host, key: GuestKey): Promise<number | undefined> {
-  const told = await lxc(host, "info", key, "--no-humanize", "--pid").catch(() => undefined);
-  return Number(told?.stdout) || undefined;
+  const info = await lxc(host, "info", key, "--no-humanize", "--pid").catch(() => undefined);
+  return Number(info?.stdout) || undefined;
 }
 
 /** Undefined on a host without LXC. */

@@ -46,23 +46,24 @@ export class Faults {
     else this.#overQuota.delete(guestId(key));
   }
 
-  /** @param said QEMU's run state */
-  async of(key: GuestKey, said: string): Promise<GuestFault | undefined> {
-    if (said === "io-error") return this.#writeFault(key);
+  /** @param runState QEMU's run state */
+  async of(key: GuestKey, runState: string): Promise<GuestFault | undefined> {
+    if (runState === "io-error") return this.#writeFault(key);
     const retried = this.#retried.get(guestId(key));
-    const isRetrying = said === "running" && retried !== undefined && this.#clock.elapsedMs() - retried.at < RETRY_MS;
-    return isRetrying ? retried.fault : FAILURES.get(said);
+    const isRetrying =
+      runState === "running" && retried !== undefined && this.#clock.elapsedMs() - retried.at < RETRY_MS;
+    return isRetrying ? retried.fault : FAILURES.get(runState);
   }
 
-  /** Resumes a machine after a failed write, or resets it after a fatal error. @param said QEMU's run state */
-  async resume(key: GuestKey, said: string): Promise<void> {
-    const fault = said === "io-error" ? await this.#writeFault(key) : FAILURES.get(said);
+  /** Resumes a machine after a failed write, or resets it after a fatal error. @param runState QEMU's run state */
+  async resume(key: GuestKey, runState: string): Promise<void> {
+    const fault = runState === "io-error" ? await this.#writeFault(key) : FAILURES.get(runState);
     if (fault === undefined) return;
     this.#retried.set(guestId(key), { at: this.#clock.elapsedMs(), fault });
     await this.#monitors.with(key, async (qmp) => {
       const isStillFailed = async () =>
         FAILURES.has(((await qmp.command("query-status")) as { status: string }).status);
-      if (FAILURES.has(said)) {
+      if (FAILURES.has(runState)) {
         await qmp.command("system_reset");
         // QEMU performs the reset only after it has responded.
         await pollUntil(this.#clock, async () => !(await isStillFailed()), RETRY_MS);
@@ -72,9 +73,9 @@ export class Faults {
   }
 
   /** If the run state is a fatal error, records it and calls `end`. @returns the run state, or undefined if ended */
-  async endIfFailed(key: GuestKey, said: string, end: () => Promise<void>): Promise<string | undefined> {
-    if (!FAILURES.has(said)) return said;
-    await this.#host.writeFileAtomic(mark(key), said, { mode: 0o600, untilReset: true });
+  async endIfFailed(key: GuestKey, runState: string, end: () => Promise<void>): Promise<string | undefined> {
+    if (!FAILURES.has(runState)) return runState;
+    await this.#host.writeFileAtomic(mark(key), runState, { mode: 0o600, untilReset: true });
     await end();
     return undefined;
   }

@@ -93,6 +93,6 @@ function parsed(line: string): { return?: unknown; error?: { desc?: unknown } } 
 
 /** Sanitizes the guest's error text, which ends up in logs and on terminals. */
 function refused(why: unknown): QuorateError {
-  const words = typeof why === "string" ? why.slice(0, 120).replaceAll(/[^ -~]/g, "?") : "";
-  return new QuorateError("QmpRefused", `the guest agent refused: ${JSON.stringify(words)}`);
+  const printable = typeof why === "string" ? why.slice(0, 120).replaceAll(/[^ -~]/g, "?") : "";
+  return new QuorateError("QmpRefused", `the guest agent refused: ${JSON.stringify(printable)}`);
 }

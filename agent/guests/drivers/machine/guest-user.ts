@@ -12,7 +12,7 @@ const TIMEOUT_MS = 15_000;
  */
 const FIRST = 2_010_000_000;
 const LAST_VMID = 999_999_999;
-const TOLD = 5;
+const MAX_LISTED = 5;
 
 /** The working folder, files and devices that a guest's process must be able to open. */
 export interface Opens {
@@ -74,8 +74,8 @@ export class GuestUsers {
   get problem(): string | undefined {
     const roots = [...this.#roots].map(([id, why]) => `${id} runs as root: ${why}`);
     if (roots.length === 0) return undefined;
-    const more = roots.length > TOLD ? [`and ${roots.length - TOLD} more`] : [];
-    return [...roots.slice(0, TOLD), ...more].join("; ");
+    const more = roots.length > MAX_LISTED ? [`and ${roots.length - MAX_LISTED} more`] : [];
+    return [...roots.slice(0, MAX_LISTED), ...more].join("; ");
   }
 
   /**

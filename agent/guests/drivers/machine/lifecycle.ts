@@ -81,13 +81,13 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     const { host, clock = systemClock, support = new MachineSupport(options), onEvent } = options;
     const tpms = new Tpms(host, clock);
     const guestClocks = new GuestClocks(clock);
-    const heard: OnEvent = (key, event) => {
+    const handleEvent: OnEvent = (key, event) => {
       this.faults.heard(key, event);
       this.sync?.heard(key, event);
       if (event.event === "RESUME") guestClocks.forget(key);
       if (EVENTS.has(event.event)) onEvent?.();
     };
-    const monitors = new monitorsClass(host, onEvent && heard);
+    const monitors = new monitorsClass(host, onEvent && handleEvent);
     const shared = { host, clock, state: (guest: GuestProcess) => this.state(guest) };
     this.host = host;
     this.clock = clock;

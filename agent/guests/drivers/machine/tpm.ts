@@ -44,8 +44,8 @@ export class Tpms {
     const listens = async () => (await this.#host.folders.list(folder)).includes(TPM_SOCKET);
     await pollUntil(this.#clock, async () => (await listens()) || (await this.#hasEnded(key)), WITHIN_MS);
     if (await listens()) return;
-    const said = await logTail(this.#host, key, "tpm.log");
-    throw new QuorateError("StartFailed", `guest "${key.name}": its TPM (swtpm) does not start: ${said}`);
+    const lastLog = await logTail(this.#host, key, "tpm.log");
+    throw new QuorateError("StartFailed", `guest "${key.name}": its TPM (swtpm) does not start: ${lastLog}`);
   }
 
   /** Kills swtpm, and resolves once it has exited and so closed its volume. */

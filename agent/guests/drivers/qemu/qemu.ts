@@ -202,10 +202,10 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     const answers = async () => {
       const unit = await this.#units.status(guest.unit);
       if (unit.active === "failed" || unit.active === "inactive") {
-        const said = await logTail(this.host, guest, "qemu.log");
+        const lastLog = await logTail(this.host, guest, "qemu.log");
         throw new QuorateError(
           "StartFailed",
-          `guest "${guest.name}": the emulator ended at once (${unit.result})${said && `: ${said}`}`,
+          `guest "${guest.name}": the emulator ended at once (${unit.result})${lastLog && `: ${lastLog}`}`,
         );
       }
       const { state, message } = await this.#stateOf(guest, unit);

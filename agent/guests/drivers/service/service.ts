@@ -76,9 +76,9 @@ export class ServiceDriver implements GuestDriver {
 
   /** The guests whose units still run, according to the marker files. An empty marker gives empty names. */
   async #running(units: readonly string[]): Promise<GuestProcess[]> {
-    const told = await this.#units.statuses(units);
+    const statuses = await this.#units.statuses(units);
     const running: GuestProcess[] = [];
-    for (const unit of units.filter((each) => !hasEnded(told.get(each)))) {
+    for (const unit of units.filter((each) => !hasEnded(statuses.get(each)))) {
       const [namespace = "", name = ""] = String((await this.#host.readFile(`${PATHS.services}/${unit}`)) ?? "").split(
         "/",
       );
@@ -90,9 +90,9 @@ export class ServiceDriver implements GuestDriver {
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
     const units = guests.map(({ unit }) => unit);
     try {
-      const told = await this.#units.statuses(units.filter((unit) => UNIT.test(unit)));
+      const statuses = await this.#units.statuses(units.filter((unit) => UNIT.test(unit)));
       return await Promise.all(
-        guests.map((guest, i) => this.#ofAnother(guest) ?? this.#state(guest, told.get(units[i] ?? ""))),
+        guests.map((guest, i) => this.#ofAnother(guest) ?? this.#state(guest, statuses.get(units[i] ?? ""))),
       );
     } catch (error) {
       return units.map(() => ({ state: "Unknown", message: classify(error).message }));
@@ -153,17 +153,17 @@ export class ServiceDriver implements GuestDriver {
     return { state: "Stopped", message: unitTaken(guest.unit, owner, guest.name) };
   }
 
-  async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
+  async #state(guest: GuestProcess, unitStatus: UnitStatus | undefined): Promise<GuestStatus> {
     const unit = guest.unit;
-    if (told === undefined)
+    if (unitStatus === undefined)
       return { state: "Unknown", message: `systemd of this host does not report the state of ${unit}` };
-    const fault = this.#loops.see(unit, told) ?? faultOf(unit, told);
-    return { ...(await this.#plainState(guest, told)), ...(fault && { fault }) };
+    const fault = this.#loops.see(unit, unitStatus) ?? faultOf(unit, unitStatus);
+    return { ...(await this.#plainState(guest, unitStatus)), ...(fault && { fault }) };
   }
 
-  async #plainState(guest: GuestProcess, told: UnitStatus): Promise<GuestStatus> {
+  async #plainState(guest: GuestProcess, unitStatus: UnitStatus): Promise<GuestStatus> {
     const { unit } = guest;
-    const { active, loaded, result, mainPid, startedAt } = told;
+    const { active, loaded, result, mainPid, startedAt } = unitStatus;
     if (!loaded) return { state: "Stopped", message: `unit ${unit} is not on this host` };
     if (active === "failed") return { state: "Stopped", message: `${unit} ended: ${result}` };
     if (active === "inactive") return { state: "Stopped" };
@@ -203,8 +203,8 @@ function isAlias(unit: string, real: string): GuestFault {
 }
 
 /** A unit that systemd does not report may still run. */
-function hasEnded(told: UnitStatus | undefined): boolean {
-  return told?.active === "inactive" || told?.active === "failed";
+function hasEnded(unitStatus: UnitStatus | undefined): boolean {
+  return unitStatus?.active === "inactive" || unitStatus?.active === "failed";
 }
 
 /** Units that ran on this host as guests in this boot. They may have ended since. */

@@ -24,6 +24,6 @@ export type StateFields = {
 export function answer(guest: string, uid: string, outcome: Outcome, { view }: World, message?: string): Change {
   // Never report a guest without HA as protected by the watchdog, which may be disarmed while that guest runs.
   const armed = view.watchdog.armed && named(view.guests, guest)?.withoutHa === undefined;
-  const said = message === undefined ? {} : { message };
-  return { ended: { guest, uid, outcome }, effects: [{ type: "report", guest, uid, outcome, armed, ...said }] };
+  const messageField = message === undefined ? {} : { message };
+  return { ended: { guest, uid, outcome }, effects: [{ type: "report", guest, uid, outcome, armed, ...messageField }] };
 }

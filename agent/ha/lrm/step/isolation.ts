@@ -20,7 +20,7 @@ export function relinquishGuests(world: World): readonly Change[] {
     return [{ state: { isolation: undefined, epoch: undefined }, mode: "Idle" }];
   if (!mayGiveUp(world)) return [];
   const { since, guests } = isolation ?? { since: now, guests: [] };
-  const told =
+  const givenUpEvents =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
   const begun = begunWork(world);
   // Remember cancelled moves: one may have stopped its guest already, whose last writes must still be replicated.
@@ -30,7 +30,7 @@ export function relinquishGuests(world: World): readonly Change[] {
     (id) => !guests.includes(id) && named(view.work, id) === undefined && !begun.includes(id),
   );
   const begins: Change = {
-    events: told,
+    events: givenUpEvents,
     effects: ends.map((guest) => ({ type: "handOver", guest, uid: named(view.guests, guest)?.command.uid ?? "" })),
     state: { isolation: { since, guests: [...guests, ...ends], ...(cancelled.length > 0 && { cancelled }) } },
   };

@@ -33,22 +33,22 @@ const AFTER_SILENCE: Milliseconds = 10_000;
 /** Tracks since when the other Leases show quorum without this host. @param before unset if it just lost quorum */
 export function observePeers(
   before: Replacement | undefined,
-  words: readonly PeerMembership[],
+  reports: readonly PeerMembership[],
   now: Milliseconds,
 ): Replacement {
   const old = before !== undefined && now - before.readAt <= FRESH ? before : undefined;
   const heard = new Map(old?.heard);
-  for (const { node, beat } of words) {
+  for (const { node, beat } of reports) {
     const known = old?.beats.get(node);
     if (known !== undefined && known !== beat) heard.set(node, now);
   }
-  const fresh = words.filter(({ node }) => now - (heard.get(node) ?? Number.NEGATIVE_INFINITY) <= FRESH);
+  const fresh = reports.filter(({ node }) => now - (heard.get(node) ?? Number.NEGATIVE_INFINITY) <= FRESH);
   const isLacked =
     fresh.some(({ membership }) => membership === "without this host") &&
     fresh.every(({ membership }) => membership !== "with this host");
   return {
     since: old?.since ?? now,
-    beats: new Map(words.map(({ node, beat }) => [node, beat])),
+    beats: new Map(reports.map(({ node, beat }) => [node, beat])),
     heard,
     ...(isLacked ? { lackedSince: old?.lackedSince ?? now } : {}),
     readAt: now,

@@ -93,14 +93,14 @@ function stopsGuests(plan: ShutdownPlan, { view }: World): boolean {
  */
 function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   const { view, state, now } = world;
-  const isHeard = holdsLease(world) && view.quorate && view.storeReadable;
-  const heardAt = isHeard ? now : (state.shutdownHeardAt ?? now);
-  const heard: readonly Change[] = isHeard ? [{ state: { shutdownHeardAt: now } }] : [];
+  const hasContact = holdsLease(world) && view.quorate && view.storeReadable;
+  const contactAt = hasContact ? now : (state.shutdownHeardAt ?? now);
+  const contactChanges: readonly Change[] = hasContact ? [{ state: { shutdownHeardAt: now } }] : [];
   const waitsFor = waitedFor(plan, world);
   const waited = now - (state.shutdownSince ?? now);
-  if (waitsFor > 0 && waited < PLAN_TIMEOUTS[plan] && now - heardAt < WITHOUT_CRM) return heard;
+  if (waitsFor > 0 && waited < PLAN_TIMEOUTS[plan] && now - contactAt < WITHOUT_CRM) return contactChanges;
 
-  const given = { plan, guests: waitsFor, heard: isHeard };
+  const given = { plan, guests: waitsFor, heard: hasContact };
   const givenUp: readonly Change[] =
     waitsFor === 0
       ? []
@@ -108,7 +108,7 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   const stopping = stopGuests(world);
   const isStopping = stopping.length > 0 || workRuns(world);
   const keepsLease = plan === "freeze" && (state.shutdownGivenUp === true || waitsFor > 0);
-  return [...heard, ...givenUp, ...stopping, ...(isStopping ? [] : exitWithHost(keepsLease, world))];
+  return [...contactChanges, ...givenUp, ...stopping, ...(isStopping ? [] : exitWithHost(keepsLease, world))];
 }
 
 /** How many guests a host shutdown still waits for, until the CRM has moved them or paused their HA (`Freeze`). */

@@ -66,6 +66,6 @@ async function unkillable(): Promise<ChildEnd> {
 /** The child's last output as an error. The caller knows the command and classifies it. */
 export function childFailure(what: string, end: ChildEnd): QuorateError {
   const how = end.code === null ? (end.signal ?? "not started") : `exit code ${end.code}`;
-  const said = end.stderr.split("\n").slice(-5).join(" | ");
-  return new QuorateError("CommandFailed", `${what}: ${how}${said && `: ${said}`}`);
+  const stderrTail = end.stderr.split("\n").slice(-5).join(" | ");
+  return new QuorateError("CommandFailed", `${what}: ${how}${stderrTail && `: ${stderrTail}`}`);
 }

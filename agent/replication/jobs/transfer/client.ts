@@ -143,13 +143,13 @@ export class TransferClient implements ReplicationTarget {
   async discard(
     job: JobId,
     volume: GuestVolume,
-    versions: readonly SnapshotRef[],
+    snapshots: readonly SnapshotRef[],
   ): Promise<{ kept: readonly string[] }> {
-    return this.#ask({ op: "discard", job, volume, versions: versions.map(refOf) });
+    return this.#ask({ op: "discard", job, volume, versions: snapshots.map(refOf) });
   }
 
-  async confirm(job: JobId, volume: GuestVolume, version: SnapshotRef, stamp: Stamp): Promise<void> {
-    await this.#ask({ op: "confirm", job, volume, snapshot: refOf(version), stamp });
+  async confirm(job: JobId, volume: GuestVolume, snapshot: SnapshotRef, stamp: Stamp): Promise<void> {
+    await this.#ask({ op: "confirm", job, volume, snapshot: refOf(snapshot), stamp });
   }
 
   async rollBack(job: JobId, volume: GuestVolume, to: SnapshotRef): Promise<void> {

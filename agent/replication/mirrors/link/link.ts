@@ -69,7 +69,7 @@ export class Link {
         throw new QuorateError("TooManyRequests", `node "${this.node}" of ClusterPeer "${this.peer}" asks too much`);
       void answerer(this, op, (message as { body?: unknown }).body)
         .then((result) => ({ ok: true, result }), refusal)
-        .then((said) => this.#connection.send({ answer: ask, ...said }))
+        .then((reply) => this.#connection.send({ answer: ask, ...reply }))
         .catch(() => this.close())
         .finally(() => this.#answering--);
     }

@@ -45,7 +45,7 @@ export class Links {
     { readonly peer: string; readonly end: AbortController; failure?: QuorateError }
   >();
   readonly #calls = new Map<string, { readonly link: Link; readonly resolve: (connection: Connection) => void }>();
-  #unheard: QuorateError | undefined;
+  #listenError: QuorateError | undefined;
 
   constructor(options: LinksOptions) {
     this.#options = options;
@@ -69,7 +69,7 @@ export class Links {
     }
     for (const [key, { name, address }] of wanted)
       if (!this.#dialling.has(key)) void this.#keepLink(key, name, address);
-    this.#unheard = await this.#gate.listenOn(peers.length === 0 ? [] : addresses).then(
+    this.#listenError = await this.#gate.listenOn(peers.length === 0 ? [] : addresses).then(
       () => undefined,
       (error: unknown) => {
         const message = `TCP ${this.#gate.port} is not opened for peers: ${classify(error).message}; end the program that has it`;
@@ -88,7 +88,9 @@ export class Links {
   failureOf(peer: string): QuorateError | undefined {
     const problem = this.#gate.problems.get(peer);
     if (problem !== undefined) return new QuorateError("PeerNotTrusted", problem);
-    return [...this.#dialling.values()].find((each) => each.peer === peer && each.failure)?.failure ?? this.#unheard;
+    return (
+      [...this.#dialling.values()].find((each) => each.peer === peer && each.failure)?.failure ?? this.#listenError
+    );
   }
 
   /**

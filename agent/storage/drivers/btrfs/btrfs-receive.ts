@@ -36,7 +36,10 @@ export async function receive(
   const checked = new StreamCheck(id, stream);
 
   const commit = async ({ job, guest, marks = [], stamp }: ReceiveMetadata) => {
-    const says = { replicaOf: checkedJob(job, id.vmid), ...(guest === undefined ? {} : { guest: checkedUid(guest) }) };
+    const ownership = {
+      replicaOf: checkedJob(job, id.vmid),
+      ...(guest === undefined ? {} : { guest: checkedUid(guest) }),
+    };
     const { name = checked.name } = stream;
     await requireWhole(btrfs, inbox, checked.name, stream);
     const into = from === undefined ? new BtrfsVolume(btrfs, storage, id, `${staging}/volume`) : volume;
@@ -50,7 +53,7 @@ export async function receive(
       await btrfs.snapshot(`${inbox}/${checked.name}`, into.version(name));
       return withMarks(
         id,
-        withSnapshot({ ...record, ...says }, { id: to, name, heldBy: [checkedJobOfSnapshot(id, name)], stamp }),
+        withSnapshot({ ...record, ...ownership }, { id: to, name, heldBy: [checkedJobOfSnapshot(id, name)], stamp }),
         marks,
       );
     });

@@ -107,9 +107,9 @@ export class BtrfsVolume {
   async state(): Promise<VolumeState> {
     const [{ id }, record] = [this, await this.read()];
     if (record === undefined) return { id, exists: false, versions: [] };
-    const { next: _next, endedLive: _ended, incomingFrom: _from, image: _image, stamp, ...said } = record;
-    const own = stamp !== undefined && said.replicaOf === undefined && { stamp };
-    return { ...said, ...own, id, exists: true, versions: snapshotsOf(id, record) };
+    const { next: _next, endedLive: _ended, incomingFrom: _from, image: _image, stamp, ...fields } = record;
+    const own = stamp !== undefined && fields.replicaOf === undefined && { stamp };
+    return { ...fields, ...own, id, exists: true, versions: snapshotsOf(id, record) };
   }
 
   /** @throws QuorateError DataMissing */
@@ -122,8 +122,8 @@ export class BtrfsVolume {
   /** Creates the volume's folder and record, without a disk or snapshots. */
   async make(guest: string | undefined, isFileSystem = false): Promise<void> {
     await this.#btrfs.host.folders.make(this.path, 0o700);
-    const says = { ...(guest !== undefined && { guest }), ...(isFileSystem && { isFileSystem }) };
-    await this.#write({ incarnation: randomUUID(), next: 1, versions: [], ...says });
+    const attributes = { ...(guest !== undefined && { guest }), ...(isFileSystem && { isFileSystem }) };
+    await this.#write({ incarnation: randomUUID(), next: 1, versions: [], ...attributes });
   }
 
   /** Atomically replaces a container's `live` subvolume. @param make creates the new subvolume at the given path */

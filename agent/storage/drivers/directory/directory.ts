@@ -48,12 +48,12 @@ export class DirectoryStorage implements StorageDriver {
       );
     const directory = this.#directory(id);
     await this.#requireRoot();
-    const unsaid = (await this.#requireGuest(id, options.guest)) === undefined;
+    const hasNoOwner = (await this.#requireGuest(id, options.guest)) === undefined;
     // This guest never had a disk, so this one belongs to another guest.
-    if (unsaid && (await this.#exists(id)))
+    if (hasNoOwner && (await this.#exists(id)))
       throw otherGuest(directory, "holds a disk without the uid of a Guest object", this.#adopt(id, options.guest));
     await this.#host.folders.make(directory, 0o700);
-    if (unsaid) await this.#writeOwner(id, options.guest);
+    if (hasNoOwner) await this.#writeOwner(id, options.guest);
     return { path: await ensureDiskFile(this.#host, directory, options) };
   }
 
@@ -120,8 +120,8 @@ export class DirectoryStorage implements StorageDriver {
   }
 
   async changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
-    const said = await this.#readOwner(id);
-    if (said === undefined || !from.includes(said)) return false;
+    const owner = await this.#readOwner(id);
+    if (owner === undefined || !from.includes(owner)) return false;
     await this.#writeOwner(id, to);
     return true;
   }
@@ -133,9 +133,9 @@ export class DirectoryStorage implements StorageDriver {
 
   /** Checks the volume's owner. @returns the stored Guest uid, or undefined if none is stored */
   async #requireGuest(id: VolumeId, guest: string | undefined): Promise<string | undefined> {
-    const said = await this.#readOwner(id);
-    requireGuest(this.#directory(id), said, guest, this.#adopt(id, guest));
-    return said;
+    const owner = await this.#readOwner(id);
+    requireGuest(this.#directory(id), owner, guest, this.#adopt(id, guest));
+    return owner;
   }
 
   #readOwner(id: VolumeId): Promise<string | undefined> {

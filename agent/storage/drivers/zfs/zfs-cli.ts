@@ -165,14 +165,14 @@ export class ZfsCli {
 
   /** Sets the `wanted` properties, skipping any that are already set according to `has`. */
   async set(dataset: string, has: Properties | undefined, wanted: Settings): Promise<void> {
-    const words = Object.entries(wanted)
+    const assignments = Object.entries(wanted)
       .filter(([name, value]) => {
         const found = has?.get(name);
         return found?.value !== value || found.temporary === true || (name.includes(":") && !found.local);
       })
       .map(([name, value]) => `${name}=${value}`);
-    if (words.length > 1 && (await this.features()).openZfs) await this.change("set", ...words, dataset);
-    else for (const word of words) await this.change("set", word, dataset);
+    if (assignments.length > 1 && (await this.features()).openZfs) await this.change("set", ...assignments, dataset);
+    else for (const assignment of assignments) await this.change("set", assignment, dataset);
   }
 
   /** The capabilities of the dataset's pool. Cached, because a pool never loses a feature. */

@@ -352,8 +352,8 @@ export class ZfsStorage implements StorageDriver {
   async changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
     const dataset = this.#of(id);
     const properties = await this.#zfs.own(dataset);
-    const said = properties === undefined ? undefined : localOf(properties, GUEST_PROPERTY);
-    if (said === undefined || !from.includes(said)) return false;
+    const owner = properties === undefined ? undefined : localOf(properties, GUEST_PROPERTY);
+    if (owner === undefined || !from.includes(owner)) return false;
     await this.#writeOwner(dataset, to);
     return true;
   }
@@ -377,8 +377,8 @@ export class ZfsStorage implements StorageDriver {
       const { reason, message } = classify(error);
       if (!/dataset does not exist|no such pool/i.test(message)) {
         const isKnown = reason === "StorageMissing" || reason === "StorageFailed";
-        const said = `storage "${this.name}": ${message}${isKnown ? "" : "; see zpool status"}`;
-        throw new QuorateError(isKnown ? reason : "StorageFailed", said, { cause: error });
+        const description = `storage "${this.name}": ${message}${isKnown ? "" : "; see zpool status"}`;
+        throw new QuorateError(isKnown ? reason : "StorageFailed", description, { cause: error });
       }
       throw new QuorateError(
         "StorageMissing",

@@ -68,7 +68,7 @@ export class MigrationTarget implements Disposable {
 
   /** Builds the error from QEMU's log: QEMU exits if it cannot load the state, and reports the cause only there. */
   async #failure(otherwise: string): Promise<QuorateError> {
-    const said = await logTail(this.#host, this.#machine.definition, "qemu.log");
-    return new QuorateError("StartFailed", `QEMU on the target did not take the machine: ${said || otherwise}`);
+    const lastLog = await logTail(this.#host, this.#machine.definition, "qemu.log");
+    return new QuorateError("StartFailed", `QEMU on the target did not take the machine: ${lastLog || otherwise}`);
   }
 }
