@@ -12,17 +12,17 @@ export type Timer = (ms: number, ring: () => void) => () => void;
 const hostTimer: Timer = (ms, ring) => clearTimeout.bind(undefined, setTimeout(ring, ms));
 
 /**
- * Maximum age of a cached corosync answer, and how long `freshReply` waits for a new one. The fencing proof accounts
- * for this age.
+ * Maximum age of a cached corosync answer that is passed to the agent, and how long to wait for a new one. The CRM's
+ * wait before it fences a host allows for this age.
  */
 const FRESH_MS = 100;
-/** Minimum timeout of a corosync query, even if waiting for the previous query used up the budget. */
+/** Minimum timeout of a corosync query, even if waiting for the previous query took up most of the usual timeout. */
 const LEAST_MS = 250;
 
 export interface CorosyncViewOptions {
   readonly library: QuorumLibrary & { readonly traffic: () => Promise<LinkTraffic> };
   readonly timeoutMs: number;
-  /** Maximum age of an answered ping that still proves contact with a peer. Undefined disables the check. */
+  /** How recently a host must have answered corosync's pings for its vote to count. Undefined disables the check. */
   readonly contactMaxAgeMs: number | undefined;
   /** Reads CLOCK_BOOTTIME. */
   readonly nowMs: () => number;
@@ -40,8 +40,8 @@ export class CorosyncView {
   #last: { reply: QuorumReply; askedAtMs: number } | undefined;
   #contacts: Contacts | undefined;
   /**
-   * Whether corosync counts all replies to its pings. Once true, it stays true, and quorum counts only while peers
-   * reply. Undefined (not known yet) is treated as no contact, because the other hosts rely on that for fencing.
+   * Whether corosync is configured to count all ping replies. If so, a pet also needs replies from a majority. It never
+   * reverts to false, and unknown counts as true, because fencing assumes that a cut-off host stops petting.
    */
   #countsAnswers: boolean | undefined;
 
@@ -57,7 +57,7 @@ export class CorosyncView {
     return { ...reply, ageMs: this.#options.nowMs() - askedAtMs };
   }
 
-  /** Like `reply`, but queries corosync if the cached answer is stale. Waits at most FRESH_MS. */
+  /** Corosync's cached quorum state. If it is stale, queries corosync first, waiting at most FRESH_MS. */
   async freshReply(): Promise<QuorumReply> {
     const { ageMs = Number.POSITIVE_INFINITY } = this.reply;
     if (ageMs > FRESH_MS && this.#pending === undefined) await within(this.ask(), FRESH_MS, this.#timer);
@@ -103,8 +103,8 @@ export class CorosyncView {
   }
 
   /**
-   * Reads the quorum state and the ping counters. Any error discards earlier counts. Unreadable counters mean no
-   * contact with peers, but do not fail the query.
+   * Reads corosync's quorum state and ping counters. Any error discards the earlier counts. Unreadable counters do not
+   * fail the query, but then no other host counts as reachable.
    */
   async #question(): Promise<QuorumState> {
     const { library, nowMs, contactMaxAgeMs } = this.#options;
@@ -135,7 +135,7 @@ async function within<T>(work: Promise<T>, limitMs: number, timer: Timer): Promi
   return Promise.race([work, late.promise]).finally(cancel);
 }
 
-/** Reads corosync's maps, one read at a time. If a read hangs with corosync, further calls wait for it. */
+/** Adds a timeout to `read`. Concurrent calls share one read, so that they do not pile up while corosync hangs. */
 export function cmapReader<T>(read: () => Promise<T>, limitMs: number): () => Promise<T> {
   let reading: Promise<T> | undefined;
   return async () => {

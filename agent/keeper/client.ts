@@ -19,7 +19,7 @@ const QUESTIONS: readonly Operation[] = ["hello", "status", "quorum", "cmap", "c
 /** In-process transport to a keeper, for simulations. Rejects with a message on timeout. */
 export type KeeperTransport = (request: Request, timeoutMs: number) => Promise<Reply>;
 
-/** The agent's client of the keeper. Each command uses a new connection and is never retried, unlike queries. */
+/** The agent's client of the keeper. Requests such as `arm` use a new connection, and are never retried. */
 export class KeeperClient {
   readonly #transport: string | KeeperTransport;
   readonly #timeoutMs: number;
@@ -66,7 +66,6 @@ export class KeeperClient {
     return (await this.#ask("expire")) as KeeperStatus;
   }
 
-  /** The latest quorum state that the keeper has from corosync. */
   async quorum(): Promise<QuorumReply> {
     return (await this.#ask("quorum")) as QuorumReply;
   }
@@ -90,7 +89,7 @@ export class KeeperClient {
   }
 
   /**
-   * Notifies the keeper of when the quorum override expires. Undefined clears the override.
+   * Tells the keeper when `spec.quorumOverride`, which grants a minority quorum, expires. Undefined clears it.
    * @throws QuorateError, also if the keeper is too old to support this request
    */
   async override(override: OverrideLimit | undefined): Promise<KeeperStatus> {
@@ -128,7 +127,7 @@ export class KeeperClient {
       response = await line.ask(JSON.stringify(request), this.#timeoutMs);
     } catch (error) {
       line.close();
-      // The keeper has just closed the connection, or was restarted.
+      // Retry on a new connection: the keeper may have closed the reused one, or restarted.
       if (kept !== undefined && !(error instanceof NoReply)) return this.#exchange(request);
       throw unreachable(error instanceof NoReply ? `no reply to ${op} within ${this.#timeoutMs} ms` : String(error));
     }
@@ -193,7 +192,7 @@ class Connection {
     const [line, ...more] = this.#buffer.split("\n");
     if (more.length === 0) return;
     this.#buffer = "";
-    // An unexpected message could be mistaken for the next reply.
+    // Close the connection on unrequested data, which could be mistaken for the next reply.
     if (this.#asked === undefined || more.join("") !== "") this.close();
     this.#asked?.resolve(line ?? "");
   }

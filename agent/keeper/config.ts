@@ -4,26 +4,23 @@ import { readFileSync } from "node:fs";
 export interface KeeperConfig {
   /** Path of the watchdog device, e.g. /dev/watchdog0. */
   device: string;
-  /** The watchdog timeout to set on the device (W in the fencing protocol). */
+  /** The watchdog timeout to set on the device. */
   timeoutSeconds: number;
-  /** Maximum age of a proof of quorum when the watchdog is petted (F in the fencing protocol). */
+  /** How recently corosync must have confirmed quorum for the watchdog to be petted. */
   proofMaxAgeMilliseconds: number;
   /**
-   * Timeout of a corosync query. It may exceed the maximum proof age: an answer too old for a pet still shows that
-   * corosync was not frozen. An answer slower than the token timeout does not even show that.
+   * Timeout of a corosync query. It may exceed `proofMaxAgeMilliseconds`: an answer that is too old to permit a pet
+   * still shows that corosync has not stalled, provided that it arrives within the token timeout.
    */
   corosyncTimeoutMilliseconds: number;
-  /** Maximum age of an answered ping that proves contact with a member (D). If absent, quorum alone suffices. */
+  /** A pet also needs ping replies this recent from a majority of the votes. If absent, quorum alone suffices. */
   contactMaxAgeMilliseconds?: number;
-  /**
-   * Without quorum, the keeper still pets if an accepted Lease renewal was sent at most this long ago (F_L in the
-   * fencing protocol). If absent, petting requires quorum.
-   */
+  /** Without quorum, the keeper still pets this long after a successful Lease renewal was sent. Absent: never. */
   leaseMaxAgeMilliseconds?: number;
-  /** Corosync's token timeout (default 3000). If frozen for longer, it may have lost its membership unawares. */
+  /** Corosync's token timeout (default 3000). After stalling for longer, it may report quorum that it has lost. */
   tokenMilliseconds: number;
   /**
-   * How long corosync must respond after a freeze before its quorum is trusted again: the consensus timeout plus a
+   * How long corosync must respond again after a stall before its quorum is trusted: the consensus timeout plus a
    * margin. Default: 5000.
    */
   settleMilliseconds: number;
@@ -40,7 +37,7 @@ export interface KeeperConfig {
 /** Interval between corosync queries. */
 export const POLL_MS = 500;
 
-/** Timeout of a corosync query, chosen so that two slow answers in a row do not count as a freeze. */
+/** Timeout of a corosync query. Two slow answers must fit in the token timeout, or they would look like a stall. */
 export function questionLimitMs(proofMaxAgeMilliseconds: number, tokenMilliseconds: number): number {
   return Math.max(proofMaxAgeMilliseconds, Math.floor((tokenMilliseconds - 200) / 2));
 }
@@ -98,7 +95,7 @@ export function parseConfig(text: string): KeeperConfig {
   return config;
 }
 
-/** The interval between pets when corosync answers as slowly as allowed, plus one poll as a margin. */
+/** The shortest watchdog timeout that a healthy host survives: the longest gap between pets, plus one poll. */
 export function shortestUsableTimeoutMs(config: KeeperConfig): number {
   return config.proofMaxAgeMilliseconds + 2 * POLL_MS;
 }

@@ -15,9 +15,9 @@ export interface Contacts {
 }
 
 interface Contact {
-  /** The peer answered a ping that was sent after this time. */
+  /** The other host answered a corosync ping that was sent after this time. */
   readonly reachedAtMs: number;
-  /** No ping from the peer arrived after this time. */
+  /** No corosync ping from the other host arrived after this time. */
   readonly heardAtMs: number;
 }
 
@@ -27,7 +27,7 @@ export interface Reading {
   readonly traffic: LinkTraffic;
 }
 
-/** Updates the contacts from new counters. `before` is undefined at first, and if corosync may have restarted. */
+/** Derives from corosync's ping counters when each host was last in contact. `before` is the previous result. */
 export function updateContacts(before: Contacts | undefined, { askedAtMs, answeredAtMs, traffic }: Reading): Contacts {
   const links = new Map(traffic.links.map((link) => [`${link.nodeId}.${link.link}`, link]));
   const peers = new Map<number, Contact>();
@@ -41,7 +41,7 @@ export function updateContacts(before: Contacts | undefined, { askedAtMs, answer
     } = peers.get(nodeId) ?? {};
     peers.set(nodeId, {
       reachedAtMs: old !== undefined && answered > old.answered ? Math.max(reachedAtMs, sentAfterMs) : reachedAtMs,
-      // Any change counts as a ping, even a decrease: the counters may have been cleared.
+      // Any change of the counter counts as a received ping, even a decrease: it may have been reset meanwhile.
       heardAtMs: old?.heard === heard ? heardAtMs : answeredAtMs,
     });
   }
@@ -62,7 +62,7 @@ export function hasQuorumContact(contacts: Contacts | undefined, quorum: QuorumS
   return votes >= Math.min(quorum.votes.needed, quorum.votes.total);
 }
 
-/** Milliseconds since each peer's last ping, as of the last reading. */
+/** Milliseconds from each other host's last corosync ping to the last reading of the counters. */
 export function silences({ askedAtMs, peers }: Contacts): [nodeId: number, milliseconds: number][] {
   return [...peers].map(([nodeId, { heardAtMs }]) => [nodeId, Math.max(0, askedAtMs - heardAtMs)]);
 }

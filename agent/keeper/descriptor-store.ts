@@ -2,7 +2,7 @@ import { notifySystemd } from "./libc.ts";
 
 /** Systemd's file descriptor store, which keeps the watchdog device open when the keeper exits. */
 export interface DescriptorStore {
-  /** This process is a service that may store descriptors. */
+  /** Whether this process runs under systemd, and so can use its file descriptor store. */
   readonly available: boolean;
   /** The watchdog descriptor that a previous keeper stored in this boot. */
   readonly inherited: number | undefined;
@@ -17,7 +17,7 @@ export interface DescriptorStore {
 }
 
 const NAME = "watchdog";
-/** The first descriptor that systemd hands over. */
+/** SD_LISTEN_FDS_START: the number of the first file descriptor that systemd passes to a service. */
 const FIRST = 3;
 
 export function descriptorStore(environment: NodeJS.ProcessEnv, pid: number): DescriptorStore {

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { attempt } from "./attempt.ts";
 import { ioctl } from "./libc.ts";
 
-/** A watchdog device of the kernel (Documentation/watchdog/watchdog-api), or a double of one. */
+/** A watchdog device of the kernel (Documentation/watchdog/watchdog-api), or a test double. */
 export interface WatchdogDevice {
   /** Reads the watchdog's properties from sysfs, without opening it. */
   facts(): WatchdogFacts;
@@ -33,14 +33,14 @@ export interface OpenWatchdog {
   facts(): WatchdogFacts;
   /** Disables the pretimeout and sets the timeout. @returns the effective timeout, if the device reports it */
   setTimeout(seconds: number): number | undefined;
-  /** @throws Error */
+  /** Restarts the watchdog's timer. @throws Error */
   pet(): void;
   /**
    * Disarms the device: writes V, calls `drop` to close systemd's copy, and closes it. Returns false if sysfs still
    * shows it active after two seconds. @throws Error if closing fails; the device is then still open and armed
    */
   magicClose(drop: () => void): Promise<boolean>;
-  /** Closes without disarming. The kernel pets once more. */
+  /** Closes the watchdog device without disarming it. The kernel treats that close as one more pet. */
   abandon(): void;
 }
 
@@ -55,16 +55,16 @@ const CLOSE_LIMIT_MS = 2000;
 /** Runs an ioctl on the watchdog. Returns false if it is unsupported; other faults surface at the next pet. */
 type Control = (fd: number, request: number, argument: Buffer) => boolean;
 
-/** @param sysfs /sys/class/watchdog */
+/** The watchdog device at `path`, not yet opened. @param sysfs normally /sys/class/watchdog */
 export function watchdogDevice(path: string, sysfs: string, control: Control = tryIoctl): WatchdogDevice {
   const facts = () => sysfsFacts(`${sysfs}/${sysfsName(path)}`);
   const ipmi = join(sysfs, "../../module/ipmi_watchdog/parameters");
-  // The IPMI driver has no entry in /sys/class/watchdog, so watchdog0 there is a different device.
+  // The IPMI watchdog has no entry in /sys/class/watchdog, so its properties come from its module parameters.
   const adopt = (fd: number) =>
     openWatchdog(fd, control, () => (supported(fd, control).identity === "IPMI" ? ipmiFacts(ipmi) : facts()));
   return {
     facts,
-    // Not blocking: a FIFO in place of a device must not stop the keeper.
+    // O_NONBLOCK keeps the keeper from hanging if the path is a FIFO instead of a device.
     open: () => adopt(openSync(path, constants.O_WRONLY | constants.O_NONBLOCK)),
     adopt,
   };
@@ -83,7 +83,7 @@ function openWatchdog(fd: number, control: Control, sysfs: () => WatchdogFacts):
       return { ...sysfs(), ...supported(fd, control), ...(pretimeoutSeconds ? { pretimeoutSeconds } : {}) };
     },
     setTimeout(seconds) {
-      // hpwdt panics 9 s before its timeout by default, which would be one second after a pet.
+      // Disable the pretimeout: by default, HPE's hpwdt panics 9 s early, which can be just one second after a pet.
       if (ask(GETPRETIMEOUT)) ask(SETPRETIMEOUT, 0);
       ask(SETTIMEOUT, seconds);
       return ask(GETTIMEOUT) ?? sysfs().timeoutSeconds;
@@ -108,7 +108,7 @@ function supported(fd: number, control: Control): WatchdogFacts {
   const info = Buffer.alloc(40);
   if (!control(fd, GETSUPPORT, info)) return {};
   const [identity] = info.toString("latin1", 8).split("\0");
-  // The IPMI driver has the magic close, and announces no options at all.
+  // The IPMI driver supports magic close, although it does not report the WDIOF_MAGICCLOSE flag.
   return { identity, magicClose: identity === "IPMI" || (info.readUInt32LE(0) & OPTION_MAGICCLOSE) !== 0 };
 }
 

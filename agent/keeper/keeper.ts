@@ -54,14 +54,14 @@ export class Keeper {
   #renewedAtMs: number | undefined;
   /** Time of the newest evidence that permits petting: a proof of quorum or a Lease renewal. */
   #aliveAtMs: number | undefined;
-  /** Corosync's latest answer proved quorum. A missing answer leaves this set; the proof then expires by age. */
+  /** Whether corosync's most recent answer proved quorum. An unanswered query does not clear it. */
   #isProofFinal = false;
   /** Corosync reports quorum, but is not trusted yet because it was recently unresponsive. */
   #isSettling = false;
   #error: string | undefined;
   #logged: { text: string; atMs: number } | undefined;
 
-  /** Continues from the state that an earlier keeper of this boot left. */
+  /** Resumes the watchdog state of a previous keeper process, if there was one since the host booted. */
   constructor(parts: KeeperParts) {
     this.#parts = parts;
     this.#watchdog = new Watchdog(parts.device, parts.store, parts.config);
@@ -75,7 +75,7 @@ export class Keeper {
     const last = record.load();
     try {
       const stored = state.load();
-      // A previous keeper of this boot petted the device and abandoned it while active. Later commands are unknown.
+      // The state file is gone, but a previous keeper has petted since boot, and the watchdog is still counting down.
       const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
       if (stored?.bootId === bootId) this.#state = stored;
       else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);
@@ -90,7 +90,7 @@ export class Keeper {
       }
     }
     if (!this.#state.armed) {
-      // A previous keeper died between writing the magic character and the last close. Complete that close.
+      // The watchdog is open but recorded as disarmed: a previous keeper died while disarming it. Finish the close.
       if (this.#watchdog.isOpen) this.#watchdog.abandon();
       return;
     }
@@ -137,7 +137,7 @@ export class Keeper {
     return undefined;
   }
 
-  /** @throws Refused */
+  /** Executes a request from the keeper's socket, such as `arm` or `status`. @throws Refused */
   async handle({ op, sentAtMs, override }: WatchdogRequest): Promise<Hello | KeeperStatus | ClockReply> {
     if (op === "hello") return { ok: true, release: this.#parts.release, protocol: 1, pid: process.pid };
     if (op === "clock") return { ok: true, nowMs: this.#parts.nowMs() };
@@ -244,10 +244,10 @@ export class Keeper {
       const why = `${device} cannot be closed before the next boot (nowayout); the keeper keeps petting it`;
       throw new Refused("WatchdogNoWayOut", why);
     }
-    // Check that the state file is writable first, because the close must be recorded afterwards.
+    // Fail before disarming if the state file is not writable, because the disarming could not be recorded.
     this.#save({});
     try {
-      // A watchdog that an earlier keeper armed is still counting, also before this one has opened it.
+      // Disarming needs an open device. This process may not have opened one that a previous keeper armed.
       this.#watchdog.open();
     } catch (error) {
       throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${messageOf(error)}`);
@@ -256,10 +256,7 @@ export class Keeper {
     this.#parts.log.warn({ device }, "disarmed");
   }
 
-  /**
-   * Once the device is closed, nothing resets this host. So the watchdog must not be reported as armed, even if the
-   * write to the disk fails.
-   */
+  /** Closes the watchdog. It is reported as disarmed even if saving that fails: nothing resets the host any more. */
   async #release(): Promise<void> {
     const closed = () => {
       this.#state = { ...this.#state, armed: false };
@@ -283,7 +280,7 @@ export class Keeper {
     this.#orComplain(() => this.#letExpire(why, { outlived: true }));
   }
 
-  /** Stops petting for this boot. Updates memory first, so it holds even if the disk write fails. @throws Refused */
+  /** Stops petting until the host resets, even if the state file cannot be written. @throws Refused */
   #letExpire(why: string, more: Pick<StoredState, "outlived"> = {}): void {
     this.#state = { ...this.#state, ...more, expiring: true };
     this.#parts.log.fatal({ why }, "not petting again: the host resets");
@@ -336,7 +333,7 @@ export class Keeper {
     return this.#parts.nowMs() - atMs + CLOCK_STEP_MS;
   }
 
-  /** The longest a host can run after its last evidence: the latest possible pet, the timeout, and a 1 s margin. */
+  /** How long after its last proof of quorum or Lease renewal a working watchdog must have reset the host. */
   #longestSurvivalMs(): number {
     const { timeoutSeconds, proofMaxAgeMilliseconds, leaseMaxAgeMilliseconds = 0 } = this.#parts.config;
     const lastPetMs = Math.max(proofMaxAgeMilliseconds, leaseMaxAgeMilliseconds);

@@ -118,7 +118,7 @@ export async function main(args: string[]): Promise<void> {
     roundBegan = nowMs();
     await keeper.tick();
     vacancy.poll(keeper.isArmed);
-    // The first round loads corosync's libraries, so it is part of the start.
+    // Report readiness to systemd only after the first iteration, which loads corosync's libraries and may be slow.
     if (round === 0) store.ready();
     await systemClock.sleep(Math.max(50, roundBegan + POLL_MS - nowMs()), stop.signal).catch(() => {});
   }

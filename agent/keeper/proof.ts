@@ -23,12 +23,12 @@ export interface Answer {
   votes?: number;
 }
 
-/** The state that `judge` carries from one corosync answer to the next. */
+/** What is remembered between corosync's answers, to detect that it stalled and may report outdated quorum. */
 export interface History {
   askedAtMs: number;
-  /** The previous ring id. If undefined, the next answer does not count as a membership change. */
+  /** The ring id in corosync's previous answer. If undefined, the next one does not count as a new membership. */
   ringId: string | undefined;
-  /** Time of corosync's first answer after a freeze. Set until corosync is trusted again. */
+  /** When corosync first answered after a stall. Set for as long as the quorum that it reports may be outdated. */
   doubtedSinceMs?: number;
 }
 
@@ -39,7 +39,7 @@ export interface DoubtLimits {
 
 export interface Verdict {
   history: History;
-  /** Corosync reports quorum, and the report is trusted. */
+  /** Corosync reports quorum, and neither a recent stall nor missing ping replies cast doubt on it. */
   proves: boolean;
 }
 

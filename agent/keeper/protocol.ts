@@ -28,22 +28,22 @@ export interface Request {
   op: Operation;
   /** For `renewed`: the keeper's clock just before the Lease renewal was sent. */
   sentAtMs?: number;
-  /** For `override`: the quorum override in force. Absent clears it. */
+  /** For the `override` request: when the Cluster's `spec.quorumOverride` ends. Absent clears it. */
   override?: OverrideLimit;
 }
 
 export interface OverrideLimit {
-  /** The override's expiry from the Cluster's spec. For display only: the keeper does not trust the wall clock. */
+  /** When the Cluster's `spec.quorumOverride` expires. For display only: the keeper distrusts the wall clock. */
   expirationTime: string;
-  /** The override's expiry on the keeper's clock. */
+  /** When the Cluster's `spec.quorumOverride` expires, on the keeper's monotonic clock. */
   endsAtMs: number;
-  /** Votes required after the override expires: the majority of all votes. */
+  /** The normal majority, which a pet requires again once the Cluster's `spec.quorumOverride` has expired. */
   neededVotes: number;
 }
 
 export interface Hello {
   ok: true;
-  /** The release of the program, as given by its unit. */
+  /** The keeper's version, from the `--release` argument in its systemd unit. */
   release: string;
   protocol: 1;
   pid: number;
@@ -51,25 +51,25 @@ export interface Hello {
 
 export interface KeeperStatus {
   ok: true;
-  /** The watchdog is armed according to the state file, or the file cannot be read. False is certain. */
+  /** Whether the watchdog is armed. Also true if the keeper's state file is unreadable, so only false is certain. */
   armed: boolean;
   /** Wall-clock time at which the watchdog was armed. */
   since?: string;
-  /** `expire` was ordered: the host resets at the latest one time-out after its last pet. */
+  /** The keeper has stopped petting for good: the host resets within one watchdog timeout of the last pet. */
   expiring: boolean;
   /** The host should have been reset in this boot, but was not: it was suspended, or its watchdog does not work. */
   outlived?: true;
   device: string;
   identity?: string;
-  /** The timeout read back from the device, absent while it is closed. Arming fails if it exceeds `askedSeconds`. */
+  /** The watchdog's actual timeout, absent while it is closed. Arming fails if it exceeds the configured one. */
   timeoutSeconds?: number;
-  /** The configured time-out in seconds that this process sets on a device. Absent from earlier versions. */
+  /** The watchdog timeout that this keeper is configured to set. Older keepers do not report it. */
   askedSeconds?: number;
   /** A watchdog that cannot be closed again before the next boot. */
   nowayout?: boolean;
   /** The keeper has a proof of quorum that is recent enough for a pet. */
   quorate: boolean;
-  /** Corosync reports quorum, but is temporarily distrusted after a freeze longer than its token timeout. */
+  /** Corosync reports quorum, but that may be outdated, because it recently stalled beyond its token timeout. */
   settling?: true;
   /** Age of the latest proof of quorum. Absent if the keeper has none. */
   proofAgeMs?: number;
@@ -82,11 +82,10 @@ export interface KeeperStatus {
   leaseMaxAgeMs?: number;
   /** Without quorum, the watchdog is petted because the node's Lease is renewed. */
   livesByLease?: true;
-  /** Expiry of the quorum override that the keeper has recorded. */
+  /** When the Cluster's `spec.quorumOverride`, which grants a minority quorum, expires, as the keeper knows it. */
   overrideExpirationTime?: string;
-  /** Systemd holds the open device too, so that a keeper that dies does not pet it by closing it. */
+  /** systemd also holds the watchdog open. Otherwise a crash of the keeper would close it, which counts as a pet. */
   held: boolean;
-  /** Describes the keeper's current problem, if any. */
   error?: string;
 }
 
@@ -100,13 +99,13 @@ export interface QuorumReply {
   quorum?: QuorumState;
   /** Ids of the members whose keeper announces that no agent has run since they booted. */
   vacant?: number[];
-  /** Present if quorum counts for a pet only while members with enough votes answer this host's pings. */
+  /** The state of corosync's pings. Present if a pet requires recent replies from a majority, besides quorum. */
   contact?: {
-    /** Maximum age of an answered ping that still proves contact. */
+    /** How recently a member must have answered a corosync ping to count as reachable. */
     maxAgeMs: number;
     /** Members with enough votes for quorum currently answer this host's pings. */
     inTouch: boolean;
-    /** Time since each peer's last ping, as of this reply. */
+    /** Time since the last corosync ping from each other host. */
     silences: [nodeId: number, milliseconds: number][];
   };
 }
@@ -127,10 +126,10 @@ export interface Refusal {
 
 export type Reply = Hello | KeeperStatus | QuorumReply | CmapReply | ClockReply | Refusal;
 
-/** The requests about the watchdog. The others only return answers of corosync. */
+/** Any request to the keeper except `quorum` and `cmap`, which only relay corosync's answers. */
 export type WatchdogRequest = Request & { op: (typeof WATCHDOG_OPERATIONS)[number] };
 
-/** A rule of the keeper forbids the request. The server turns this into a Refusal. */
+/** Thrown when the keeper rejects a request, such as arming without quorum. The client gets an error reply. */
 export class Refused extends Error {
   readonly reason: string;
 

@@ -9,8 +9,9 @@ const IDLE_MS = 30_000;
 const MAX_CONNECTIONS = 16;
 
 /**
- * Answers the line protocol on a unix socket that only root may use. @throws Error when another keeper answers there.
- * @param handle throws Refused
+ * Serves the keeper's JSON-lines protocol on a unix socket that only root may use.
+ * @param handle throws Refused to reject a request
+ * @throws Error if another keeper listens there
  */
 export async function listen(path: string, handle: (request: Request) => Promise<Reply>): Promise<Server> {
   if (await isAnswered(path)) throw new Error(`another keeper answers on ${path}`);
@@ -68,7 +69,7 @@ async function answer(line: string, handle: (request: Request) => Promise<Reply>
   }
 }
 
-/** @throws Refused */
+/** Validates the `override` field of a request. @throws Refused */
 function limitIn(given: unknown): OverrideLimit {
   const { expirationTime, endsAtMs, neededVotes } = (given ?? {}) as Record<string, unknown>;
   if (typeof expirationTime === "string" && typeof endsAtMs === "number" && typeof neededVotes === "number")

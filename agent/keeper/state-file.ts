@@ -3,14 +3,11 @@ import { dirname } from "node:path";
 import { attempt } from "./attempt.ts";
 import type { OverrideLimit } from "./protocol.ts";
 
-/**
- * State on the host's disk that must survive the keeper. It is written before the keeper confirms anything that depends
- * on it.
- */
+/** The watchdog state that survives a keeper restart. It is on disk before a request such as `arm` is confirmed. */
 export interface StoredState {
   armed: boolean;
   expiring: boolean;
-  /** The watchdog expires because the host was not reset when it should have been. */
+  /** The host survived a due reset (it was suspended, or its watchdog failed), so the keeper has stopped petting. */
   outlived?: true;
   override?: OverrideLimit | undefined;
   /** Wall-clock time of arming, for display only. */
@@ -63,7 +60,7 @@ function isState(value: unknown): value is StoredState {
   );
 }
 
-/** The kernel's boot id, and when PID 1 started: a host that is a container keeps the former when it is reset. */
+/** Identifies this boot. Includes PID 1's start time: a host that is a container keeps its boot id on a restart. */
 export function readBootId(): string {
   const started = readFileSync("/proc/1/stat", "utf8").replace(/^.*\)/s, "").trim().split(" ")[19];
   return `${readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim()}.${started}`;
@@ -75,22 +72,22 @@ export interface Proof {
   /** Time of the latest proof of quorum or Lease renewal that permitted a pet. Defaults to `askedAtMs`. */
   aliveAtMs?: number;
   ringId: string;
-  /** This was the last pet. Nothing pets again in this boot. */
+  /** The keeper has stopped petting so that the host resets. A restarted keeper must not resume. */
   expiring?: true;
 }
 
-/** Stores the evidence for the last pet on a tmpfs, so that a restarted keeper knows how long it was down. */
+/** Stores when quorum or the Lease last permitted a pet, so that a restarted keeper knows how long it was down. */
 export interface ProofRecord {
   load(): Proof | undefined;
-  /** Ignores write errors: without the record, the next keeper merely takes longer to trust corosync. */
+  /** Ignores write errors: without this file, a restarted keeper only waits longer before it trusts corosync. */
   save(proof: Proof): void;
 }
 
-/** @param path on a tmpfs, so that it ends with the boot */
+/** Stores when the watchdog was last allowed a pet. @param path on a tmpfs, so that a reboot clears it */
 export function proofRecord(path: string): ProofRecord {
   return {
     load() {
-      // JSON has no infinity. A missing number means "long ago".
+      // JSON stores -Infinity as null, so an `askedAtMs` that is not a number is read back as -Infinity.
       const { askedAtMs, aliveAtMs, ringId, expiring } = attempt(() => JSON.parse(readFileSync(path, "utf8"))) ?? {};
       if (typeof ringId !== "string") return undefined;
       const at = typeof askedAtMs === "number" ? askedAtMs : Number.NEGATIVE_INFINITY;

@@ -8,8 +8,8 @@ export const SOCKET_PATH = "/run/quorate/keeper.sock";
 const HANGS_AFTER_MS = 2500;
 
 /**
- * Pauses after a failure, unless the watchdog was petted in this boot and has not been closed since. RestartSteps
- * cannot replace this: systemd 252 lacks it, and it would also delay an armed keeper.
+ * Delays the restart of a failed keeper, unless the watchdog is armed and needs its pets. systemd's RestartSteps cannot
+ * replace this: version 252 lacks it, and it would also delay an armed keeper.
  */
 const BACK_OFF = `[ $SERVICE_RESULT = success ] || { [ -e ${SOCKET_PATH}.proof ] && ! grep -qs '"armed":false' ${STATE_PATH}; } || sleep 2`;
 
@@ -63,7 +63,7 @@ WantedBy=multi-user.target
 `;
 }
 
-/** systemd expands % and $ and splits at blanks. */
+/** Quotes an argument for a unit file, where systemd expands % and $ and splits at spaces. */
 function quoted(arg: string): string {
   return `"${arg.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("%", "%%").replaceAll("$", "$$$$")}"`;
 }

@@ -34,7 +34,7 @@ export class Watchdog {
     return this.#isHeld;
   }
 
-  /** A magic close is under way; nothing else may touch the device. */
+  /** The watchdog is being disarmed, so nothing else may touch the device. */
   get isClosing(): boolean {
     return this.#isClosing;
   }
@@ -58,9 +58,7 @@ export class Watchdog {
     return this.#open?.facts() ?? this.#device.facts();
   }
 
-  /**
-   * Takes over the descriptor that systemd kept from an earlier keeper. Does not use the device: any call could pet it.
-   */
+  /** Takes over the descriptor that systemd kept from an earlier keeper. Makes no call on it, which could pet. */
   adopt(): void {
     if (this.#store.inherited === undefined) return;
     this.#open = this.#device.adopt(this.#store.inherited);
@@ -79,13 +77,13 @@ export class Watchdog {
   /** Sets the timeout, reads it back, and checks that the device is fit for fencing. */
   setTimeout(): void {
     const granted = this.#opened().setTimeout(this.#config.timeoutSeconds);
-    // An IB700 counts in steps of two seconds, but reports the unrounded timeout.
+    // The IB700 watchdog counts in steps of two seconds, but reports the unrounded timeout.
     const step = this.facts().identity?.startsWith("IB700") === true ? 2 : 1;
     this.#timeoutSeconds = granted === undefined ? undefined : step * Math.ceil(granted / step);
     this.#unfitness = unfitness(this.#config, this.#timeoutSeconds, this.facts());
   }
 
-  /** @throws Error */
+  /** Restarts the watchdog's timer. @throws Error */
   pet(nowMs: number): void {
     this.#opened().pet();
     this.#petAtMs = nowMs;
@@ -113,7 +111,7 @@ export class Watchdog {
     }
   }
 
-  /** Closes the device without the magic character. For a vanished device, or if the character is already written. */
+  /** Closes the device without writing the disarming "V". Used if the device is gone, or "V" was already written. */
   abandon(): void {
     attempt(() => {
       this.#store.drop();

@@ -3,8 +3,8 @@ import koffi from "koffi";
 import { CorosyncError } from "./errors.ts";
 
 /**
- * Joins or leaves a process group of corosync, and returns the ids of the nodes that are in it. One call at a time.
- * @throws after it has closed its connection, which also ends the membership
+ * Joins or leaves a corosync process group (CPG), and returns the ids of the nodes in it. One call at a time.
+ * @throws on any error, after disconnecting, which also leaves the group
  */
 export type ProcessGroup = (isMember: boolean) => Promise<number[]>;
 
@@ -33,7 +33,7 @@ function bind() {
   };
 }
 
-/** Opens a corosync process group. Its few events stay unread: cpg_dispatch overflows an async call's stack. */
+/** Opens a corosync process group. Its few events are never read: cpg_dispatch overflows an async FFI call's stack. */
 export function processGroup(name: string): ProcessGroup {
   const group = Buffer.alloc(4 + NAME_BYTES);
   group.writeUInt32LE(group.write(name, 4));

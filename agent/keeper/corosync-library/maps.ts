@@ -38,7 +38,7 @@ interface Bindings {
 
 let bindings: Bindings | undefined;
 
-/** @throws LibraryMissing */
+/** Loads corosync's libcmap, once. @throws LibraryMissing */
 export function loadCmapLibrary(): Bindings {
   bindings ??= bind();
   return bindings;
@@ -86,7 +86,7 @@ export function overMaps<T>(read: (maps: Maps) => Promise<T>): () => Promise<T> 
   };
 }
 
-/** Corosync's configuration and its statistics. */
+/** Connections to corosync's two key-value databases (cmap): its configuration and its statistics. */
 export class Maps {
   readonly #library: Bindings;
   readonly #config: bigint;
@@ -191,7 +191,6 @@ function text(bytes: Buffer): string {
   return bytes.toString("utf8", 0, end === -1 ? bytes.length : end);
 }
 
-/** @throws CorosyncError */
 function check(call: string, result: number): void {
   if (result !== OK) throw new CorosyncError(`${call}: error ${result}`);
 }

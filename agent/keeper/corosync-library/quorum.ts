@@ -84,7 +84,7 @@ interface Bindings {
 
 let bindings: Bindings | undefined;
 
-/** @throws LibraryMissing */
+/** Loads corosync's libquorum and libvotequorum, once. @throws LibraryMissing */
 export function loadQuorumLibrary(): Bindings {
   bindings ??= bind();
   return bindings;
@@ -133,8 +133,8 @@ function bind(): Bindings {
 }
 
 /**
- * The ring id and the state "quorate" come from libquorum, in a single message. votequorum would not do: it shows a new
- * ring id together with the old "quorate". Only the votes come from votequorum.
+ * Creates a reader of corosync's quorum. The ring id and the quorate flag come from one libquorum message, because
+ * libvotequorum can pair a new ring id with the old flag. Only the votes come from libvotequorum.
  */
 export function quorumLibrary(): QuorumLibrary {
   return new QuorumClient();
@@ -258,7 +258,6 @@ function registration(flags: number): string {
   ].join();
 }
 
-/** @throws CorosyncError */
 function check(call: string, result: number): void {
   if (result === OK) return;
   throw new CorosyncError(

@@ -1,27 +1,27 @@
 import { type Maps, overMaps, topologyOf } from "./maps.ts";
 
-/** Counters of one link to one peer, since corosync started. */
+/** Ping counters of one corosync link to one other host, since corosync started. */
 export interface PeerLink {
   readonly nodeId: number;
   readonly link: number;
-  /** Pings of this host that the peer answered within `answeredWithinMs`. */
+  /** How many of this host's corosync pings the other host answered within the ping timeout. */
   readonly answered: number;
-  /** Pings received from the peer. */
+  /** How many corosync pings arrived from the other host. */
   readonly heard: number;
 }
 
 export interface LinkTraffic {
   readonly links: readonly PeerLink[];
   /**
-   * The ping timeout: later replies are not counted. Undefined if corosync is not configured to count all replies, in
-   * which case `answered` may stop increasing.
+   * Corosync's ping timeout: later replies are not counted. Undefined if `knet_ping_precision` is so low that the count
+   * of replies may stop increasing.
    */
   readonly answeredWithinMs?: number;
 }
 
 /**
- * Corosync stops counting a link's ping replies at `knet_ping_precision`, the window of its mean latency. This value
- * lasts for years, and the keeper ignores the counter if the setting is lower.
+ * The lowest `knet_ping_precision` at which the keeper trusts a link's count of ping replies. Corosync stops counting
+ * at that setting, and takes years to reach this value.
  */
 const UNLIMITED_SAMPLES = 1_000_000_000;
 
@@ -49,7 +49,7 @@ async function readTraffic(maps: Maps): Promise<LinkTraffic> {
   return { links: counted, ...(answeredWithinMs === undefined ? {} : { answeredWithinMs }) };
 }
 
-/** The longest ping timeout of any link. Undefined if a link does not count all replies. */
+/** The longest ping timeout of any link. Undefined if a link's `knet_ping_precision` caps its count of replies. */
 async function longestWait(maps: Maps, links: readonly number[]): Promise<number | undefined> {
   const precisions = await maps.config(links.map((link) => `totem.interface.${link}.knet_ping_precision`));
   const waits = await maps.config(links.map((link) => `runtime.config.totem.interface.${link}.knet_ping_timeout`));

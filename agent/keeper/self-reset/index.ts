@@ -14,12 +14,12 @@ export interface SelfResetParts {
   readonly log: Logger;
 }
 
-/** Poll interval while no deadline is pending. Shorter than any watchdog timeout. */
+/** Poll interval while the watchdog is not counting down. Shorter than any watchdog timeout. */
 const IDLE_MS = 2000;
 /** The kernel gives its initial PID namespace this fixed number. */
 const INITIAL_PID_NAMESPACE = "pid:[4026531836]";
 
-/** Time from the last pet to the self-reset: after the watchdog is due, but within the fencing margin. */
+/** Time from the last pet to the keeper's own reset: after the watchdog is due, but before the CRM assumes a reset. */
 function selfResetMs(timeoutSeconds: number): number {
   return timeoutSeconds * 1020 + 260;
 }
@@ -27,7 +27,7 @@ function selfResetMs(timeoutSeconds: number): number {
 /** Resets the host if the watchdog is overdue. Runs until the process exits. */
 export async function resetWhenOverdue({ keeper, sleep, reset, log }: SelfResetParts): Promise<never> {
   for (;;) {
-    // Both are absent while the device is closed. A restarted keeper knows them from its own first pet.
+    // Both values are absent while the watchdog is closed, and after a keeper restart until its first pet.
     const { petAgeMs, timeoutSeconds } = (await keeper.handle({ op: "status" })) as KeeperStatus;
     const isCounting = petAgeMs !== undefined && timeoutSeconds !== undefined;
     const leftMs = isCounting ? selfResetMs(timeoutSeconds) - petAgeMs : IDLE_MS;

@@ -20,7 +20,7 @@ type Handler = (request: Request) => Promise<Reply>;
 /** Delay before announcing that the host has no agent. An agent that starts at boot is usually up by then. */
 const ANNOUNCE_AFTER_MS = 10_000;
 const READ_EVERY_MS = 2_000;
-/** Maximum age of a reported list of agentless hosts. The controllers wait much longer for a withdrawal. */
+/** Maximum age of the reported list of hosts without an agent. The CRM waits much longer before it acts on it. */
 const MAX_AGE_MS = 5_000;
 
 export class Vacancy {
@@ -38,13 +38,16 @@ export class Vacancy {
     this.#isOccupied = parts.occupied.load();
   }
 
-  /** Updates the announcement in the background. Call it in each iteration of the keeper's loop. */
+  /** Announces through corosync whether this host has had no agent since boot. Call it in each loop iteration. */
   poll(isArmed: boolean): void {
     if (isArmed) this.#occupy();
     if (this.#parts.nowMs() - this.#syncedAtMs >= READ_EVERY_MS) void this.#sync();
   }
 
-  /** Wraps `handle`: withdraws the announcement before `arm` and `renewed`, and adds `vacant` to `quorum` replies. */
+  /**
+   * Wraps the keeper's request handler. `arm` and `renewed` show that an agent runs, so this host first stops
+   * announcing that it has none. `quorum` replies gain the list of hosts that do announce that (`vacant`).
+   */
   serve(handle: Handler): Handler {
     return async (request) => {
       if (request.op === "arm" || request.op === "renewed") {
@@ -82,8 +85,8 @@ export class Vacancy {
 }
 
 /**
- * @param marker a path on a tmpfs. If it cannot be written, an armed watchdog still keeps the next keeper from
- * announcing.
+ * Creates the component that tells other hosts when this one has had no agent since it booted.
+ * @param marker a tmpfs file that records that an agent has run. An armed watchdog implies the same, if writing fails.
  */
 export function hostVacancy(marker: string, nowMs: () => number): Vacancy {
   const occupied = { load: () => existsSync(marker), save: () => attempt(() => writeFileSync(marker, "")) };
