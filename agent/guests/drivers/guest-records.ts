@@ -24,7 +24,7 @@ export interface HostGuestRecord {
   readonly uids: readonly string[];
   /** `Guest.status.volumes` as of the last start, hot-plug or incoming migration here. Absent if unknown. */
   readonly volumes?: readonly GuestVolumeStatus[];
-  /** Identifies the GuestTemplate that the guest was created from. See `templateRecord`. */
+  /** The GuestTemplate as it was applied to the guest, so that a recreated Guest gets the same spec. */
   readonly template?: string;
   /** The highest `metadata.generation` that the newest Guest object has had since the last start here. */
   readonly generation?: number;
