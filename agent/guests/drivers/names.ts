@@ -28,7 +28,7 @@ export function unitOf(key: GuestKey): string {
   return `quorate-guest-${guestId(key)}.service`;
 }
 
-/** The inverse of `unitOf`. Undefined for any other unit. */
+/** The machine that a systemd unit name belongs to. Undefined for any other unit. */
 export function guestOfUnit(unit: string): GuestKey | undefined {
   const [, namespace, name] = UNIT.exec(unit) ?? [];
   return namespace !== undefined && name !== undefined ? { namespace, name } : undefined;

@@ -17,7 +17,7 @@ export interface Sample {
   readonly memoryBytes: number;
 }
 
-/** The samples of one moment, unsmoothed. */
+/** The raw CPU and memory usage of the host and its guests at one moment. */
 export interface Reading {
   readonly atMs: number;
   readonly host: Sample | undefined;
@@ -26,7 +26,7 @@ export interface Reading {
 
 /** The time constant for smoothing the load. Shorter peaks should not cause a guest to move. */
 const SMOOTHED_OVER_MS = 60_000;
-/** The minimum interval between published loads. A guest that starts or stops is published at once. */
+/** The minimum interval between load updates in the ClusterNode's status, unless a guest starts or stops. */
 const SHOWN_EVERY_MS = 60_000;
 const MATTERS = { share: 0.1, cpuMillicores: 50, memoryBytes: 16 * 1024 * 1024 };
 
@@ -52,7 +52,7 @@ export function addSample(before: MovingAverage | undefined, sample: Sample, now
   return { sample, at: now, load };
 }
 
-/** CPU time in milliseconds. Undefined for the first sample, and for the first after a restart of the consumer. */
+/** The CPU milliseconds used since the previous sample. Undefined without one, or if a restart reset the counter. */
 function spentSince(before: MovingAverage | undefined, { cpuMilliseconds }: Sample): number | undefined {
   const spent = before === undefined ? -1 : cpuMilliseconds - before.sample.cpuMilliseconds;
   return spent < 0 ? undefined : spent;
@@ -168,7 +168,7 @@ const memoryBytes = gauge("quorate_guest_memory_bytes", "Memory that a guest on 
   "guest",
 ]);
 
-/** @param stat the text of /proc/stat */
+/** The host's total CPU time and used memory. @param stat the text of /proc/stat */
 export function hostSample(stat: string, memory: HostMemoryUse | undefined): Sample | undefined {
   const [, user, nice, system, , , irq, softirq] = (/^cpu .*$/m.exec(stat)?.[0] ?? "").split(/\s+/).map(Number);
   const ticks = (user ?? Number.NaN) + (nice ?? 0) + (system ?? 0) + (irq ?? 0) + (softirq ?? 0);

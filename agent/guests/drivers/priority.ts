@@ -15,12 +15,10 @@ CPUWeight=50
 IOWeight=50
 `;
 
-/**
- * Ranks all guests together below the cluster's own processes until the next boot, also the guests that already run.
- */
+/** Gives all guests, running ones too, less CPU and I/O weight than corosync and the kubelet, until a reboot. */
 export async function lowerGuestPriority(host: Host): Promise<void> {
   await installRuntimeUnit(host, SLICE, UNIT);
-  // systemd unloads an inactive slice. With cgroup v1 it then removes the pods' blkio groups, which breaks
-  // `kubectl exec`.
+  // Keep the slice active. When systemd unloads it under cgroup v1, it also removes the pods' blkio groups, which
+  // breaks `kubectl exec`.
   await startUnit(host, SLICE);
 }

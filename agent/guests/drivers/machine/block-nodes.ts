@@ -1,19 +1,19 @@
 import type { Disk } from "../driver.ts";
 import type { MigrationMonitor } from "./migration/monitor.ts";
 
-/** The protocol node of a disk. Flushes of the guest always reach the disk. */
+/** Options of the QEMU block node that opens a disk's file or device. The guest's flushes always reach the disk. */
 export function fileNode({ path, direct, device }: Disk, ioUring: boolean): object {
   return {
     driver: device === undefined ? "file" : "host_device",
     filename: path,
-    // Native I/O needs O_DIRECT. io_uring hands buffered I/O to threads as well.
+    // Without O_DIRECT, use threads: native AIO does not work, and io_uring would fall back to threads anyway.
     aio: !direct ? "threads" : ioUring ? "io_uring" : "native",
     discard: "unmap",
     cache: { direct, "no-flush": false },
   };
 }
 
-/** The raw format node of a disk. @param file its protocol node, as options or by name */
+/** Options of a disk's raw-format QEMU block node. @param file the node below it, as options or by name */
 export function diskNode(name: string, file: object | string): Record<string, unknown> {
   return { driver: "raw", "node-name": name, discard: "unmap", "detect-zeroes": "unmap", file };
 }

@@ -24,7 +24,7 @@ export interface Confinement {
   readonly problem?: string;
 }
 
-/** Settings that need no separate file system view, so every host supports them. */
+/** The systemd sandbox settings that need no mount namespace, so every host supports them. */
 const BASE = [
   "NoNewPrivileges=yes",
   "DevicePolicy=closed",
@@ -101,7 +101,7 @@ export class HostConfinement {
     return { properties: base, problem: this.#problem };
   }
 
-  /** Whether a unit can have its own view of the host's files. */
+  /** Whether systemd on this host can give a unit its own mount namespace. Retested until it succeeds. */
   async hasView(): Promise<boolean> {
     if (!this.#whole) {
       this.#problem = await this.#failure([...BASE, AS_ROOT, ...VIEW, `BindPaths=${PROBED}`]);

@@ -3,13 +3,10 @@ import { connectNoFollow, type Host, readEndNoFollow } from "../../../host/index
 import type { ConsoleAccess } from "../console-access.ts";
 import { runtimeFolder } from "../names.ts";
 
-/** Reads are capped at the size of the runtime folder, since a sparse log file can appear larger. */
+/** The most that is read of a console log. Its tmpfs holds no more, but a sparse file can appear larger. */
 const LOG_BYTES = 1024 * 1024;
 
-/**
- * The serial console, the screen and the console's log of QEMU machines. Their folder belongs to QEMU's user, so no
- * link in it is followed.
- */
+/** Opens a machine's serial console, VNC and log. Follows no symlink, since a compromised QEMU could plant one. */
 export function machineConsole(host: Host): ConsoleAccess {
   return {
     async connect(guest, kind) {

@@ -27,7 +27,7 @@ export function losesPages(accelerator: MachineAccelerator, majorVersion: number
   return accelerator === "TCG" && majorVersion < 9 && memoryBytes % (256 * 1024) === 0;
 }
 
-/** A slightly larger memory size that avoids QEMU's migration bug (`losesPages`). Undefined if not needed. */
+/** A memory size just above the guest's, if QEMU would lose pages when migrating the exact size (`losesPages`). */
 export function paddedMemory(guest: Machine, accelerator: MachineAccelerator, version: string): number | undefined {
   const bytes = Math.floor(guest.memoryBytes / MIB) * MIB;
   return losesPages(accelerator, Number.parseInt(version, 10), bytes) ? bytes + 8192 : undefined;

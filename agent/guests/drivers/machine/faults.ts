@@ -72,7 +72,7 @@ export class Faults {
     });
   }
 
-  /** If the run state is a fatal error, records it and calls `end`. @returns the run state, or undefined if ended */
+  /** If QEMU's run state `said` is fatal, such as a panic, saves it and calls `end`. Otherwise returns it. */
   async endIfFailed(key: GuestKey, runState: string, end: () => Promise<void>): Promise<string | undefined> {
     if (!FAILURES.has(runState)) return runState;
     await this.#host.writeFileAtomic(mark(key), runState, { mode: 0o600, untilReset: true });

@@ -1,9 +1,6 @@
 import type { Host } from "../../../host/index.ts";
 
-/**
- * Where distributions describe their firmware for QEMU (docs/interop/firmware.json of QEMU). A file in the first hides
- * one in the second.
- */
+/** Folders of QEMU firmware descriptors (docs/interop/firmware.json). The first overrides the second. */
 const DESCRIPTORS = ["/etc/qemu/firmware", "/usr/share/qemu/firmware"];
 
 /** A build of UEFI on this host. */
@@ -12,7 +9,7 @@ export interface Uefi {
   /** The file with a new machine's initial UEFI variables. */
   readonly template: string;
   readonly variablesBytes: number;
-  /** The template has enrolled keys, so the firmware enforces Secure Boot. */
+  /** The initial UEFI variables have enrolled keys, so the firmware enforces Secure Boot. */
   readonly secureBoot: boolean;
   readonly needsSmm: boolean;
 }
@@ -36,7 +33,6 @@ export async function findUefi(host: Host): Promise<Uefi[]> {
     for (const name of await host.folders.list(folder)) files.set(name, `${folder}/${name}`);
   const found: Uefi[] = [];
   for (const [, path] of [...files].sort()) {
-    // Skip an unusable descriptor.
     const uefi = await readDescriptor(host, path).catch(() => undefined);
     if (uefi !== undefined) found.push(uefi);
   }

@@ -8,9 +8,7 @@ import { answerWithin } from "./answer-within.ts";
 import type { GuestAgent } from "./guest-agent.ts";
 
 const ANSWER_WITHIN_MS = 1_000;
-/**
- * After this time, a thaw is sent again on a new connection. A guest agent that was restarted has lost the first one.
- */
+/** An unanswered thaw is sent again after this time, in case the QEMU guest agent restarted and lost it. */
 const THAW_AGAIN_MS = 15_000;
 /** A folder with a marker file for each machine, from its freeze request until its confirmed thaw. */
 const FROZEN = PATHS.frozen;
@@ -23,7 +21,7 @@ export class Freezes {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #connect: ConnectAgent;
-  /** Connections stay open from freeze to thaw. A guest agent that cannot deliver a late response stops reading. */
+  /** Guest agent connections, kept open from freeze to thaw: one that cannot deliver a late reply stops reading. */
   readonly #agents = new Map<string, AgentConnection>();
   readonly #thaws = new Map<string, Promise<void>>();
 
@@ -82,7 +80,7 @@ export class Freezes {
     await this.#host.removeFile(mark(key));
   }
 
-  /** One thaw at a time: QEMU serves only one connection. */
+  /** Sends a thaw, or joins the one in progress, because QEMU serves only one guest agent connection at a time. */
   #thawing(key: GuestKey): Promise<void> {
     const id = guestId(key);
     const thaw = this.#thaws.get(id) ?? this.#sendThaw(key).finally(() => this.#thaws.delete(id));

@@ -6,9 +6,9 @@ import { withShortPath } from "../../../host/index.ts";
 
 /** The guest agent's socket in the machine's runtime folder. */
 export const AGENT_SOCKET = "agent.sock";
-/** The read limit per connection. The longest legitimate response is the interface list of a container host. */
+/** The read limit per connection. The largest valid reply lists the interfaces of a guest with many containers. */
 const MOST_BYTES = 256 * 1024;
-/** A byte that is invalid in JSON. It makes the peer drop a partial message from an earlier connection. */
+/** A byte that is invalid in JSON. It makes the guest agent drop a partial message from an earlier connection. */
 const RESET = "\xff";
 
 /**

@@ -6,13 +6,13 @@ import { answerWithin } from "./answer-within.ts";
 import type { AgentConnection } from "./freezes.ts";
 
 const ANSWER_WITHIN_MS = 3_000;
-/** A smaller lag is left to the guest's time service, which corrects it without a step. */
+/** A guest clock that lags by less is left to the guest's NTP client, which corrects it gradually. */
 const TOLERATED_LAG_MS = 1_000;
 const NS_PER_MS = 1_000_000;
 
 /**
- * A machine's clock stops while it is paused. Each clock is checked once after a pause, and at the first contact, which
- * may follow a migration or a pause under an earlier agent. Checking more often would fight the guest's time service.
+ * Corrects machines' clocks, which stop during a pause. Each is checked once after a pause, and once when this agent
+ * first sees the machine, in case it missed one. Checking more often would fight the guest's NTP client.
  */
 export class GuestClocks {
   readonly #clock: Clock;
@@ -37,14 +37,14 @@ export class GuestClocks {
     const clock = this.#clock;
     const ask = (name: string, args?: object) =>
       answerWithin(clock, ANSWER_WITHIN_MS, "the guest agent", agent.command(name, args));
-    // Recorded first, so that a pause during the check causes another.
+    // Count the clock as checked beforehand, so that a pause during this check makes another one due.
     this.#checked.add(guestId(key));
     try {
       // The host's time is read first, so that a slow answer does not count as lag.
       const lagMs = clock.wallMs() - Number(await ask("guest-get-time")) / NS_PER_MS;
       if (lagMs > TOLERATED_LAG_MS) await ask("guest-set-time", { time: clock.wallMs() * NS_PER_MS });
     } catch (error) {
-      // A guest may block these commands.
+      // Retry only if the guest agent did not answer. A refusal would repeat: a guest may disable the time commands.
       if (classify(error).reason === "NoAnswer") this.forget(key);
     }
   }

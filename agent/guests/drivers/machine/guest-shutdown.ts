@@ -13,7 +13,7 @@ export async function requestShutdown(clock: Clock, connect: () => Promise<Agent
   try {
     using agent = await connect();
     const ask = (name: string) => answerWithin(clock, ANSWER_WITHIN_MS, "the guest agent", agent.command(name));
-    // Without a reader, the command would wait in the channel, and could outlast a cancelled stop.
+    // Ping first: with no guest agent running, a shutdown would stay queued, and could fire after a cancelled stop.
     await ask("guest-ping");
     // The guest agent answers only if the command fails.
     return await ask("guest-shutdown").then(

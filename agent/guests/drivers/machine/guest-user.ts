@@ -21,17 +21,16 @@ export interface Opens {
   /** Host files that the process only reads. */
   readonly reads: readonly string[];
   readonly devices: readonly string[];
-  /** Creates a private node for a device that the user cannot open. Absent if the unit has no mount namespace. */
+  /** Creates a private device file for a device that the guest's user cannot open. Needs a mount namespace. */
   readonly ownNode?: ((device: string) => Promise<string>) | undefined;
 }
 
-/** The user of a guest's process. */
 export interface GuestUser {
   /** The uid. Absent if the process runs as root. */
   readonly user?: number;
   /** The command prefix that switches to the user. */
   readonly prefix: readonly string[];
-  /** The nodes that `ownNode` made, by device. */
+  /** The private device files that were created for the guest's user, by the path of the host's device. */
   readonly nodes?: ReadonlyMap<string, string>;
   /** Why the process must run as root. */
   readonly problem?: string;
@@ -47,10 +46,7 @@ export function userOf(vmid: number): number {
   throw invalid(`${vmid} is no vmid; it is 1 to ${LAST_VMID}`);
 }
 
-/**
- * The prefix of a command that makes it run as this user, without any capability of root and without a way to regain
- * one.
- */
+/** A command prefix that switches to this user, with no capabilities and no way to regain any. */
 export function asUser(user: number, groups: readonly number[] = []): string[] {
   return [
     ...["setpriv", `--reuid=${user}`, `--regid=${user}`],
@@ -149,8 +145,8 @@ export class GuestUsers {
   }
 
   /**
-   * Throws if a file belongs to a real account. It may be the only one that can open the file from another host, such
-   * as `nobody` on a share with root_squash.
+   * Refuses to take over a disk file whose owner is neither root nor a guest. That owner may be the only account that
+   * can open the file from another host, such as `nobody` on a share with root_squash.
    */
   async #requireNoAccountOwns(files: readonly string[]): Promise<void> {
     const owners = (await this.#run("stat", "-c", "%u", "--", ...files)).trim().split("\n").map(Number);
@@ -158,7 +154,7 @@ export class GuestUsers {
     if (at >= 0) throw invalid(`${files[at]} is user ${owners[at]}'s and is left to it; give it to root, with chown`);
   }
 
-  /** The groups that own the devices. Root's own group is never given. */
+  /** The groups that a guest's user needs to open these devices. Never includes root's group. */
   async #groups(devices: readonly string[]): Promise<number[]> {
     if (devices.length === 0) return [];
     const groups = (await this.#run("stat", "-L", "-c", "%g", "--", ...devices)).trim().split("\n").map(Number);

@@ -9,10 +9,7 @@ import type { Tap } from "./taps.ts";
 
 type Limited = GuestDefinition<{ readonly networks?: readonly Pick<GuestNetwork, "name" | "limits">[] }>;
 
-/**
- * The limits that the host's kernel enforces for running machines and containers: the CPU weight, and the bandwidth of
- * cards.
- */
+/** Applies the limits that the host's kernel enforces on running guests: CPU weight and network bandwidth. */
 export class HostLimits {
   readonly #host: Host;
   /** The applied values by guest and setting, so that no program runs while nothing changes. */
@@ -26,7 +23,7 @@ export class HostLimits {
     this.#applied.delete(guestId(key));
   }
 
-  /** @param taps the running guest's network devices. @returns the first failure */
+  /** Applies a running guest's CPU weight, and the bandwidth limits of its `taps`. @returns the first failure */
   async apply(guest: Limited, taps: readonly Tap[]): Promise<GuestFault | undefined> {
     const host = this.#host;
     const applied = this.#applied.get(guestId(guest)) ?? new Map<string, string>();
@@ -47,7 +44,7 @@ export class HostLimits {
     );
     for (const { name, device } of taps) {
       const network = guest.spec.networks?.find((each) => each.name === name);
-      // A container that reboots gets a new veth.
+      // Track the ifindex: a container that reboots gets a new veth of the same name, which needs its limit again.
       const index = await host.readFile(`/sys/class/net/${device}/ifindex`);
       if (network === undefined || index === undefined) continue;
       const { bandwidth } = network.limits ?? {};

@@ -36,11 +36,11 @@ import type { SyncMachines } from "./sync/sync-machines.ts";
 import { Tpms } from "./tpm.ts";
 
 export interface MachineOptions extends SupportOptions {
-  /** By default, the driver creates its own `MachineSupport`. */
+  /** Detects the host's QEMU, firmware and TPM emulator. By default, the driver creates its own instance. */
   readonly support?: MachineSupport;
   /**
-   * Called when a machine shuts down or fails. If set, the driver keeps a QMP connection to each machine, so only the
-   * node's agent may set it.
+   * Called when a machine shuts down or fails. Only the agent may set it, because the driver then occupies a QMP socket
+   * of each machine.
    */
   readonly onEvent?: () => void;
 }
@@ -62,7 +62,6 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   readonly sync?: SyncMachines;
   protected readonly host: Host;
   protected readonly clock: Clock;
-  /** What a launch needs. */
   protected readonly parts: {
     host: Host;
     clock: Clock;
@@ -74,7 +73,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   protected readonly faults: Faults;
   protected readonly runStates: RunStates;
   readonly #reconciler: Reconciler;
-  /** Starts and cleanups of one machine are serialised, so that nothing of an earlier run ends the next one. */
+  /** Serializes each machine's starts and cleanups, so that cleaning up after an old process cannot hit a new one. */
   readonly #mutex = new KeyedMutex();
 
   constructor(options: MachineOptions, monitorsClass: new (host: Host, onEvent?: OnEvent) => Monitors) {
@@ -112,11 +111,11 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   }
 
   protected abstract state(guest: GuestProcess): Promise<GuestStatus>;
-  /** Whether a start finds the guest running already. @throws QuorateError Locked if it has any other process */
+  /** Whether the guest already runs, so a start has nothing to do. @throws Locked if a process is in another state */
   protected abstract isStarted(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<boolean>;
   /** Starts the process, and resolves when it runs. */
   protected abstract launch(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void>;
-  /** The file without which the machine cannot start. */
+  /** The path of a file that the machine needs to start. It exists only during the agent's own starts. */
   protected abstract permitFileOf(key: GuestKey): string;
   protected abstract pidOf(guest: GuestProcess): Promise<number | undefined>;
   /** Whether the machine has no process, and none is being started. @param pid a pid that it had */
@@ -129,7 +128,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   protected abstract cleanUp(guest: GuestProcess): Promise<void>;
   /** Inspects a running machine and makes driver-specific repairs. Undefined if Quorate did not start it. */
   protected abstract inspect(guest: GuestDefinition<Spec>): Promise<Inspection | undefined>;
-  /** @throws QuorateError LiveUnavailable */
+  /** Describes a running machine for the target of a live migration. @throws QuorateError LiveUnavailable */
   protected abstract describe(qmp: MigrationMonitor, key: GuestKey): Promise<RunningMachine>;
 
   /** Applies the changes that need no restart, except disk resizes. */
@@ -180,7 +179,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
       );
     const deadline = clock.elapsedMs() + timeoutSeconds * 1000;
     let agentAccepted = false;
-    // Repeated, because a booting guest misses the first request.
+    // Repeat the shutdown request, because a guest that is still booting misses it.
     while (clock.elapsedMs() < deadline && !(await gone())) {
       if (!agentAccepted && (await requestShutdown(clock, () => this.monitors.agent(guest)))) agentAccepted = true;
       else await isAccepted("system_powerdown");
@@ -196,7 +195,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     await this.#cleanUp(guest);
   }
 
-  /** See `GuestDriver.reconcile`. Also kills or resets a failed machine, and resumes one paused by a failed write. */
+  /** Applies live spec changes. Also kills or resets a failed machine, and resumes one paused by a failed write. */
   async reconcile(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<GuestDetails> {
     const { grow, resetsFailed } = options;
     const runState = await this.#mutex.run(guestId(guest), async () => {

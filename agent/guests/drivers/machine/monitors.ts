@@ -5,12 +5,9 @@ import { guestId } from "../names.ts";
 import type { AgentConnection } from "./freezes.ts";
 import type { Commands, QmpEvent } from "./qmp.ts";
 
-/** A QMP connection to a machine's QEMU. */
 export interface QmpConnection {
   readonly qmp: Commands & Disposable;
-  /**
-   * A folder of the host in which QEMU may use sockets. Default: its runtime folder, which is its working directory.
-   */
+  /** A host folder in which QEMU may use sockets. Default: its working directory. */
   readonly folder?: string;
 }
 

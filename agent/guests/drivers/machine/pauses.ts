@@ -17,7 +17,7 @@ export interface PausesOptions {
 const TIMEOUT_MS = 15_000;
 const RESUME_ATTEMPTS = 3;
 const RESUME_PAUSE_MS = 500;
-/** A folder with a marker for each machine paused for a snapshot. A guest could fill its own runtime folder. */
+/** Holds a marker file for each machine paused for a snapshot. It is apart from the logs, which can fill a folder. */
 const PAUSED = PATHS.paused;
 /** The content of a pause marker if only the machine's disk writes are blocked. */
 const WRITES = "writes";
@@ -47,7 +47,7 @@ export class Pauses {
    * @throws QuorateError Locked if the state is unknown or changing
    */
   async atRest(guest: GuestProcess): Promise<"Stopped" | "Paused" | undefined> {
-    // The mark is read before the state: if the mark is gone, the machine has already been resumed.
+    // Check for a snapshot's leftover pause marker before the state: if it is gone, that pause has already ended.
     const forgotten = (await this.#markOf(guest)) === "";
     const { state, message } = await this.#options.state(guest);
     if (state === "Stopped" || (state === "Paused" && !forgotten)) return state;
@@ -62,7 +62,7 @@ export class Pauses {
     const { host, withQmp } = this.#options;
     await withQmp(key, async (qmp) => {
       if ((await this.#markOf(key)) === WRITES) await this.#continue(key, qmp);
-      // The mark is written before the pause. If the agent dies in between, the next one finds it.
+      // Write the marker file before pausing, so that a restarted agent knows that it must resume the machine.
       await host.writeFileAtomic(mark(key), "", { mode: 0o600 });
       await qmp.command("stop", undefined, TIMEOUT_MS);
     });
@@ -99,7 +99,7 @@ export class Pauses {
   async #continue(key: GuestKey, qmp: Commands): Promise<void> {
     const held = await this.#markOf(key);
     if (held === WRITES) await limitWrites((name, args) => qmp.command(name, args, TIMEOUT_MS), 0);
-    // Without a mark, the pause may be that of a live migration.
+    // Resume only if a snapshot's marker file exists. Otherwise a live migration may have paused the machine.
     else if (held !== undefined) await qmp.command("cont", undefined, TIMEOUT_MS);
     await this.forget(key);
   }

@@ -12,10 +12,10 @@ export async function waitsForHost(host: Host, pid: number): Promise<boolean> {
     const [, state] = /^.*\) (\S)/s.exec(await read(`/proc/${pid}/task/${thread}/stat`)) ?? [];
     if (state === "D" || state === "t" || (state === "R" && thread === String(pid))) return true;
   }
-  // From a pod's cgroup namespace, the path first leads up to the root.
+  // Skip the leading "/.." parts that a host cgroup's path has when it is read from a pod's cgroup namespace.
   const [, cgroup] = /^0::(?:\/\.\.)*(\/.*)$/m.exec(await read(`/proc/${pid}/cgroup`)) ?? [];
   if (cgroup === undefined) return false;
-  // On Linux 6.1, KVM has a kernel thread in the group, which keeps cgroup.events from ever showing "frozen 1".
+  // Read cgroup.freeze of each ancestor: on Linux 6.1, a KVM thread keeps cgroup.events from showing "frozen 1".
   for (let group = cgroup; group !== "/"; group = dirname(group))
     for (const root of ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"])
       if ((await read(`${root}${group}/cgroup.freeze`)).trim() === "1") return true;

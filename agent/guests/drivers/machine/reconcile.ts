@@ -43,7 +43,7 @@ export class Reconciler {
   readonly #parts: ReconcileParts;
   /** The last poll of each guest agent. `addresses` is absent if it did not respond. */
   readonly #answers = new Map<string, { readonly at: number; readonly addresses?: string[] }>();
-  /** The sizes that all disks of each machine are known to have reached. */
+  /** Each machine's disk sizes, as JSON, once all resizes are done. QEMU is not queried again until they change. */
   readonly #reached = new Map<string, string>();
 
   constructor(parts: ReconcileParts) {
@@ -88,7 +88,7 @@ export class Reconciler {
     for (const volume of diskVolumes(guest)) {
       const { node, size } = nodes.get(`volume/${volume.volume}`) ?? {};
       const before = started.volumes.find((each) => each.volume === volume.volume);
-      // A machine started by an earlier release has other node names, so its resize waits for a restart.
+      // The disk's block node is not found if an earlier release started the machine. It then grows at a restart.
       if (size === undefined) isPending ||= volume.sizeBytes > (before?.sizeBytes ?? Infinity);
       else if (volume.sizeBytes > size)
         try {

@@ -9,7 +9,7 @@ import { migrationEnd } from "./migration-marks.ts";
 import type { MonitorAccess } from "./monitors.ts";
 import { waitsForHost } from "./process-waits.ts";
 
-/** The timeout of one machine's state query. It must be well below `FRESH_MS` in guest-watch.ts. */
+/** The timeout of one machine's state query. Well below `FRESH_MS`, after which all guests' states are unknown. */
 const ANSWER_WITHIN_MS = 2_000;
 /** The grace period before QEMU counts as unresponsive: queries fail briefly while it starts or exits. */
 const UNRESPONSIVE_AFTER_MS = 5_000;
@@ -30,7 +30,7 @@ interface RunStatesParts {
   readonly clock: Clock;
   readonly monitors: MonitorAccess;
   readonly faults: Faults;
-  /** See `SyncMachines.whyHeld`. */
+  /** Why synchronous replication blocks the machine, if it does. */
   readonly whyHeld: (key: GuestKey) => Promise<string | undefined>;
 }
 
@@ -63,7 +63,7 @@ export class RunStates {
 
   async status(key: GuestKey): Promise<GuestStatus> {
     const runState = await this.query(key);
-    // A migration's target counts as starting until the handover, even once it has received everything.
+    // A migration's target counts as starting until it is allowed to resume, even once it has received everything.
     if (runState !== "running" && (await migrationEnd(this.#parts.host, key)) === "Target")
       return { state: "Starting" };
     const held = runState === "io-error" || runState === "paused" ? await this.#parts.whyHeld(key) : undefined;

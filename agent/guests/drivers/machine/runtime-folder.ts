@@ -8,7 +8,7 @@ const TIMEOUT_MS = 15_000;
 const OF_ONE_RUN = ["qemu.log", "tpm.log", "tpm.sock"];
 /** The size limit of a guest's folder in /run. It holds the console log, QEMU's messages and the sockets. */
 const TMPFS_OPTIONS = "size=1m,nr_inodes=64,mode=0700,nosuid,nodev,noexec";
-/** A larger console log is rotated. This is well below the folder's size, so that further output still fits. */
+/** A larger console log is rotated. This is well below the size of its tmpfs, so that further output still fits. */
 const CONSOLE_LIMIT = 256 * 1024;
 
 /**
@@ -43,15 +43,15 @@ export async function logTail(host: Host, key: GuestKey, log: string): Promise<s
 /** Moves the tail of a large console log to `console.log.1`. A full folder would lose further output. */
 export async function rotateConsoleLog(host: Host, key: GuestKey): Promise<void> {
   const log = `${runtimeFolder(key)}/console.log`;
-  // virtlogd also rotates a domain's log, by its own count of bytes written, which ignores truncation.
+  // Delete the copy that libvirt's virtlogd leaves when it rotates the console log itself, to save space.
   await host.removeFile(`${log}.0`);
   const { stdout } = await host.run("stat", ["-c", "%s %u", "--", log], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   const [size, user] = stdout.split(" ").map(Number);
   if (size === undefined || user === undefined || !(size > CONSOLE_LIMIT)) return;
   const before = (await host.readFile(log))?.subarray(-CONSOLE_LIMIT);
-  // Free space first, because the folder may be full. QEMU appends, so it continues at the new end.
+  // Delete the old rotated log first, because the guest's small tmpfs may be full.
   await host.removeFile(`${log}.1`);
-  // Done as the owner of the folder: a hostile guest process may have placed a link to a file of the host there.
+  // Truncate as the log's owner, not as root: a compromised QEMU may have made it a symlink to a host file.
   const [command = "", ...args] = [...(user === 0 ? [] : asUser(user)), "truncate", "-s", "0", "--", log];
   await host.run(command, args, { timeoutMs: TIMEOUT_MS });
   if (before !== undefined) await host.writeFileAtomic(`${log}.1`, before, { mode: 0o600 });

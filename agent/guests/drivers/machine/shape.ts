@@ -13,11 +13,11 @@ export interface MachineSpec extends Partial<GuestMachine> {
   readonly hardware?: GuestHardware;
 }
 
-/** A machine's definition. The additional fields are set only in the record of a running machine. */
+/** A virtual machine's definition. The fields added here are set only in the copy saved for a running machine. */
 export interface Machine extends GuestDefinition<MachineSpec> {
   /**
-   * Device changes apply while the machine runs. Absent if an earlier release started it, whose pending changes were
-   * meant for the next start.
+   * Device changes in the spec are applied while the machine runs. Absent if a release without that feature started it,
+   * because its user expects such changes to wait for a restart.
    */
   readonly followsSpec?: true;
   /** The index in the name of each card's tap device; by default the card's position in `networks`. */
@@ -28,7 +28,7 @@ export function machineProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "QEMU", unit: unitOf({ namespace, name }) };
 }
 
-/** Virtual machines that QEMU runs. */
+/** Maps a Guest whose `machine.driver` is QEMU to that driver. */
 export const MACHINE: GuestShape<MachineSpec> = {
   process: ({ metadata: { name }, spec: { service, machine } }, namespace) =>
     service === undefined && machine?.driver === "QEMU" ? machineProcess({ namespace, name }) : undefined,
@@ -48,7 +48,7 @@ export function bootVolumes(guest: Machine): VolumeDefinition[] {
   return ordered.length === 0 ? volumes.slice(0, 1) : ordered.sort((a, b) => (a.bootOrder ?? 0) - (b.bootOrder ?? 0));
 }
 
-/** What a running machine has beyond its definition. The target of its migration must have the same. */
+/** The runtime properties of a migrating machine that the target's QEMU must replicate, beyond its definition. */
 export interface Replica {
   readonly accelerator: MachineAccelerator;
   readonly memoryBytes: number;

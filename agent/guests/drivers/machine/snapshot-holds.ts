@@ -30,8 +30,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   readonly #freezes: Freezes;
   readonly #mutex = new KeyedMutex();
   /**
-   * Each machine's time limit for its next `Pause`, in ms. It adapts to the duration of snapshots, so that replication
-   * also succeeds on a slow pool.
+   * How long each machine may stay paused for its next snapshots, in ms. The limit adapts to the duration of earlier
+   * snapshots, so that replication also succeeds on a slow pool.
    */
   readonly #limits = new Map<string, number>();
 
@@ -63,7 +63,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
-      // Keep the mutex of a machine that a failed write has paused, so that it is not resumed between snapshots.
+      // Unlock only a stopped machine. One that a failed write has paused could be resumed between its snapshots.
       if (hold.atRest === "Stopped") unlock();
       return async (): Promise<QuiesceResult> => {
         const after = await this.#pauses
@@ -80,10 +80,10 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
     const heldMs = () => this.#clock.elapsedMs() - sinceMs;
-    // Time spent under an extended freeze timeout does not count against the snapshots.
+    // Extend the snapshots' time limit by the freezing time that a raised `freezeTimeoutSeconds` has allowed.
     const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
     const done = new AbortController();
-    // The snapshots get at least half the limit, however slowly the guest froze.
+    // Resume the guest at its time limit, but leave the snapshots at least half of it, however slowly it froze.
     const ended = this.#clock
       .sleep(Math.max(limitMs + grantedMs - heldMs(), limitMs / 2), done.signal)
       .catch(() => {})
@@ -93,7 +93,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         await release();
         return { early, afterMs };
       });
-    // A failed resume is thrown when the caller releases the hold.
+    // Avoid an unhandled rejection. The function returned below rethrows a failed resume.
     ended.catch(() => {});
     return async (): Promise<QuiesceResult> => {
       done.abort();
@@ -127,7 +127,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       .catch(() => {})
       .then(() => this.#pauses.resume(guest))
       .finally(unlock);
-    // A failed resume is thrown when the caller releases the hold.
+    // Avoid an unhandled rejection. The function returned below rethrows a failed resume.
     ended.catch(() => {});
     return async (): Promise<QuiesceResult> => {
       const wasStill = await isStill().catch(() => false);
@@ -159,7 +159,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** Like `afterHolds`, but does not thaw: a guest whose writes are blocked cannot respond. */
+  /** Runs `work` between snapshots. Undoes a leftover pause, but no freeze: a guest with blocked writes cannot thaw. */
   betweenHolds<T>(key: GuestKey, work: () => Promise<T>): Promise<T> {
     return this.#mutex.run(guestId(key), async () => {
       await this.#pauses.resumeForgotten(key);
@@ -197,15 +197,15 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         hold.notes.push(`not frozen: ${classify(error).message}`);
       }
     }
-    // An atomic snapshot is crash-consistent without a pause, which would only set the guest's clock back.
+    // `Freeze` is for one atomic snapshot, which is crash-consistent anyway. A pause would only make the clock lag.
     if (level === "Freeze") return;
     // A frozen guest still writes to disks without a mounted file system. Only a pause makes several snapshots mutually
     // consistent.
     begins();
-    // Set first, because a command that times out may still have taken effect.
+    // Set before pausing: a pause command that times out may still take effect, and must then be undone.
     hold.paused = true;
     const answered = new AbortController();
-    // A monitor that does not answer must not keep the guest frozen.
+    // Thaw the guest's file systems if QEMU does not answer the pause command in time.
     if (hold.frozen)
       this.#clock.sleep(LIMIT_MS, answered.signal).then(
         () => this.#thaw(guest, hold),

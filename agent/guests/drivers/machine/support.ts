@@ -28,7 +28,7 @@ const PACKAGES_AGAIN_MS = 60_000;
 
 type Emulator = Required<Pick<NodeMachines, "emulator" | "version" | "accelerator" | "machineTypes" | "cpuModels">>;
 
-/** What a start needs to know of the host. */
+/** The host's QEMU and its I/O features, as needed to start a machine. */
 export interface Support {
   readonly offer: NodeMachines & Emulator;
   readonly ioUring: boolean;
@@ -43,10 +43,10 @@ export class MachineSupport {
   readonly #clock: Clock;
   #emulator: { readonly at: number; readonly found: Emulator & { ioUring: boolean } } | undefined;
   #installed: { readonly at: number; readonly offer: NodeMachines } | undefined;
-  /** The inputs of the last QEMU probe. It is repeated when they change. */
+  /** The QEMU binaries, accelerator and io_uring setting at the last probe of QEMU. A change triggers a new probe. */
   #askedWith: string | undefined;
   #offer: NodeMachines | undefined;
-  /** The revision of the swtpm that has passed its trial. */
+  /** Identifies the installed swtpm binary that last passed a test start, so that only a new one is tested. */
   #triedTpm: string | undefined;
 
   constructor(options: SupportOptions) {
@@ -99,7 +99,7 @@ export class MachineSupport {
     return revision === this.#triedTpm;
   }
 
-  /** @throws QuorateError ToolMissing */
+  /** Returns the host's QEMU features for a start. @throws QuorateError ToolMissing without QEMU or a needed swtpm */
   async require(guest: string, { tpm }: MachineSpec): Promise<Support> {
     // /dev/kvm may have appeared since the last probe.
     if (this.#emulator?.found.accelerator === "TCG" && (await this.#accelerators()).includes("KVM"))
@@ -138,7 +138,7 @@ export class MachineSupport {
       (uefi) =>
         uefi.secureBoot === (secureBoot === "Enabled") && uefi.variablesBytes === (bytes ?? uefi.variablesBytes),
     );
-    // SMM protects the variables from the guest, which only Secure Boot needs.
+    // Prefer firmware that uses SMM only with Secure Boot, which needs it to protect UEFI variables from the guest.
     const uefi = fitting.find(({ needsSmm, secureBoot }) => needsSmm === secureBoot) ?? fitting[0];
     if (uefi !== undefined) return uefi;
     const kind = secureBoot === "Enabled" ? "UEFI firmware with Secure Boot keys" : "UEFI firmware";

@@ -46,7 +46,7 @@ export async function requireBridge(host: Host, { name, bridge, vlan }: Tap): Pr
   return Number(await attribute(host, bridge, "mtu"));
 }
 
-/** Makes the taps, for this user only, and adds each to its bridge. Leftovers of an earlier run are removed first. */
+/** Creates taps that only `user` may open, replacing leftover ones, and adds each to its bridge. */
 export async function plug(host: Host, taps: readonly Tap[], user: number): Promise<void> {
   await unplug(host, taps);
   for (const tap of taps) {

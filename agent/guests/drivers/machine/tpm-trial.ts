@@ -8,7 +8,7 @@ import { PATHS } from "../../../runtime/index.ts";
  * until it is extended.
  */
 export async function canRunTpm(host: Host): Promise<boolean> {
-  // The folder is unique, because the agent and `check` may run this concurrently.
+  // The folder is unique, because the agent and its `check` command may test swtpm at the same time.
   const folder = `${PATHS.guests}/tpm-trial-${randomUUID()}`;
   await host.folders.make(PATHS.guests, 0o755);
   await host.folders.make(folder, 0o700);

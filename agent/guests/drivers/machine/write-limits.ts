@@ -11,7 +11,7 @@ const GROUP = "quorate-writes";
 const FIRST_WRITE_MS = 250;
 const POLL_MS = 20;
 
-/** Applies each volume's I/O limits. Skips disks while `limitWrites` throttles them. */
+/** Applies each volume's I/O limits, except while a migration or snapshot throttles the disks (`limitWrites`). */
 export async function limitVolumes(qmp: Qmp, volumes: readonly VolumeDefinition[]): Promise<void> {
   const blocks = (await qmp("query-block")) as { qdev?: string; inserted?: Record<string, unknown> }[];
   for (const { qdev: id = "", inserted } of blocks) {

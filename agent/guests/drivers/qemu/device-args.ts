@@ -1,4 +1,4 @@
-/** QEMU's arguments for the devices of a machine, each at the address that its hardware record gives. Pure. */
+/** QEMU's arguments for the devices of a machine, each at its address from `Guest.status.hardware`. Pure. */
 import type { GuestDevice, GuestHardware, MachineAccelerator } from "../../../../crds/index.ts";
 import type { Disk, Media } from "../driver.ts";
 import type { Tap } from "../machine/index.ts";
@@ -14,7 +14,7 @@ export interface Backends {
   readonly media: Media;
   readonly taps: readonly (Tap & { readonly mtu: number })[];
   readonly ioUring: boolean;
-  /** See `mayUseIoThreads`. */
+  /** Whether disks may use I/O threads, which lose interrupts in some QEMU versions. See `mayUseIoThreads`. */
   readonly ioThreads: boolean;
   readonly vhostNet: boolean;
 }
@@ -25,7 +25,7 @@ const BRIDGE = { driver: "pci-bridge", id: "bridge", chassis_nr: 1, shpc: false,
 /** Address space reserved for hot-plug. Otherwise the firmware sizes the bridge for the devices present at boot. */
 const FOR_NEW_CARDS = { "io-reserve": 4096, "mem-reserve": 2 ** 25, "pref64-reserve": 2 ** 25 };
 
-/** Devices that need nothing of the host, and controllers. */
+/** QEMU's `-device` settings for controllers, and for devices that have no disk or tap on the host. */
 const CARDS: Readonly<Record<string, object>> = {
   // Boot loaders with a graphical terminal hang without a VGA device.
   screen: { driver: "VGA" },
@@ -42,12 +42,13 @@ export function deviceArguments(guest: Machine, backends: Backends): string[] {
   const { devices } = backends.hardware;
   const has = (name: string) => devices.some((each) => each.name === name);
   const boots = bootOrder(guest);
-  // An earlier release ignores hotPlug, and the target of a migration must have the devices of its source.
+  // Reserve no hot-plug space for a machine that migrates in from a release without hot-plug (no `followsSpec`): its
+  // devices must match the source's.
   const reserve = guest.followsSpec && guest.spec.hotPlug === "Enabled" && FOR_NEW_CARDS;
   return [
     ...["-object", "iothread,id=io"],
     ...(reserve || devices.some(({ bus }) => bus === "PCIBridge") ? json("-device", { ...BRIDGE, ...reserve }) : []),
-    // The record has controllers before their disks.
+    // `devices` lists controllers before their disks, as QEMU requires.
     ...devices.flatMap((device) => {
       const { before = [], settings } = describe(guest, device, backends);
       const index = boots.indexOf(device.name) + 1;
@@ -74,7 +75,7 @@ export function imageNode(name: string, filename: string): Record<string, unknow
   return { driver: "raw", "node-name": name, "read-only": true, file: { driver: "file", filename, "read-only": true } };
 }
 
-/** A network card, and whether its tap uses vhost-net. */
+/** QEMU's device settings for a network card, and whether its tap uses vhost-net. */
 export function cardOf(
   guest: Machine,
   tap: Backends["taps"][number],
@@ -90,7 +91,7 @@ export function cardOf(
 
 type DiskBackends = Pick<Backends, "accelerator" | "hardware" | "ioUring" | "ioThreads">;
 
-/** The block node of a volume, and its device. */
+/** QEMU's `-blockdev` options (`node`) and `-device` options (`settings`) for a volume. */
 export function diskOf(
   device: GuestDevice,
   disk: Disk,
@@ -139,8 +140,8 @@ function diskModel({ bus }: GuestDevice, backends: DiskBackends): object {
 }
 
 /**
- * Under emulation, QEMU 7.2 can deadlock at boot with five or more virtio disks on an I/O thread, so these are served
- * by the main loop. The guest does not see the difference, and the migration stream does not have it.
+ * A virtio disk's I/O thread option. It is omitted for five or more disks under emulation, where QEMU 7.2 can deadlock
+ * at boot. The choice affects neither the guest's hardware nor live migration.
  */
 function ioThread({ accelerator, hardware, ioThreads }: DiskBackends): object {
   const disks = hardware.devices.filter(({ name, bus }) => name.startsWith("volume/") && bus.startsWith("PCI"));
@@ -150,7 +151,7 @@ function ioThread({ accelerator, hardware, ioThreads }: DiskBackends): object {
 export function addressOf({ bus, slot }: GuestDevice): object {
   if (bus === "SCSI") return { bus: "scsi.0", "scsi-id": slot, lun: 0 };
   if (bus === "SATA") return { bus: `sata-${Math.floor(slot / SATA_PORTS)}.${slot % SATA_PORTS}` };
-  // The chipset's own SATA controller.
+  // CD drives use the q35 chipset's built-in SATA controller, whose buses QEMU calls ide.N.
   if (bus === "CD") return { bus: `ide.${slot}` };
   return { bus: bus === "PCI" ? "pcie.0" : BRIDGE.id, addr: slot.toString(16) };
 }

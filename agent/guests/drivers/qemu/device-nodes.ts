@@ -5,8 +5,8 @@ import { userOf } from "../machine/index.ts";
 const TIMEOUT_MS = 15_000;
 
 /**
- * Makes a second node of a device, which can be given to the machine's user. The host's own node cannot: udev resets
- * its owner, and the number of a block device may be another guest's volume later.
+ * Creates a private device file for the machine's user. Changing the owner of the host's own file is unsafe: udev
+ * resets it, and the device number may later belong to another guest's volume.
  * @returns its path
  */
 export async function makeDeviceNode(

@@ -38,7 +38,7 @@ interface Parts {
   readonly support: MachineSupport;
   readonly monitors: Monitors;
   readonly isStopped: (key: GuestKey) => Promise<boolean>;
-  /** See `SnapshotHolds.afterHolds`. */
+  /** Runs `work` while no snapshot has the machine paused or frozen. */
   readonly afterHolds: (key: GuestKey, work: () => Promise<void>) => Promise<void>;
 }
 
@@ -56,7 +56,7 @@ export class DiskSwitches implements DiskSwitcher {
   async open(key: GuestKey, id: string): Promise<DiskMirrors> {
     const nodes = await this.nodes(key);
     const qmp = await this.#connect(key);
-    // Synchronous replication needs this same monitor socket to join, so no session can begin after the check.
+    // Synchronous replication cannot begin after this check, because it needs the QMP socket that `qmp` occupies.
     await requireFreeOfSync(this.#parts.host, key).catch((error: unknown) => {
       qmp[Symbol.dispose]();
       throw error;
@@ -68,7 +68,7 @@ export class DiskSwitches implements DiskSwitcher {
     if (await this.#parts.isStopped(key)) return false;
     using qmp = await this.#connect(key);
     await dropMirrors(qmp, AbortSignal.timeout(CLEAN_UP_MS));
-    // Without the mirrors, a new protocol node exists only if a disk uses it.
+    // With the copy jobs removed, the new file's block node still exists only if the machine has switched to it.
     const nodes = await qmp.run<{ "node-name": string }[]>("query-named-block-nodes", { flat: true });
     return nodes.some((node) => node["node-name"] === fileName(id, 0));
   }
@@ -132,8 +132,7 @@ class Mirrors implements DiskMirrors {
     for (const [i, disk] of disks.entries()) {
       const { node, size } = this.#node(disk.volume);
       const opened = { ...disk, direct: disk.direct && node !== UEFI_VARIABLES_NODE };
-      // A node that is defined inside another lives only as long as it has a parent, so no file stays open after a
-      // later move.
+      // Define the file's block node inline, so that QEMU closes the file by itself once the disk moves on again.
       const link = (path: string) => {
         const file = { ...fileNode({ ...opened, path }, ioUring), "node-name": fileName(this.#id, i) };
         return { ...diskNode(linkOf(node), file), size };

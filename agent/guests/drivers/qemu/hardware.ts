@@ -24,7 +24,7 @@ const CPU_FAMILIES = [
 
 type Address = Pick<GuestDevice, "bus" | "slot">;
 
-/** Devices of one kind take addresses from one list, in its order. */
+/** The bus addresses available to each kind of device, in the order in which they are assigned. */
 const ADDRESSES = {
   PCI: [...slots("PCI", 1, 30), ...slots("PCIBridge", 1, 31)],
   SCSI: slots("SCSI", 0, 15),
@@ -38,9 +38,9 @@ interface Wanted {
 }
 
 export interface HardwareFacts {
-  /** What this host offers. */
+  /** The machine types, CPU models and other features that this host supports. */
   readonly own: NodeMachines;
-  /** What the other nodes offer. Undefined for one that does not report it. */
+  /** The machine types and CPU models of each other node. Undefined for one that does not report them. */
   readonly others: readonly (NodeMachines | undefined)[];
   /** The size of the UEFI variable store that the machine gets on this host. */
   readonly uefiVariablesBytes?: number | undefined;
@@ -52,7 +52,7 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
   const { hardware: before, machineType, cpuModel } = guest.spec;
   const uuid = guest.spec.uuid?.toLowerCase() ?? (before === undefined ? facts.newUuid() : before.uuid);
   const uefiVariablesBytes = facts.uefiVariablesBytes ?? before?.uefiVariablesBytes;
-  // A machine that any node could run must not get a type that one of them may lack.
+  // Pin an unversioned machine type only once every node reports its types, or one might be unable to run the guest.
   const canChoose = before?.machineType === ANY_Q35 && !facts.others.includes(undefined);
   const recordedType = canChoose ? undefined : before?.machineType;
   const model = cpuModel ?? before?.cpuModel ?? shared(facts, (node) => cpuModelsOf(node, facts.own)) ?? "host";
@@ -76,7 +76,7 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
  */
 export function legacyHardware(guest: Guest): GuestHardware | undefined {
   const { machine, source, volumes = [] } = guest.spec;
-  // A clone has disks before its first start.
+  // Existing disks show that the machine has run, unless they were cloned or restored from `spec.source`.
   const hasRun = guest.status?.startTime !== undefined || (hadDisks(guest) && source === undefined);
   if (machine === undefined || !hasRun) return undefined;
   const fresh = newVolumes(guest);
@@ -113,7 +113,7 @@ function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevi
     ({ volume, bus = "VirtIO" }): Wanted => ({ name: `volume/${volume}`, kind: bus === "VirtIO" ? "PCI" : bus }),
   );
   const cds = cdDrives.map(({ name }): Wanted => ({ name: `cd/${name}`, kind: "CD" }));
-  // The BIOS has memory for only the first twelve SATA disks.
+  // Put boot disks first, because the BIOS can boot from only the first twelve SATA disks.
   const boots = bootVolumes(guest).map(({ volume }) => `volume/${volume}`);
   const rank = ({ name, kind }: Wanted) => Number(kind === "SATA" && !boots.includes(name));
   const behindControllers = disks.filter(({ kind }) => kind !== "PCI").sort((a, b) => rank(a) - rank(b));
@@ -158,7 +158,7 @@ function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[]
     const known = before.find((old) => old.name === name && old.bus.startsWith("PCI") && isFree(old, cards));
     const taken = [...before, ...cards];
     const free = slots("PCIBridge", 1, 31).filter((each) => isFree(each, taken));
-    // Linux numbers disks in the order of their addresses.
+    // Put a new disk after the existing ones: Linux names disks in address order, and would rename them.
     const others = taken.filter((each) => each.bus === "PCIBridge" && isVolume(each.name) && isVolume(name));
     const address = known ?? free.find(({ slot }) => others.every((other) => other.slot < slot)) ?? free[0];
     if (address?.bus === "PCIBridge") cards.push({ name, bus: address.bus, slot: address.slot });
@@ -167,8 +167,8 @@ function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[]
 }
 
 /**
- * Keeps known devices at their addresses, and puts new ones after them if possible, ignoring `fixed` addresses. Linux
- * numbers disks in the order of their addresses.
+ * Assigns bus addresses. Known devices keep theirs. New ones avoid the `fixed` addresses, and go last if possible,
+ * because Linux names disks in address order.
  */
 function place(
   wanted: readonly Wanted[],
@@ -201,14 +201,14 @@ function slots(bus: Address["bus"], first: number, last: number): Address[] {
   return Array.from({ length: last - first + 1 }, (_, i) => ({ bus, slot: first + i }));
 }
 
-/** The first of this host's choices that all nodes share, or else its own first. */
+/** This host's best machine type or CPU model (listed by `of`) that all nodes support, or else simply its best. */
 function shared({ own, others }: HardwareFacts, of: (node: NodeMachines) => string[] | undefined): string | undefined {
   const offers = others.map((node) => node && of(node)).filter((offer) => offer !== undefined && offer.length > 0);
   const choices = of(own) ?? [];
   return choices.find((choice) => offers.every((offer) => offer?.includes(choice))) ?? choices[0];
 }
 
-/** The mitigation flags that all KVM nodes report; an older agent would ignore them. Model `host` needs none. */
+/** The CPU flags against speculative execution attacks that every KVM node reports. Model `host` needs none. */
 function sharedFlags(model: string, { own, others }: HardwareFacts): string[] {
   const withKvm = others.filter((node) => node === undefined || node.accelerator === "KVM");
   return model === "host" ? [] : mitigationsIn(own.cpuFlags, ...withKvm.map((node) => node?.cpuFlags));

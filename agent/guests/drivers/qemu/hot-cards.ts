@@ -1,6 +1,6 @@
 /**
- * Hot-plugs network cards. The machine's record lists a card from before QEMU adds it until after QEMU removes it, so
- * each step is repeatable.
+ * Hot-plugs network cards. The machine's saved definition lists a card from before QEMU adds it until after QEMU
+ * removes it, so an interrupted change can be repeated.
  */
 import type { GuestNetwork } from "../../../../crds/index.ts";
 import { classify } from "../../../../lib/errors.ts";
@@ -59,7 +59,7 @@ export async function moveCard(machine: Running, { name, bridge, vlan }: GuestNe
 /** Hot-adds a card, or completes an interrupted add. Rolls back on failure. @param order the spec's networks */
 export async function addCard(machine: Running, network: GuestNetwork, order: readonly GuestNetwork[]): Promise<void> {
   const { host, qmp, record } = machine;
-  // Only a boot gives the guest a static address.
+  // Leave out the static IP settings: they take effect only at a boot, and must remain a pending change.
   const { address: _address, gateway: _gateway, ...card } = network;
   const place = ({ name }: GuestNetwork) => order.findIndex((each) => each.name === name);
   const cards = record.spec.networks ?? [];
@@ -86,7 +86,7 @@ export async function addCard(machine: Running, network: GuestNetwork, order: re
     await qmp("netdev_add", { type: "tap", id: tap.device, ifname: tap.device, script: "no", downscript: "no", vhost });
     await qmp("device_add", { ...settings, id: idOf(device), ...addressOf(device) });
   } catch (error) {
-    // A command that timed out may still have taken effect.
+    // Roll back, except after a timeout: QEMU may still have added the card.
     if (classify(error).reason !== "NoAnswer") await dropCard(machine, card.name);
     throw error;
   }
@@ -96,12 +96,12 @@ export async function addCard(machine: Running, network: GuestNetwork, order: re
 export async function requestCardRemoval({ qmp, record }: Running, name: string): Promise<boolean> {
   const device = record.spec.hardware?.devices.find((each) => each.name === `network/${name}`);
   if (device?.bus !== "PCIBridge") return false;
-  // QEMU may refuse while an earlier request is open.
+  // QEMU may refuse `device_del` while the guest has not yet answered an earlier one.
   await unlessRefused(qmp("device_del", { id: idOf(device) }));
   return true;
 }
 
-/** Removes the netdev, tap and record of a card whose device QEMU does not have. */
+/** Cleans up after an unplugged network card: its netdev, its tap, and its entry in the saved definition. */
 export async function dropCard(machine: Running, name: string): Promise<void> {
   const { host, qmp, record } = machine;
   const tap = tapOf(record, name);
@@ -121,7 +121,7 @@ export async function unlessRefused(command: Promise<unknown>): Promise<void> {
   });
 }
 
-/** The record with these cards. Existing devices keep their addresses and taps. @throws InvalidDefinition */
+/** A running machine's definition with these network cards. Existing devices keep their addresses and taps. */
 function withCards(record: Machine, networks: GuestNetwork[]): Machine {
   const { networks: before = [] } = record.spec;
   const numbers = new Map(before.map(({ name }, i) => [name, record.tapNumbers?.[i] ?? i]));

@@ -1,6 +1,6 @@
 /**
- * Hot-plugs disks. The machine's record lists a volume from before QEMU opens it until after QEMU closes it, so each
- * step is repeatable.
+ * Hot-plugs disks. The machine's saved definition lists a volume from before QEMU opens it until after QEMU closes it,
+ * so an interrupted change can be repeated.
  */
 import type { GuestDevice } from "../../../../crds/index.ts";
 import { classify } from "../../../../lib/errors.ts";
@@ -54,7 +54,7 @@ export async function attachDisk(machine: Running, guest: Machine, disk: Disk): 
     await machine.addNode(disk, (path) => describe(path).node);
     await qmp("device_add", { ...describe(disk.path).settings, id: idOf(device), ...addressOf(device) });
   } catch (error) {
-    // A command that timed out may still have taken effect.
+    // Roll back, except after a timeout: QEMU may still have added the disk.
     if (classify(error).reason !== "NoAnswer") await dropDisk(machine, device, disk.volume);
     throw error;
   }
@@ -66,12 +66,12 @@ export async function detachDisk(machine: Running, volume: string): Promise<bool
   const device = deviceOf(record, volume);
   if (device === undefined) return true;
   const isPresent = async () => (await presentDevices(qmp, "volume")).includes(volume);
-  // QEMU may refuse while an earlier request is open.
+  // QEMU may refuse `device_del` while the guest has not yet answered an earlier one.
   if (await isPresent()) await unlessRefused(qmp("device_del", { id: idOf(device) }));
   return !(await isPresent()) && (await dropDisk(machine, device, volume));
 }
 
-/** Removes a disk's block node and record. False while QEMU still holds the node, just after the device's removal. */
+/** Closes an unplugged disk in QEMU, and removes it from the saved definition. False while QEMU still uses it. */
 async function dropDisk(machine: Running, device: GuestDevice, volume: string): Promise<boolean> {
   const { qmp, record } = machine;
   await unlessRefused(qmp("blockdev-del", { "node-name": nodeName(device) }));
@@ -80,7 +80,7 @@ async function dropDisk(machine: Running, device: GuestDevice, volume: string): 
   return true;
 }
 
-/** Adds a volume to the record after its predecessors in the spec, but never first. @throws InvalidDefinition */
+/** Adds a volume to a running machine's definition in spec order, but never first, as the default boot disk. */
 function withVolume(record: Machine, guest: Machine, wanted: VolumeDefinition): Machine {
   if (deviceOf(record, wanted.volume) !== undefined) return record;
   const earlier = guest.volumes.slice(0, guest.volumes.indexOf(wanted)).map(({ volume }) => volume);

@@ -29,7 +29,7 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
     cards: tapsOf(started),
     fault: await replug(host, tapsOf(started)),
     blockNodes: () => presentNodes((name, args) => monitors.command(guest, name, args), { definition: started }),
-    // Without a reader in the guest, QEMU would queue the connections and their commands.
+    // If no guest agent has the channel open, QEMU would queue connections to it, and their commands.
     isAgentListening: async () => {
       type Channel = { filename: string; "frontend-open": boolean };
       const channels = (await monitors.command(guest, "query-chardev")) as Channel[];
@@ -38,7 +38,10 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
   };
 }
 
-/** Records the current spec for a machine that an earlier release started, omitting its networks if they differ. */
+/**
+ * Saves the current definition for a running machine whose start, by an earlier release, saved none. Omits the networks
+ * unless all their taps are on the specified bridges.
+ */
 async function recordOlder(host: Host, guest: Machine): Promise<Machine> {
   const joined = await Promise.all(tapsOf(guest).map((tap) => isJoined(host, tap)));
   const started = joined.every(Boolean) ? guest : { ...guest, spec: { ...guest.spec, networks: [] } };
@@ -46,7 +49,7 @@ async function recordOlder(host: Host, guest: Machine): Promise<Machine> {
   return started;
 }
 
-/** @throws QuorateError LiveUnavailable */
+/** Describes a running machine for the target of a live migration. @throws QuorateError LiveUnavailable */
 export async function describeRunning(qmp: MigrationMonitor, started: Machine | undefined): Promise<RunningMachine> {
   const restart = (why: string) =>
     new QuorateError("LiveUnavailable", `${why}; restart it once, then it migrates live`);

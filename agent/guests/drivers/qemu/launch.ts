@@ -47,7 +47,7 @@ export async function launchMachine(
   options: LaunchOptions,
   parts: LaunchParts,
 ): Promise<string | undefined> {
-  // Reset the tap numbers, which may come from a migration's source.
+  // Number the tap devices afresh. A migrating machine's definition has the numbers of its source host.
   const guest: Machine = {
     ...given,
     tapNumbers: undefined,
@@ -65,7 +65,7 @@ export async function launchMachine(
   const { properties } = await confinement.of({ writes, reads, nodes: as.nodes ?? new Map(), root });
   await writeStarted(host, { ...guest, spec: { ...guest.spec, hardware: setup.hardware } });
   await plug(host, setup.taps, as.user ?? 0);
-  // In a migration, swtpm opens its volume only when its state arrives.
+  // In an incoming migration, swtpm opens its device file only when the TPM state arrives, so the file must stay.
   const lateNode = setup.isIncoming && tpm?.device !== undefined ? tpm.path : undefined;
   if (tpm !== undefined)
     await tpms.start(guest, tpm.path, as.prefix, [
@@ -82,8 +82,8 @@ export async function launchMachine(
       description: `Quorate guest ${guestId(guest)}`,
       folder,
       log: "qemu.log",
-      // No ExecStartPre can consume the permit file: at a reload, systemd 252 drops a privileged one from a transient
-      // unit.
+      // The unit starts only while the `permit` file exists. The agent deletes it, not an ExecStartPre: at a reload,
+      // systemd 252 drops a privileged one from a transient unit.
       properties: [...properties, `ConditionPathExists=${permit}`],
       command: [...as.prefix, emulator, ...args],
     })
@@ -126,7 +126,7 @@ async function chooseSetup(
   return { emulator, setup: { ...backends, ...same, accelerator, translationBufferMiB, uefi } };
 }
 
-/** @throws QuorateError LiveUnavailable */
+/** Refuses an incoming migration (LiveUnavailable) if this host has another accelerator or a smaller bridge MTU. */
 function requireSame(guest: Machine, replica: Replica, accelerator: MachineAccelerator, taps: Setup["taps"]): void {
   const refuse = (why: string) =>
     new QuorateError("LiveUnavailable", `guest "${guest.name}" ${why}, or move it with a restart`);

@@ -51,11 +51,11 @@ interface Outcome {
   readonly failed?: { readonly spec: string; readonly until: number; readonly fault: GuestFault } | undefined;
 }
 
-/** Applies changes of limits, cards, disks and CDs to running machines, and keeps their records up to date. */
+/** Applies changes of limits, network cards, disks and CDs to running machines, and saves what each then has. */
 export class LiveChanges implements HotPlug<MachineSpec> {
   readonly #parts: LiveChangesParts;
   readonly #limits: HostLimits;
-  /** Each machine's last outcome, which is reported again while a snapshot or migration blocks changes. */
+  /** The result of each machine's last live change, reported again while a snapshot or migration blocks changes. */
   readonly #outcomes = new Map<string, Outcome>();
 
   constructor(parts: LiveChangesParts) {
@@ -234,7 +234,7 @@ async function changeCd(machine: Running, { name, image }: GuestCDDrive, path: s
   await unlessRefused(qmp("blockdev-del", { "node-name": PROBE_NODE }));
   await qmp("blockdev-add", imageNode(PROBE_NODE, path));
   await qmp("blockdev-del", { "node-name": PROBE_NODE });
-  // After an interruption, the record matches no spec, so the change is repeated.
+  // Save an empty image name first. It matches no spec, so an interrupted CD change is repeated.
   await save("");
   await qmp("blockdev-open-tray", { id, force: true });
   await qmp("blockdev-remove-medium", { id });

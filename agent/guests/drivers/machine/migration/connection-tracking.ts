@@ -12,8 +12,8 @@ const FOLDER = "/proc/sys/net/netfilter";
 const BRIEFLY = { timeoutMs: 15_000, exitCodes: [0, 1] };
 
 /**
- * Turns the window check off where bridged packets are tracked. A host that forbids this still receives machines, and
- * `trackingObstacles` reports it.
+ * Turns off conntrack's TCP window check, which would break the connections of a guest that migrates back to this host.
+ * A failure does not stop the migration; `trackingObstacles` reports it.
  */
 export async function acceptReturningConnections(host: Host): Promise<void> {
   if (await lacks(host, LIBERAL)) await host.run("tee", [`${FOLDER}/${LIBERAL}`], { ...BRIEFLY, input: "1" });

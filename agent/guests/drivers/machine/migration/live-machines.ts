@@ -34,9 +34,7 @@ export interface LocalVolumes {
   readonly whole: readonly VolumeRef[];
 }
 
-/**
- * QEMU's part of live migrations, at both ends. It does not know whether a machine may run: its caller decides that.
- */
+/** Drives QEMU at both ends of a live migration. The caller decides on which host the machine may run. */
 export class LiveMachines {
   readonly #parts: LiveMachinesParts;
   readonly #sending = new Set<string>();
@@ -50,7 +48,7 @@ export class LiveMachines {
     return this.#sending.has(guestId(key));
   }
 
-  /** @throws QuorateError LiveUnavailable */
+  /** Describes a running machine for the target of a live migration. @throws QuorateError LiveUnavailable */
   async describe(key: GuestKey): Promise<RunningMachine> {
     const { holds } = this.#parts;
     using qmp = await this.#connect(key);
@@ -85,12 +83,12 @@ export class LiveMachines {
     }
   }
 
-  /** Undoes `begin`. Waits for snapshots in progress, because it would release the writes that they block. */
+  /** Stops tracking disk writes for a migration. Waits for running snapshots, or it would unblock writes under them. */
   stopTracking(key: GuestKey): Promise<void> {
     return this.#parts.holds.afterHolds(key, () => this.abort(key));
   }
 
-  /** See `SnapshotHolds.holdWrites`. */
+  /** Blocks the machine's disk writes for snapshots, without pausing it, until the returned function is called. */
   holdWrites(key: GuestKey): Promise<ReleaseHold> {
     return this.#parts.holds.holdWrites(key);
   }
@@ -100,7 +98,7 @@ export class LiveMachines {
     await this.#parts.holds.afterHolds(key, () => markMigration(this.#parts.host, key, "Source"));
   }
 
-  /** Cancels the migration and resumes the machine. Dispose of its `MigrationSource` first. Never after a handover. */
+  /** Cancels a migration and resumes the source. Close its `MigrationSource` first. Never once the target may run. */
   async abort(key: GuestKey): Promise<void> {
     const { host } = this.#parts;
     this.#sending.delete(guestId(key));
@@ -113,7 +111,7 @@ export class LiveMachines {
     await markMigration(host, key);
   }
 
-  /** Kills the source's machine after the handover, then calls `then`. Does nothing if it was restarted since. */
+  /** Kills the source's QEMU after a successful migration, then calls `then`. Spares a machine restarted since. */
   async finish(key: GuestKey, then: () => Promise<void>): Promise<void> {
     const { host, stop } = this.#parts;
     this.#sending.delete(guestId(key));
@@ -144,7 +142,7 @@ export class LiveMachines {
     const { host } = this.#parts;
     if (target === undefined && ((await migrationEnd(host, key)) !== "Target" || (await this.#isStopped(key)))) return;
     using qmp = target?.qmp ?? (await this.#connect(key));
-    // A machine that has panicked meanwhile is left to `Faults`.
+    // Do not resume a machine that has panicked meanwhile. The regular fault handling resets or kills it.
     if (["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
     await Promise.all([qmp.announce(), markMigration(host, key)]);
   }

@@ -1,7 +1,7 @@
 /**
- * Tracks writes with paused ("held") QEMU mirror jobs. A job onto a placeholder is paused before the snapshot, and its
- * bitmap records the guest's writes. Once the target has the snapshot, NBD replaces the placeholder, and the job sends
- * only the dirty blocks. Unlike a backup job, it never makes the guest wait for the network.
+ * Copies a running machine's disks with QEMU mirror jobs. A job to a null device is paused ("held") before a storage
+ * snapshot, so its bitmap collects all later writes. Once the target has the snapshot, NBD replaces the null device,
+ * and the job sends only those blocks. Unlike a backup job, it never makes the guest wait for the network.
  */
 
 import { QuorateError } from "../../../../../lib/errors.ts";
@@ -12,7 +12,7 @@ import type { DiskNode } from "./running.ts";
 /** The dirty bitmap's block size, costing 32 MiB per TiB. With 64 KiB, scattered writes cost ten times as much. */
 const GRANULARITY = 4096;
 const PREFIX = "move-";
-/** The roles of a mirror's block nodes, in the order in which they can be deleted. */
+/** Name parts of the helper block nodes of a QEMU mirror job, in the order in which they can be deleted. */
 const NODES = ["out", "link", "null", "old"] as const;
 
 interface Job {
@@ -59,7 +59,7 @@ async function startMirror(qmp: MigrationMonitor, node: string, to: string, sync
     sync,
     granularity: GRANULARITY,
     "auto-dismiss": false,
-    // QEMU 7.2 aborts, with the guest, if a job ends by itself just when the machine is being paused.
+    // Pause the job on an error: QEMU 7.2 crashes if a job ends by itself just when the machine is being paused.
     "on-target-error": "stop",
   });
 }
@@ -69,8 +69,8 @@ export async function allAre(qmp: MigrationMonitor, status: "ready" | "standby")
 }
 
 /**
- * @param socket a socket in the machine's folder that is relayed to the target's NBD server
- * @param isHeld whether the disk has a paused mirror job. If not, the whole disk is sent
+ * Starts copying the disk `node` to the migration target's NBD server, which `socket` leads to.
+ * @param isHeld whether a paused mirror job has tracked the disk's writes. If not, the whole disk is sent
  */
 export async function connectMirror(
   qmp: MigrationMonitor,
@@ -126,9 +126,7 @@ export async function progressOf(qmp: MigrationMonitor, disks: readonly DiskNode
   });
 }
 
-/**
- * Resolves when the mirrors have written everything, and leaves them running. Only a paused job has no write in flight.
- */
+/** Waits until the QEMU mirror jobs have copied everything. Pauses them briefly, to rule out writes in flight. */
 export async function drainMirrors(
   qmp: MigrationMonitor,
   disks: readonly DiskNode[],
@@ -162,7 +160,7 @@ export async function finishMirrors(
 ): Promise<void> {
   if (disks.length === 0) return;
   await soundJobs(qmp);
-  // Without `force`, this completes a ready mirror. `job-cancel` would drop the rest.
+  // Without `force`, `block-job-cancel` completes a ready mirror job. `job-cancel` would drop its unsent blocks.
   await Promise.all(disks.map(({ node }) => qmp.run("block-job-cancel", { device: named("job", node) })));
   await qmp.until(async () => {
     const [jobs] = await Promise.all([ownJobs(qmp), requireWritten(qmp)]);
@@ -184,7 +182,7 @@ export async function retainFiles(qmp: MigrationMonitor, disks: readonly DiskNod
 
 /** Removes all mirror jobs and nodes. Close their sockets first: a job blocked on the target cannot be cancelled. */
 export async function dropMirrors(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
-  // A job may end by itself meanwhile.
+  // Ignore a failed cancel: the job may have ended by itself meanwhile.
   for (const { id } of await ownJobs(qmp))
     await qmp.run("block-job-cancel", { device: id, force: true }).catch(() => {});
   await qmp.until(async () => (await ownJobs(qmp)).every(({ status }) => status === "concluded"), signal);

@@ -62,8 +62,8 @@ export function diskNodes(machine: RunningMachine, volumes: readonly VolumeId[])
 }
 
 /**
- * The node name of each device, including the UEFI variables. The memory stream has them too, but the target stores
- * them only when it resumes, and it may have to boot instead.
+ * The QEMU block node of each device. The UEFI variables count as a disk although the migration stream has them too:
+ * the target saves those only when it resumes, so they would be lost if it had to boot the guest instead.
  */
 function blockNodes({ definition: { spec }, nodes }: WithNodes): { name: string; node: string }[] {
   if (nodes !== undefined) return Object.entries(nodes).map(([name, node]) => ({ name, node }));

@@ -16,13 +16,13 @@ import {
   updateConvergence,
 } from "./steering.ts";
 
-/** The relay enforces the bandwidth limit instead of QEMU, which ignores limits for a ready mirror. */
+/** QEMU's `max-bandwidth`. The agent enforces the real limit, because QEMU ignores limits for a ready mirror job. */
 const UNLIMITED = 2 ** 40;
 const CLEAN_UP_MS = 60_000;
 
 /** Forwards the source QEMU's streams to the target's QEMU. */
 export interface Relay {
-  /** Opens the stream `memory` or a disk node's. @returns a function that attaches the source QEMU's socket */
+  /** Opens a stream to the target: `memory`, or a disk's node name. The result attaches the source QEMU's socket. */
   open(stream: string): Promise<(socket: Socket) => void>;
   sentBytes(): number;
 }
@@ -59,8 +59,8 @@ export class MigrationSource implements Disposable {
 
   /** Resolves when the machine is paused, and has sent all disks and memory. */
   async copy(options: CopyOptions): Promise<void> {
-    // If the target stops responding, QEMU can block with the guest halted, before it emits STOP. Only closing the
-    // sockets unblocks it.
+    // Time out QMP commands: an unresponsive target can block QEMU with the guest halted and no STOP event. Only
+    // closing the migration's sockets then unblocks it.
     this.#qmp.timeoutMs = options.longestPauseMs;
     try {
       await this.#copy(options);
@@ -100,7 +100,7 @@ export class MigrationSource implements Disposable {
     await qmp.until(async () => {
       const { status, ram } = await this.#migration();
       if (status === "pre-switchover") return true;
-      // Further queries would add to the downtime.
+      // The guest is paused for the switchover, so further QMP queries would add to its downtime.
       if (isPaused) return false;
       const before = limit;
       limit = memoryDowntimeMs(downtimeMs, ram?.["dirty-sync-count"] ?? 0);
@@ -140,7 +140,7 @@ export class MigrationSource implements Disposable {
         "NotConverging",
         `for ${DIVERGES_MS / 1000} s the guest changed its data faster than they were sent; allow more bandwidth or downtime`,
       );
-    // A replication job's snapshots remove the write limit, so it may need to be set again.
+    // Taking replication snapshots resets QEMU's write throttle, so the migration may need to set it again.
     const isLifted = course.writeLimit > 0 && !(await areWritesLimited(this.#qmp.run));
     if (course.writeLimit !== before.writeLimit || isLifted) await limitWrites(this.#qmp.run, course.writeLimit);
     options.onProgress(phase, diskBytesLeft + memoryBytesLeft);
@@ -174,7 +174,7 @@ export async function undoMigration(qmp: MigrationMonitor, resumes: boolean): Pr
   }, signal);
   if (resumes) {
     if ((await qmp.runState()) === "postmigrate") await qmp.run("cont");
-    // The target's QEMU may have announced the guest already.
+    // Announce the guest's MAC addresses again, since the target's QEMU may have drawn its traffic already.
     await qmp.announce();
   }
   await limitWrites(qmp.run, 0);

@@ -4,7 +4,7 @@
 export const STALL_MS = 30_000;
 /** A migration does not converge if its backlog does not shrink for this long, despite throttling. */
 export const DIVERGES_MS = 300_000;
-/** The disks have this long to catch up, before the guest's writes are limited further. */
+/** How long a migration waits for the unsent disk data to shrink, before it throttles the guest's writes further. */
 const CATCH_UP_MS = 2_000;
 const RATE_WINDOW_MS = 1_000;
 const QUICK_PASSES = 3;
@@ -21,16 +21,16 @@ export interface Sample {
 
 export interface Convergence {
   readonly bytesPerSecond: number;
-  /** Whether the disk backlog can be sent within its share of the downtime. */
+  /** Whether so little disk data is unsent that it can be copied during the guest's final pause. */
   readonly disksAreClose: boolean;
   /** The limit on the guest's disk writes in bytes per second, or 0 for none. */
   readonly writeLimit: number;
   readonly failure?: "Stalled" | "NotConverging" | undefined;
   readonly rateFrom: Sample;
   readonly lastMoved: Sample;
-  /** The sample with the smallest backlog. */
+  /** The progress sample with the fewest bytes left to send. */
   readonly best: Sample;
-  /** The last sample at which the disk backlog was small enough, or throttling was considered. */
+  /** The progress sample from which the next decision to throttle the guest measures how the unsent data shrank. */
   readonly behindFrom: Sample;
 }
 
@@ -39,7 +39,7 @@ export function firstCourse(sample: Sample): Convergence {
   return { bytesPerSecond: 0, disksAreClose: false, writeLimit: 0, ...since };
 }
 
-/** @param diskDowntimeMs the share of the downtime for sending the disk backlog */
+/** Updates a migration's rate and write throttle. @param diskDowntimeMs the pause allowed for the last disk data */
 export function updateConvergence(before: Convergence, now: Sample, diskDowntimeMs: number): Convergence {
   const left = (sample: Sample) => sample.diskBytesLeft + sample.memoryBytesLeft;
   const rateSince = ({ atMs, sentBytes }: Sample) =>
@@ -48,7 +48,7 @@ export function updateConvergence(before: Convergence, now: Sample, diskDowntime
   const bytesPerSecond = isWindowFull ? rateSince(before.rateFrom) : before.bytesPerSecond;
   const disksAreClose = now.diskBytesLeft <= Math.max(LITTLE_BYTES, (bytesPerSecond * diskDowntimeMs) / 1000);
   const isDue = !disksAreClose && now.atMs - before.behindFrom.atMs >= CATCH_UP_MS;
-  // A backlog that shrinks by less than a quarter of what is sent would take too long.
+  // Throttle the guest if the unsent disk data shrank by less than a quarter of the bytes sent meanwhile.
   const gained = before.behindFrom.diskBytesLeft - now.diskBytesLeft;
   const isOutrun = isDue && gained < (now.sentBytes - before.behindFrom.sentBytes) / 4;
   const lower = Math.max(LOWEST_WRITE_LIMIT, (before.writeLimit || rateSince(before.behindFrom)) / 2);
@@ -68,8 +68,8 @@ export function updateConvergence(before: Convergence, now: Sample, diskDowntime
 }
 
 /**
- * QEMU's `downtime-limit` for the memory. QEMU uses all it is given, so the first passes get little. Half of the
- * downtime is reserved for the disks and the handover.
+ * QEMU's `downtime-limit` after `passes` over the memory. QEMU uses all it is given, so the first passes get a tenth of
+ * the allowed downtime. Later ones get half: the rest is for the disks and for resuming on the target.
  */
 export function memoryDowntimeMs(downtimeMs: number, passes: number): number {
   return Math.ceil(passes <= QUICK_PASSES ? downtimeMs / 10 : downtimeMs / 2);

@@ -22,7 +22,7 @@ export class MigrationTarget implements Disposable {
     this.#machine = machine;
   }
 
-  /** @param local the volumes that are not shared */
+  /** Makes QEMU accept the incoming memory, and NBD writes to the `local` volumes, which are not on shared storage. */
   async listen(local: readonly VolumeId[]): Promise<void> {
     const { qmp } = this;
     const sizes = sizesOf(await presentNodes(qmp.run, this.#machine));
@@ -38,12 +38,12 @@ export class MigrationTarget implements Disposable {
       await qmp.run("nbd-server-start", { addr: { type: "unix", data: { path: qmp.pathOf(NBD_SOCKET) } } });
     for (const { node } of disks)
       await qmp.run("block-export-add", { type: "nbd", id: node, "node-name": node, writable: true });
-    // The locks of shared disks are taken only at `cont`. Until then the source can take them back.
+    // Lock shared disks only when the guest resumes here, so that the source can still abort and take them back.
     await qmp.enable("events", "late-block-activate");
     await qmp.run("migrate-incoming", { uri: `unix:${qmp.pathOf(MEMORY_SOCKET)}` });
   }
 
-  /** @param stream see `Relay.open` */
+  /** Connects to the receiving QEMU. @param stream `memory`, or a disk's block node name for the NBD server */
   async connect(stream: string): Promise<Socket> {
     const folder = this.#host.path(this.qmp.folder);
     const socket = await connectNoFollow(folder, stream === "memory" ? MEMORY_SOCKET : NBD_SOCKET);

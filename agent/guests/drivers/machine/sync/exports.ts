@@ -22,8 +22,8 @@ const ARGUMENTS = [
 type Parts = HelperParts & { readonly support: MachineSupport };
 
 /**
- * The NBD servers of a target. Each is a QEMU without a machine: unlike qemu-nbd, it takes its disks and its socket as
- * descriptors. So it can open neither, and no later process serves the same session.
+ * The NBD servers that receive synchronous replication. Each is a QEMU without a machine: unlike qemu-nbd, it is passed
+ * its disks and socket as descriptors. So it needs no right to open them, and cannot serve again after a restart.
  */
 export class SyncExports {
   readonly #parts: Parts;

@@ -8,7 +8,7 @@ import { diskNode, filesBelow } from "../block-nodes.ts";
 import type { MigrationMonitor } from "../migration/monitor.ts";
 import type { DiskNode } from "../migration/running.ts";
 
-/** The roles of the block nodes, in the order in which they can be deleted. */
+/** Name parts of the QEMU block nodes that synchronous replication adds, in the order in which they can be deleted. */
 const ROLES = ["root", "both", "here", "null", "link"] as const;
 
 const named = (role: (typeof ROLES)[number] | "job", node: string) => `sync-${role}-${node}`;
@@ -23,12 +23,12 @@ export function syncLinkOf(node: string): string {
   return named("link", node);
 }
 
-/** Sends each disk's writes to its NBD link too, and flushes the link. Requires equal content and a paused machine. */
+/** Makes QEMU write each disk to its remote copy too. Both must have equal content, and the machine be paused. */
 export async function insertQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   const files = await filesBelow(qmp);
   for (const { node } of disks) {
-    // A quorum shares its children with no writer, so `here` gets the file only when the disk releases it. It keeps the
-    // abilities of its first child: over a null node, zeros would free no space.
+    // QEMU's quorum driver cannot share the local file with the disk that still writes it, so its local child starts on
+    // the NBD client. A null node would not do: the quorum would inherit its inability to free space for zeros.
     await qmp.run("blockdev-add", here(node, syncLinkOf(node)));
     await qmp.run("blockdev-add", {
       driver: "quorum",
@@ -47,7 +47,7 @@ export async function hasQuorums(qmp: MigrationMonitor, disks: readonly DiskNode
   return disks.some(({ node }) => files.has(named("here", node)));
 }
 
-/** Removes the quorums and links, from any intermediate state. With `hasQuorums`, the machine must be paused. */
+/** Detaches the disks from their remote copies, from any partial state. Pause the machine first if `hasQuorums`. */
 export async function removeQuorums(
   qmp: MigrationMonitor,
   disks: readonly DiskNode[],
@@ -57,7 +57,8 @@ export async function removeQuorums(
   for (const { node, size } of disks.filter(({ node }) => files.get(node) === named("both", node))) {
     const standIn = named("null", node);
     if (!files.has(standIn)) await qmp.run("blockdev-add", { driver: "null-co", "node-name": standIn, size });
-    // A mirror begins at a root node, and replaces only what is below filters.
+    // Put a filter above the NBD client: the QEMU mirror job that replaces it must start at a root node, with only
+    // filters in between.
     const root = { driver: "copy-on-read", "node-name": named("root", node), file: syncLinkOf(node) };
     if (!files.has(root["node-name"])) await qmp.run("blockdev-add", root);
     await replaceLink(qmp, node, signal);
@@ -73,8 +74,9 @@ export async function removeQuorums(
 }
 
 /**
- * Replaces the NBD link with a null node, by a mirror job that copies nothing and stays concluded as a record. A reopen
- * would flush, which fails on a dead link. `x-blockdev-change` aborts QEMU 7.2 if the disk has an I/O thread.
+ * Replaces a disk's NBD client with a null node, by a mirror job that copies nothing. The finished job is kept, so a
+ * retry sees that this is done. `blockdev-reopen` would flush, which fails on a dead connection, and
+ * `x-blockdev-change` crashes QEMU 7.2 if the disk has an I/O thread.
  */
 async function replaceLink(qmp: MigrationMonitor, node: string, signal: AbortSignal): Promise<void> {
   const id = named("job", node);

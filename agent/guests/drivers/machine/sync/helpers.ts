@@ -19,7 +19,7 @@ export interface HelperParts {
   readonly confinement: HostConfinement;
 }
 
-/** Starts a unit in the guest's folder, as confined as a machine. It cannot be restarted. */
+/** Starts a socat relay or an NBD server in a systemd unit, sandboxed like a machine. It cannot be restarted. */
 export async function startHelper(
   { host, confinement }: HelperParts,
   key: GuestKey,
@@ -27,7 +27,7 @@ export async function startHelper(
 ): Promise<void> {
   const folder = runtimeFolder(key);
   const { properties } = await confinement.of({ writes: [folder], root: false });
-  // No log file: systemd would follow a link that a running machine has put there.
+  // The unit has no log file in the guest's folder: systemd would follow a symlink planted by a compromised QEMU.
   await new HostUnits(host).start({
     name: unit.name,
     description: `Synchronous replication of Quorate guest ${guestId(key)}`,
@@ -54,8 +54,8 @@ export function hasEnded(status: UnitStatus | undefined): boolean {
 }
 
 /**
- * Writes a session's key into the guest's folder, as its user. No QEMU gets the node's own key.
- * @returns the arguments of `object-add`, without the endpoint
+ * Writes a temporary TLS pre-shared key for NBD into the guest's folder, so that no QEMU needs the node's own key.
+ * @returns the arguments of QMP's `object-add` for these credentials, except `endpoint`
  */
 export async function writeKey(host: Host, key: GuestKey, user: number, secret: string) {
   const [command = "", ...args] = [...asUser(user), "dd", "status=none", `of=${runtimeFolder(key)}/keys.psk`];

@@ -1,6 +1,6 @@
 /**
- * The connections of a machine to its target. Each passes a relay that accepts once, because QEMU always reconnects.
- * Killing a relay fails the requests that wait for it, which `yank` does not. Relays see only TLS.
+ * The NBD connections from a machine to its synchronous copy. Each runs, encrypted, through a socat relay that accepts
+ * only once, to keep QEMU from reconnecting. Killing a relay fails pending requests, which QMP's `yank` does not.
  */
 import { isIPv6 } from "node:net";
 import { classify, QuorateError } from "../../../../../lib/errors.ts";
@@ -14,9 +14,9 @@ import { CREDENTIALS, type HelperParts, hasEnded, killHelpers, startHelper, TIME
 import type { SyncDisk, SyncMark } from "./marks.ts";
 
 const STALLED_AFTER_MS = 2_000;
-/** A target that accepts this many bytes while a probe is unanswered is busy flushing, not hung. */
+/** A replication target that accepts this many bytes while a health check is unanswered is flushing, not hung. */
 const PROGRESS_BYTES = 4 * 1024 * 1024;
-/** With TCP_USER_TIMEOUT, a cut link ends after 15 s. So the machine pauses before its guest resets the disk. */
+/** socat options. TCP_USER_TIMEOUT (6:18) ends a dead connection after 15 s, before the guest would reset its disk. */
 const TCP_OPTIONS = "nodelay,connect-timeout=2,keepalive,keepidle=5,keepintvl=2,setsockopt-int=6:18:15000";
 
 export interface LinkProblem {
@@ -36,7 +36,7 @@ export class Links {
   readonly #mark: SyncMark;
   readonly #endpoint: NbdEndpoint;
   readonly #probes: ReadonlyMap<SyncDisk, NbdProbe>;
-  /** Since when each probe is unanswered, and what its relay had carried by then. */
+  /** For each disk with an unanswered health check of its target: since when, and the bytes sent by then. */
   readonly #unanswered = new Map<SyncDisk, { readonly at: number; readonly bytes: number }>();
 
   constructor(parts: HelperParts, mark: SyncMark, endpoint: NbdEndpoint) {
@@ -46,7 +46,7 @@ export class Links {
     this.#probes = new Map(mark.disks.map((disk) => [disk, new NbdProbe(endpoint, disk.volume)]));
   }
 
-  /** Starts the relays. Probes the NBD exports first, because the machine blocks during its own handshake. */
+  /** Starts a socat relay to each disk's NBD server. Tests the servers first: a hung handshake would block QEMU. */
   async start(qmp: MigrationMonitor): Promise<void> {
     const [{ host }, mark, { address, port, key }] = [this.#parts, this.#mark, this.#endpoint];
     await mapSettled([...this.#probes], async ([{ volume, size }, probe]) => {
@@ -62,23 +62,23 @@ export class Links {
       startHelper(this.#parts, mark, {
         name: relayOf(mark, disk),
         user,
-        // At a host shutdown, the relay must stop after its machine.
+        // At a host shutdown, socat must keep forwarding writes until the machine has stopped.
         properties: [...network, `Before=${unitOf(mark)}`],
         command: ["socat", "-t0", "-b131072", `UNIX-LISTEN:${disk.node}.sock,unlink-early`, target],
       }),
     );
   }
 
-  /** Adds an NBD client node for each disk, connected to its relay. */
+  /** Connects QEMU to each disk's remote copy, by adding an NBD client on the socket of its socat relay. */
   async connect(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
-    // A mirror reads a discarded range of a zvol as data.
+    // Detect zeros to keep the copy sparse: a QEMU mirror job reads the discarded ranges of a zvol as data.
     const options = { discard: "unmap", "detect-zeroes": "unmap", "tls-creds": CREDENTIALS };
     for (const { node, volume } of this.#mark.disks) {
       const server = { type: "unix", path: `${node}.sock` };
       const link = { driver: "nbd", "node-name": syncLinkOf(node), server, export: volume };
       const isAdded = () =>
         qmp.run("blockdev-add", { ...link, ...options }).then(Boolean, (error: unknown) => {
-          // The relay does not listen yet.
+          // socat does not listen on its socket yet, so try again.
           if (classify(error).message.includes("Failed to connect")) return false;
           throw error;
         });
@@ -86,7 +86,7 @@ export class Links {
     }
   }
 
-  /** Evaluates the earlier probes, and sends new ones. Avoids QEMU, whose monitor may be blocked on the target. */
+  /** Checks whether a connection to the copy is broken or stalled. Avoids QMP, which a hung target may block. */
   async problem(): Promise<LinkProblem | undefined> {
     const [{ host, clock }, mark] = [this.#parts, this.#mark];
     const relays = await new HostUnits(host).statuses(mark.disks.map((disk) => relayOf(mark, disk)));
@@ -101,7 +101,7 @@ export class Links {
       if (since === undefined || now.bytes - since.bytes >= PROGRESS_BYTES) this.#unanswered.set(disk, now);
       else if (now.at - since.at >= STALLED_AFTER_MS)
         problem = { state: "Stalled", message: `the target does not answer for volume "${disk.volume}"` };
-      // Probes bypass the relay, so they prove nothing while it is stopped.
+      // Skip the health check while socat is stopped by a signal. It bypasses socat, and would hide the stall.
       if (/^State:\s+T/im.test(status)) continue;
       probe.check().then(
         () => this.#unanswered.delete(disk),
@@ -111,7 +111,7 @@ export class Links {
     return problem;
   }
 
-  /** Ends the probes. The relays continue. */
+  /** Closes the health check connections. Replication itself continues. */
   close(): void {
     for (const probe of this.#probes.values()) probe.close();
   }

@@ -1,4 +1,4 @@
-/** Which machines have a session of synchronous replication. */
+/** Files on the host that show which machines are attached to a synchronous copy, or paused while waiting for one. */
 
 import { QuorateError } from "../../../../../lib/errors.ts";
 import type { Host } from "../../../../host/index.ts";
@@ -15,12 +15,12 @@ export interface SyncDisk extends DiskNode {
 
 export interface SyncMark extends GuestKey {
   readonly id: string;
-  /** The pid of the machine's QEMU. The session does not apply to a later process. */
+  /** The pid of the QEMU that replicates synchronously. A restarted machine is not attached to the copy. */
   readonly pid: number;
   readonly disks: readonly SyncDisk[];
   readonly phase: "Joining" | "Joined" | "Leaving";
   readonly endpoint?: NbdEndpoint;
-  /** The session may have paused the machine, and must resume it. */
+  /** Attaching or detaching the synchronous copy may have paused the machine, which must then be resumed. */
   readonly resumes?: boolean;
 }
 
@@ -42,18 +42,18 @@ export function syncPauseFile(key: GuestKey): string {
   return `${PATHS.syncPauses}/${guestId(key)}.json`;
 }
 
-/** Whether the machine has a synchronous replication session, during which its disks must not be reconfigured. */
+/** Whether the machine is at least partly attached to a synchronous copy. Its disks must not be reconfigured then. */
 export async function hasSyncSession(host: Host, key: GuestKey): Promise<boolean> {
   return (await host.readFile(syncMarkFile(key))) !== undefined;
 }
 
-/** @throws QuorateError Locked */
+/** @throws QuorateError Locked while the machine is attached to a synchronous copy */
 export async function requireNoSyncSession(host: Host, key: GuestKey): Promise<void> {
   if (await hasSyncSession(host, key))
     throw new QuorateError("Locked", `guest "${key.name}" is still joined to its synchronous copy; try again`);
 }
 
-/** Refuses a move during a synchronous session or its pause: a move needs the disks, and may resume the machine. */
+/** Throws while synchronous replication uses the disks or pauses the machine, which a migration would disturb. */
 export async function requireFreeOfSync(host: Host, key: GuestKey): Promise<void> {
   await requireNoSyncSession(host, key);
   if (await isHeldForSync(host, key))

@@ -44,20 +44,20 @@ interface Parts extends HelperParts {
 interface Join {
   readonly id: string;
   readonly volumes: readonly string[];
-  /** Called once writes are tracked. The exports must have snapshots that were taken after the call. */
+  /** Sends fresh snapshots to the target, and returns its NBD server. Called once QEMU tracks all further writes. */
   readonly prepare: () => Promise<NbdEndpoint>;
   readonly signal: AbortSignal;
 }
 
 type Health = (LinkProblem & { readonly hasEnded?: true }) | { readonly state: "Joining" | "Joined" };
 
-/** QEMU's part of synchronous replication. Its caller decides when a machine may continue alone. */
+/** Drives QEMU for synchronous replication. The caller decides when a machine may run without its copy. */
 export class SyncMachines {
   readonly exports: SyncExports;
   readonly #parts: Parts;
   readonly #trims: Trims;
   readonly #mutex = new KeyedMutex();
-  /** This map and the following ones are keyed by guest id. */
+  /** The running attempts to attach a synchronous copy. This map and the following ones are keyed by guest id. */
   readonly #joins = new Map<string, { readonly id: string; readonly ended: AbortController }>();
   readonly #links = new Map<string, { readonly id: string; readonly links: Links }>();
   readonly #writeErrors = new Map<string, string>();
@@ -75,13 +75,13 @@ export class SyncMachines {
     if ((await disksOf(key)).size === 0) return "it does not run as a machine of the driver QEMU with disks";
     const { offer } = await support.require(key.name, {});
     const { stdout } = await host.run(offer.emulator, ["-drive", "format=help"], { timeoutMs: TIMEOUT_MS });
-    // Only the first line counts: the second lists read-only formats.
+    // The first line of QEMU's `-drive format=help` lists the writable formats, the second the read-only ones.
     const allowed = stdout.split("\n")[0]?.split(" ") ?? [];
     const lacking = ["quorum", "nbd", "null-co", "copy-on-read"].find((driver) => !allowed.includes(driver));
     return lacking && `the QEMU of this host lacks the block driver ${lacking}`;
   }
 
-  /** Starts a session in which every write also goes to the target. Call `leave` after any failure. */
+  /** Attaches a synchronous copy, so that every write also goes to the target. Call `leave` after any failure. */
   async join(key: GuestKey, { id, volumes, prepare, signal: outer }: Join): Promise<void> {
     if (this.#mutex.isTaken(guestId(key))) throw new QuorateError("Locked", `guest "${key.name}" joins or leaves`);
     const ended = new AbortController();
@@ -108,7 +108,7 @@ export class SyncMachines {
     });
   }
 
-  /** Ends the synchronous session `id`. @param hold whether the machine stays paused until `release` */
+  /** Detaches the synchronous copy that `join` attached as `id`. @param hold keep the machine paused until `release` */
   async leave(key: GuestKey, id: string, hold: boolean): Promise<void> {
     const { host, holds } = this.#parts;
     const join = this.#joins.get(guestId(key));
@@ -120,7 +120,7 @@ export class SyncMachines {
       const isSame = (await this.#pidOf(key)) === found.pid;
       if (hold && isSame) await SYNC_PAUSE.write(host, syncPauseFile(key), { ...key, pid: found.pid });
       const mark = await this.#save({ ...found, phase: "Leaving" });
-      // Cut the links first, because a snapshot's hold and the monitor may be blocked on the target.
+      // Cut the NBD connections first: QMP, and a snapshot in progress, may be blocked on a hung target.
       await cutLinks(this.#parts, mark);
       if (isSame) await holds.betweenHolds(key, () => this.#switchBack(mark));
       await host.removeFile(syncMarkFile(key));
@@ -129,7 +129,7 @@ export class SyncMachines {
     });
   }
 
-  /** Pauses a machine until `release`. */
+  /** Pauses a machine that must not write without its synchronous copy, until `release` is called. */
   hold(key: GuestKey): Promise<void> {
     const { host, holds } = this.#parts;
     return holds.betweenHolds(key, async () => {
@@ -142,7 +142,7 @@ export class SyncMachines {
     });
   }
 
-  /** Pauses a running machine that is recorded as paused, which completes an interrupted `hold`. */
+  /** Pauses a machine that should be waiting for its synchronous copy but runs, as after an agent crash. */
   async pauseIfHeld(key: GuestKey): Promise<void> {
     const { holds, monitors } = this.#parts;
     if (!(await this.#isHeld(key))) return;
@@ -162,7 +162,7 @@ export class SyncMachines {
     const { host, holds, monitors } = this.#parts;
     return holds.betweenHolds(key, async () => {
       if (!(await this.#isHeld(key))) return;
-      // While leaving, the block graph may still contain a placeholder null node.
+      // Do not resume while the copy is half detached: a disk may still be connected to QEMU's null device.
       if ((await this.#read(key))?.phase === "Leaving")
         throw new QuorateError("Locked", `guest "${key.name}" has not left its copy yet`);
       await monitors.command(key, "cont");
@@ -170,7 +170,7 @@ export class SyncMachines {
     });
   }
 
-  /** The volumes with UEFI variables and TPM state, if the running machine has a synchronous session. */
+  /** The volumes with UEFI variables and TPM state, if the running machine is attached to a synchronous copy. */
   async stateVolumes(key: GuestKey): Promise<{ id: string; volumes: readonly VolumeRef[] } | undefined> {
     const mark = await this.#read(key);
     if (mark === undefined || (await this.#pidOf(key)) !== mark.pid) return undefined;
@@ -178,7 +178,7 @@ export class SyncMachines {
   }
 
   async observe(namespace: string): Promise<(Health & { readonly mark: SyncMark })[]> {
-    // A join may end while its mark is read.
+    // Note first which copies are being attached. One that finishes while the files are read would look interrupted.
     const joins = new Map(this.#joins);
     const marks = await SYNC_MARK.readAll(this.#parts.host, PATHS.syncSources, namespace);
     return Promise.all(marks.map(async (mark) => ({ mark, ...(await this.#health(mark, joins.has(guestId(mark)))) })));
@@ -194,7 +194,7 @@ export class SyncMachines {
     return "message" in health && !health.hasEnded ? health.message : undefined;
   }
 
-  /** Notes shutdowns and failed remote writes. If the agent misses a failure, the write fails again after a resume. */
+  /** Notes QEMU's shutdown and remote write error events. A missed error recurs when the machine is resumed. */
   heard(key: GuestKey, { event, data }: QmpEvent): void {
     if (event === "SHUTDOWN") this.#exiting.add(guestId(key));
     if (event !== "QUORUM_REPORT_BAD") return;
@@ -213,7 +213,7 @@ export class SyncMachines {
     if (phase !== "Joined" || endpoint === undefined)
       return { state: "Broken", message: `${phase.toLowerCase()} has not finished` };
     const problem = await this.#linksOf(mark, endpoint).problem();
-    // Check for an exit after the links, because an exit also breaks them.
+    // Check for QEMU's exit last: it also breaks the NBD connections, which must not count as a target failure.
     if ((await this.#pidOf(mark)) !== mark.pid || this.#exiting.has(guestId(mark)))
       return { state: "Broken", message: "the machine has ended", hasEnded: true };
     const error = this.#writeErrors.get(guestId(mark));
@@ -221,7 +221,7 @@ export class SyncMachines {
     return problem ?? { state: "Joined" };
   }
 
-  /** Records a new session. Shares a mutex with hot-plug, so the disks cannot change before the record exists. */
+  /** Saves on the host that a synchronous copy is being attached. Locks out hot-plug until that file exists. */
   #begin(qmp: MigrationMonitor, key: GuestKey, id: string, volumes: readonly string[]): Promise<SyncMark> {
     const { host, holds, disksOf } = this.#parts;
     return holds.betweenHolds(key, async () => {
@@ -247,11 +247,11 @@ export class SyncMachines {
       using agent = await monitors.agent(key);
       await unlessAborted(() => this.#trims.trim(agent), signal);
     };
-    // Errors are ignored, since the join does not require a guest agent.
+    // Ignore a failed fstrim: synchronous replication must also work without a QEMU guest agent.
     await holds.afterHolds(key, work).catch(() => {});
   }
 
-  /** Cuts the links if the target fails or the signal aborts. Nothing else ends a command that waits for them. */
+  /** Runs `work`. On an abort or target failure, cuts the NBD connections, since nothing else unblocks QEMU. */
   async #whileHealthy(mark: SyncMark, links: Links, outer: AbortSignal, work: (signal: AbortSignal) => Promise<void>) {
     const [failed, done] = [new AbortController(), new AbortController()];
     const watch = async () => {
@@ -264,7 +264,7 @@ export class SyncMachines {
     const watched = watch().catch(async (error: unknown) => {
       if (done.signal.aborted) return;
       failed.abort(outer.reason ?? error);
-      // If this fails, `leave` cuts the links again.
+      // A failure is harmless: the caller's cleanup (`leave`) cuts the NBD connections again.
       await cutLinks(this.#parts, mark).catch(() => {});
     });
     await work(failed.signal).catch((error: unknown) => failed.abort(error));
@@ -285,7 +285,7 @@ export class SyncMachines {
     await dropMirrors(qmp, signal);
     this.#writeErrors.delete(guestId(mark));
     await insertQuorums(qmp, mark.disks);
-    // A write between the mirror and the quorum would reach only the local disk.
+    // If the machine ran between the end of the initial copy and now, its writes reached only the local disk.
     if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
     if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
   }

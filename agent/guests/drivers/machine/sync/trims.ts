@@ -12,19 +12,19 @@ const TRIM_WITHIN_MS = 30_000;
 const MINIMUM_BYTES = [4 * 1024 * 1024, 0];
 
 /**
- * QEMU's quorum node drops discards, so each guest runs fstrim once a day, between two sessions. This is unconditional:
- * a dirty bitmap would miss discards of ranges that are also written, and is lost when QEMU exits.
+ * Runs fstrim in each synchronously replicated guest once a day, while its copy is detached, because QEMU drops
+ * discards while it is attached. It runs whether needed or not: a dirty bitmap could not reliably detect discards.
  */
 export class Trims {
   readonly #clock: Clock;
-  /** By guest: the pid at its last join, and the start of its current trim interval. */
+  /** By guest: QEMU's pid when its synchronous copy was last attached, and since when the next fstrim is awaited. */
   readonly #known = new Map<string, { readonly pid: number; readonly since: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Whether to trim at this join. Never at the first join of a process, whose guest may still be booting. */
+  /** Whether the daily fstrim is due; if so, restarts its timer. False for a new `pid`, whose guest may be booting. */
   takeTurn(key: GuestKey, pid: number): boolean {
     const now = this.#clock.elapsedMs();
     const last = this.#known.get(guestId(key)) ?? { pid, since: now };
