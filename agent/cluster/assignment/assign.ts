@@ -4,19 +4,16 @@ export interface AssignmentInput {
   readonly node: string;
   /** Namespaces in which there is a ClusterNode of this host's name, the oldest first. */
   readonly namespaces: readonly string[];
-  /** The namespace that the host is assigned to. */
+  /** The namespace that the agent's configuration or the label of its Kubernetes Node assigns the host to. */
   readonly given: string | undefined;
-  /**
-   * Namespaces that have a Lease of the node. Only this host's agent and the controllers write it, and it is deleted
-   * with the ClusterNode.
-   */
+  /** Namespaces that have this node's Lease, which shows that the host already serves the cluster there. */
   readonly held: readonly string[];
 }
 
 export interface Assignment {
-  /** The namespace to serve; undefined: none. */
+  /** The namespace of the cluster that the host belongs to, if any. */
   readonly serves: string | undefined;
-  /** Why the host does not serve the other namespaces, and what to do. */
+  /** For each other namespace with a ClusterNode of this name: why it does not get the host, and the remedy. */
   readonly refused: readonly Refusal[];
 }
 
@@ -28,8 +25,8 @@ export interface Refusal {
 }
 
 /**
- * Chooses the cluster that a host serves. The host stays in its cluster until its ClusterNode is gone. If an agent left
- * the cluster because of a missing label, the watchdog would end its guests. Pure.
+ * Chooses the cluster that a host serves. It stays there until its ClusterNode is gone, even if its Kubernetes Node is
+ * relabelled: if the agent left a running cluster, the watchdog would reset the host and its guests. Pure.
  */
 export function assignHost({ node, namespaces, given, held }: AssignmentInput): Assignment {
   const served = namespaces.filter((namespace) => held.includes(namespace));

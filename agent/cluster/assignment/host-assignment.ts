@@ -79,8 +79,7 @@ export class HostAssignment {
     if (refusals !== this.#logged && refusals !== "") log.warn(refusals);
     this.#logged = refusals;
     try {
-      // The agent of one namespace may only write in that namespace. Objects of this name elsewhere may be of other
-      // hosts.
+      // An agent configured for one namespace writes only there. A namesake ClusterNode elsewhere may be another host.
       const isOurs = ({ namespace = "" }: { readonly namespace?: string }) =>
         configured === undefined || configured === namespace;
       for (const object of found.filter(({ metadata }) => isOurs(metadata)))
@@ -115,7 +114,7 @@ export class HostAssignment {
   async #write(object: ClusterNode, finding: Finding): Promise<void> {
     const { clock } = this.#options;
     const before = findCondition(object, HOST_ASSIGNED);
-    // Omit the condition as long as no other cluster has claimed the host.
+    // Do not add the HostAssigned condition while there has never been a conflict to report.
     if (before === undefined && finding.reason === HOST_ASSIGNED) return;
     if (before?.status === finding.status && before.message === finding.message) return;
     const condition = conditionOf(finding, object.status?.conditions, undefined, rfc3339(clock.wallMs()));

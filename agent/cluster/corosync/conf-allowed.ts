@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { TUNABLE } from "../../../lib/corosync/conf/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 
-/** An allowed section: its settings, its subsections, and its required entries. */
+/** What a section of corosync.conf may contain: its settings, its subsections, and its required entries. */
 interface Shape {
   readonly values: Readonly<Record<string, (text: string) => boolean>>;
   readonly sections?: Readonly<Record<string, Shape>>;
@@ -104,8 +104,7 @@ const ROOT: Shape = {
 };
 
 /**
- * Accepts only a corosync.conf that the membership controller could have written. Corosync's own parser accepts more.
- * So text that is not understood here must not reach it.
+ * Accepts only a corosync.conf that the controllers could have written. Other settings could run programs as root.
  * @throws QuorateError ConfigInvalid, naming line and key
  */
 export function requireAllowedConf(text: string): void {

@@ -6,7 +6,6 @@ export interface ConfSummary {
   clusterName: string;
   configVersion: number;
   nodeIds: number[];
-  /** Nodes that have a name. */
   named: { nodeId: number; name: string }[];
 }
 

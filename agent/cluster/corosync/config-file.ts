@@ -22,14 +22,14 @@ const VERIFY_LIMIT_MS = 5000;
 export interface WantedConfig {
   /** The text of corosync.conf, rendered by the membership controller. */
   conf: string;
-  /** The config_version that the text must contain. */
+  /** The config_version that the new corosync.conf must contain. */
   version: number;
   /** This node's id, which must be in the configuration's nodelist. */
   nodeId: number;
-  /** The corosync key. It is written when it differs, and only while corosync does not run. Never part of a message. */
+  /** The corosync key, which must never be logged. A changed key is written only while corosync is stopped. */
   authkey?: Uint8Array;
   permit?: WritePermit;
-  /** Stops corosync, calls `write`, and restarts it. Used instead of `permit` if the host missed earlier changes. */
+  /** Stops corosync, calls `write`, and restarts it. Needed if the host missed changes that a reload cannot apply. */
   restart?: (write: () => Promise<void>) => Promise<void>;
   /** An administrator has allowed replacing a corosync.conf that Quorate did not write. */
   replacesForeign?: boolean;
@@ -91,7 +91,7 @@ export async function applyConfig(
   if (restart === undefined) checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
   if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
   if (!isWritten) checkSuccession(next, old);
-  // The members use this host's current key. A different one would isolate the host at corosync's next start.
+  // Never overwrite the key of a host that has joined: a different one would cut it off at corosync's next start.
   if (keyDiffers && present.kind === "Own" && (await host.readFile(AUTHKEY_PATH)) !== undefined) throw keyOfMember();
 
   if (present.kind === "Foreign") {
@@ -177,7 +177,8 @@ function isMajorityOf(conf: string | undefined, members: readonly { readonly nod
 type Continued = Pick<ConfSummary, "clusterName" | "configVersion">;
 
 /**
- * The existing configuration that the new one must succeed. Undefined if it is missing, damaged or may be discarded.
+ * The cluster name and version of the host's corosync.conf, which a new one must match and exceed. Undefined if the
+ * file is missing, damaged or may be discarded.
  * @throws QuorateError OtherCluster if it belongs to a cluster that Quorate does not manage
  */
 function continued(
@@ -250,7 +251,7 @@ async function load(host: Host, version: number, nodeId: number, clock: Clock): 
   }
 }
 
-/** Undefined when corosync runs this version with this node in it. Else the problem. */
+/** Checks that corosync runs this config_version as this node. @returns the mismatch, or undefined if none */
 async function loaded(host: Host, version: number, nodeId: number): Promise<string | undefined> {
   const map = parseCmap((await host.run("corosync-cmapctl", [], { timeoutMs: COMMAND_TIMEOUT_MS })).stdout);
   // A configuration that Quorate did not write may have no config_version.
@@ -262,7 +263,7 @@ async function loaded(host: Host, version: number, nodeId: number): Promise<stri
   return undefined;
 }
 
-/** The previous configuration, if an earlier call wrote the new one but could not load it. */
+/** Reads the backup of corosync.conf for a rollback. Undefined unless it is valid and older than `next`. */
 async function backup(host: Host, next: ConfSummary): Promise<string | undefined> {
   const text = (await host.readFile(BACKUP_PATH))?.toString();
   try {

@@ -68,7 +68,7 @@ export class CorosyncObserver {
     );
   }
 
-  /** The membership report for the Lease. @param ownId this node's id, used when corosync does not answer */
+  /** Corosync's membership as JSON for the node's Lease. @param ownId this node's id, in case corosync is down */
   membership(ownId: number): string {
     const { quorum, quorumAgeMs: ageMilliseconds } = this;
     const nameOf = (id: number) => this.nodeName(id);
@@ -99,7 +99,7 @@ export class CorosyncObserver {
     this.#statusAt = now;
   }
 
-  /** Reads the status. The version is reread only if `changed`, since an upgrade needs a restart and so a new ring. */
+  /** Reads corosync's status. Its version is reread only if the ring or state `changed`, as after any upgrade. */
   async #read(quorum: Quorum, changed: boolean): Promise<CorosyncStatus> {
     const options = { timeoutMs: TIMEOUT_MS };
     if (quorum.state === "NotInstalled") return { quorum };

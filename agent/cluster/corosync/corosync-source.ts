@@ -19,7 +19,7 @@ export class CorosyncSource {
   readonly #quorum: KeeperClient;
   readonly #maps: KeeperClient;
   #keeperFailedAt = Number.NEGATIVE_INFINITY;
-  /** The maximum ping age that the keeper last reported. It still applies while the keeper is down or restarting. */
+  /** How recent the keeper requires corosync's ping replies to be. Cached, so it is still reported without a keeper. */
   #contactMaxAgeMs: number | undefined;
 
   constructor(host: Host, clock: Clock) {
@@ -35,7 +35,7 @@ export class CorosyncSource {
     this.#maps.close();
   }
 
-  /** @throws QuorateError CorosyncOutputUnreadable */
+  /** Corosync's quorum, from the keeper or else corosync-quorumtool. @throws QuorateError CorosyncOutputUnreadable */
   async quorum(options: { timeoutMs: number; signal?: AbortSignal }): Promise<{ quorum: Quorum; ageMs: number }> {
     const reply = await this.#fromKeeper();
     const reported = reply === undefined ? undefined : quorumOf(reply);
@@ -46,7 +46,7 @@ export class CorosyncSource {
     return { quorum: { ...read, contact: { maxAgeMs: this.#contactMaxAgeMs, silences: [] } }, ageMs: 0 };
   }
 
-  /** @returns undefined when corosync does not answer */
+  /** Corosync's configuration and link statistics. Undefined if it does not answer. */
   async maps(options: { timeoutMs: number }): Promise<CorosyncMaps | undefined> {
     try {
       const { config, statistics } = await this.#maps.cmap();

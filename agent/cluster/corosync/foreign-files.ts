@@ -41,12 +41,12 @@ export async function keepForeignUsers(host: Host, conf: string): Promise<void> 
 }
 
 /**
- * Checks that corosync runs the configuration in its file. One derived from a file that was edited but never loaded
- * could split this host from the others. @throws QuorateError OtherCluster
+ * Before an existing cluster is imported, checks that corosync runs what its corosync.conf says. Quorate's file is
+ * derived from it, so edits that were never loaded could cut this host off. @throws QuorateError OtherCluster
  */
 export async function requireLoadedConf(host: Host, conf: string, timeoutMs: number): Promise<void> {
   const { stdout } = await host.run("corosync-cmapctl", [], { timeoutMs });
-  // cmap uses the same setting names as `readConf`.
+  // corosync-cmapctl names settings as the parsed corosync.conf does, so one function can describe both.
   const [running, file] = [describeConf({ settings: parseCmap(stdout) }), describeConf(readConf(conf))];
   const part = ({ transport, crypto, nodes }: ConfDescription) => JSON.stringify([transport, crypto, nodes]);
   if (part(running) === part(file)) return;

@@ -10,7 +10,7 @@ export interface ReportFacts {
   readonly ageMilliseconds?: number;
 }
 
-/** The shortest gap in a peer's pings that is reported. Shorter gaps are normal between pings. */
+/** Another host is reported as silent only after this long without a corosync ping. Shorter gaps are normal. */
 const SHORTEST_SILENCE_MS = 3_000;
 
 /**

@@ -2,9 +2,9 @@ import { type ConfDescription, describeConf, readConf } from "../../../lib/coros
 import { classifyConf } from "./present-conf.ts";
 
 /**
- * Whether corosync must restart to reach the published configuration. Members get there in reloadable steps, which an
- * offline host misses. A reload cannot change a link's address, and with outdated links, voters or encryption the host
- * may never gain the quorum that a reload requires. The first hosts of a new cluster can be in that state too.
+ * Whether corosync must restart to apply the new corosync.conf, because this host missed the intermediate versions. A
+ * reload cannot change a link's address. And with outdated links, voters or encryption, the host may never gain the
+ * quorum that the agent requires before a reload.
  */
 export function needsRestart(present: string | undefined, published: string, quorate: boolean): boolean {
   const judged = classifyConf(present);
@@ -19,7 +19,10 @@ export function needsRestart(present: string | undefined, published: string, quo
   return !quorate && (!canCommunicate || hasUnknownVoter(old, next) || hasUnknownVoter(next, old));
 }
 
-/** Whether `one` has a voter that `other` lacks. Consecutive versions never do: nodes join and leave voteless. */
+/**
+ * Whether `one` has a voting node that `other` lacks. That shows a skipped version of corosync.conf, because a node is
+ * always added and removed with zero votes.
+ */
 function hasUnknownVoter(one: ConfDescription, other: ConfDescription): boolean {
   return one.nodes.some(({ nodeId, votes }) => votes > 0 && !other.nodes.some((node) => node.nodeId === nodeId));
 }

@@ -17,9 +17,7 @@ export type AskQuorum = (options: {
 
 export interface QuorumWatchOptions {
   ask: AskQuorum;
-  /**
-   * Called when the state, the ring, the members or quorum changed, and with the first answer. Must not throw or wait.
-   */
+  /** Called with corosync's first answer, and when its state, members or quorum change. Must not throw or block. */
   onChange: (report: QuorumReport, before: QuorumReport | undefined) => void;
   log: Logger;
   clock?: Clock;
@@ -76,7 +74,7 @@ export class QuorumWatch {
   }
 }
 
-/** The key by which two answers count as equal. */
+/** A comparison key for detecting changes of corosync's quorum state. */
 function identity(quorum: Quorum): string {
   if (quorum.state !== "Running") return quorum.state;
   return JSON.stringify([

@@ -24,19 +24,19 @@ export interface QuorumAnswer {
   flags: string[];
   /** The vote of the quorum device as this node sees it; absent when the cluster has none. */
   qdeviceVotes?: number;
-  /** Ping contact with the peers. Absent if the keeper relies only on corosync's quorum, or has never answered. */
+  /** Which hosts answer corosync's pings. Absent if the keeper does not check that, or has never responded. */
   contact?: Contact;
   /** Ids of the members that have had no agent since they booted. Only the keeper knows them. */
   vacant?: number[];
 }
 
-/** This host's contact with its peers, derived from the pings on corosync's links. */
+/** Whether the other hosts are reachable, judged from the pings on corosync's links. */
 export interface Contact {
   /** The keeper trusts quorum only while members with enough votes have answered pings at most this old. */
   maxAgeMs: number;
   /** Whether members with enough votes currently answer pings. Undefined if the keeper did not respond. */
   inTouch?: boolean;
-  /** Time since each peer's last ping, as of this answer. */
+  /** Time since the last corosync ping from each other host. */
   silences: [nodeId: number, milliseconds: number][];
 }
 
@@ -50,7 +50,7 @@ export interface Member {
 /** Exit codes of corosync-quorumtool that carry an answer: 0 is quorate, 2 is not. 1 means corosync is unreachable. */
 const ANSWERS = [0, 2];
 
-/** Runs corosync-quorumtool once. Takes only a moment longer than the time-out. */
+/** Reads the quorum state with corosync-quorumtool. A timeout yields the state `Unresponsive`. */
 export async function readQuorum(host: Host, options: { timeoutMs: number; signal?: AbortSignal }): Promise<Quorum> {
   try {
     // -i: addresses instead of names, else a host without a name in the nodelist costs a DNS query.

@@ -8,9 +8,9 @@ import { classifyConf } from "./present-conf.ts";
 import type { Quorum } from "./quorum.ts";
 
 export interface KeyToReplace {
-  /** The published configuration. */
+  /** The corosync.conf that the controllers have published. */
   readonly conf: string;
-  /** The published key. */
+  /** The corosync key that the controllers have published. */
   readonly authkey: Uint8Array;
   readonly wanted: WantedKey | undefined;
   readonly quorum: Quorum;
@@ -49,7 +49,7 @@ async function isOlder(host: Host, published: string, version: number): Promise<
   try {
     return clusterName === summarizeConf(published).clusterName && configVersion < version;
   } catch {
-    // `applyConfig` reports the invalid configuration.
+    // The published corosync.conf is invalid. `applyConfig` reports that later.
     return false;
   }
 }

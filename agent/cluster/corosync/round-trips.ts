@@ -14,8 +14,8 @@ interface Path {
 }
 
 /**
- * Measures current round-trip times to the other hosts with ICMP. Knet's mean is unsuitable: the keeper needs its
- * window to be unlimited, and an integer mean over so many samples stops responding to slower replies.
+ * Measures current round-trip times to the other hosts with ICMP. Corosync's own mean latency is unsuitable: it is
+ * configured to average all samples, so that the keeper can count them, and so barely reacts to a slowdown.
  */
 export class RoundTrips {
   readonly #host: Pick<Host, "openEcho">;
@@ -41,7 +41,7 @@ export class RoundTrips {
       try {
         path.echo ??= this.#host.openEcho?.({ local, remote });
       } catch {
-        // The address or the route is gone, which LinksHealthy reports.
+        // The address or the route is gone, which the ClusterNode's LinksHealthy condition reports.
       }
       path.samples = [...path.samples, path.echo?.ping()].slice(-SAMPLES);
     }

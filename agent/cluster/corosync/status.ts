@@ -14,7 +14,7 @@ export interface CorosyncStatus {
     transport?: string;
     cipher?: string;
     hash?: string;
-    /** The effective values that corosync derived from its configuration and the number of nodes. */
+    /** The token timeout in effect, which corosync derives from its configuration and the number of nodes. */
     tokenMilliseconds?: number;
     consensusMilliseconds?: number;
     /** Node ids of the loaded nodelist, whether they are members now or not. */
@@ -27,7 +27,7 @@ export interface CorosyncStatus {
   };
 }
 
-/** One network as this node sees it. */
+/** One corosync link (network), and the other hosts that this node reaches over it. */
 export interface LinkStatus {
   number: number;
   address?: string;
@@ -37,7 +37,7 @@ export interface LinkStatus {
 export interface PeerLink {
   nodeId: number;
   connected: boolean;
-  /** The measured round trip, or else the mean of knet's pings; absent before there are enough of them. */
+  /** The round-trip time by ICMP, or else corosync's own mean. Absent until there are enough samples. */
   latencyMicroseconds?: number;
   /** How often the link went down since corosync started. */
   downCount: number;
@@ -55,7 +55,7 @@ type Measure = (local: string, remote: string) => number | undefined;
 /** Pings required before knet's mean latency is reported (about half a minute), so that outliers do not dominate. */
 const LEAST_SAMPLES = 100;
 
-/** Reads the status with corosync's tools, in at most about three timeouts. A frozen corosync is queried once. */
+/** Reads corosync's status with its command-line tools. `timeoutMs` applies to each of up to three stages. */
 export async function readStatus(
   host: Host,
   options: { timeoutMs: number; signal?: AbortSignal },
@@ -66,7 +66,7 @@ export async function readStatus(
   return statusOf(quorum, version, quorum.state === "Running" ? await readMaps(host, options) : undefined);
 }
 
-/** Reads the maps by commands. @returns undefined when corosync has stopped or frozen in the meantime */
+/** Reads corosync's configuration and statistics with corosync-cmapctl. Undefined if it is stopped or hangs. */
 export async function readMaps(
   host: Host,
   options: { timeoutMs: number; signal?: AbortSignal },
@@ -83,7 +83,7 @@ export async function readMaps(
   }
 }
 
-/** The version of the program on the disk. The running one may be older. */
+/** The version of the installed corosync binary. The running process may be older. */
 export async function readVersion(
   host: Host,
   options: { timeoutMs: number; signal?: AbortSignal },
@@ -91,7 +91,7 @@ export async function readVersion(
   return parseVersion((await host.run("corosync", ["-v"], options)).stdout);
 }
 
-/** @param maps from the running corosync; undefined when it does not run or did not answer */
+/** Assembles corosync's status. @param maps its configuration and statistics; undefined if it did not answer */
 export function statusOf(
   quorum: Quorum,
   version: string | undefined,
@@ -166,7 +166,7 @@ function linksOf(config: Cmap, statistics: Cmap, ownId: number, measure?: Measur
     const [, peer, number] = /^stats\.knet\.node(\d+)\.link(\d+)\.connected$/.exec(key) ?? [];
     if (peer === undefined || number === undefined || Number(peer) === ownId) continue;
     const prefix = `stats.knet.node${peer}.link${number}`;
-    // A link that is not configured is listed too.
+    // Corosync's statistics also list links that are not configured. Skip them.
     if (cmapNumber(statistics, `${prefix}.enabled`) === 0) continue;
     const [address, remote] = [addressOf(ownId, number), addressOf(Number(peer), number)];
     const link = links.get(Number(number)) ?? {

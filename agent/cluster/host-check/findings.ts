@@ -15,9 +15,7 @@ import { CONF_PATH, classifyConf, readVersion } from "../corosync/index.ts";
 
 export interface Finding {
   readonly check: string;
-  /**
-   * `Missing`: the host cannot join or guard guests. `Warning`: it can, but lacks something that most clusters need.
-   */
+  /** `Missing`: the host cannot join, or run HA guests. `Warning`: it can, but lacks what most clusters need. */
   readonly result: "OK" | "Warning" | "Missing";
   readonly message: string;
 }
@@ -43,13 +41,13 @@ const SOFTDOG = "Software Watchdog";
 const BRIEFLY = { timeoutMs: 20_000 };
 /** The memory to leave for a control plane and Quorate's own pods. */
 const POD_BYTES = 4 * 2 ** 30;
-/** The ARC's share of memory that causes a warning: just below OpenZFS's smallest default, which is half. */
+/** Warn if the ZFS cache (ARC) may use this share of memory. It is just below OpenZFS's smallest default, a half. */
 const LARGE_ARC = 0.45;
-/** Seconds to wait for a storage trial that the agent or another check is running. */
+/** Seconds to wait while another process tests the same storage with a scratch volume. */
 const TRIAL_WAITS = 30;
 const PROGRAM_FOLDERS = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", "/usr/local/bin"];
 
-/** @param storages the planned Cluster's storages. If empty, the report lists the available file systems */
+/** Runs all checks of the host. @param storages the planned Cluster's storages; if empty, any usable ones are listed */
 export async function checkHost(
   host: Host,
   node: string,
@@ -81,7 +79,7 @@ export async function checkHost(
 }
 
 async function configuredCluster(host: Host): Promise<Pick<HostCheck, "clusterName">> {
-  // The finding on corosync reports an unreadable file.
+  // Ignore an unreadable corosync.conf here: the separate corosync check reports it.
   const conf = classifyConf((await host.readFile(CONF_PATH).catch(() => undefined))?.toString());
   return conf.kind === "Own" ? { clusterName: conf.summary?.clusterName ?? "?" } : {};
 }
@@ -185,8 +183,8 @@ function forGuests(totalBytes: number): number {
 }
 
 /**
- * Before the kernel kills a guest on a full host, it evicts the code of all programs, which stalls them for many
- * seconds. The agent sets no limit itself, because one below the present use would kill guests.
+ * Warns if the guests' total memory is unlimited. A host that runs out stalls for many seconds before the OOM killer
+ * acts, and may be fenced. The agent sets no limit itself, because one below the present use would kill guests.
  */
 async function guestMemory(host: Host): Promise<Verdict> {
   const { totalBytes = 0 } = (await memoryUse(host)) ?? {};
@@ -213,7 +211,7 @@ async function zfsSettings(host: Host): Promise<(readonly [string, () => Promise
   return [["zfs", async () => verdict]];
 }
 
-/** A warning about conntrack sysctls that an administrator must set. Empty if none is needed. */
+/** Warns of conntrack sysctls that would drop a guest's TCP connections after a live migration. Empty if none. */
 async function connectionTracking(host: Host): Promise<(readonly [string, () => Promise<Verdict>])[]> {
   const settings = await trackingObstacles(host);
   const message = `the host filters bridged packets, and may drop a guest's TCP connections after a live migration; set the sysctl ${settings.join(" and ")}`;

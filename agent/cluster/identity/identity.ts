@@ -49,8 +49,8 @@ export class Identity {
   }
 
   /**
-   * Returns the identity to use now. Requests a new one when there is none, when a third of its time is left, or when
-   * the cluster has a new authority.
+   * Returns the node's TLS key and certificate. Requests new ones if there are none, two thirds of their lifetime have
+   * passed, or the cluster's CA has changed.
    * @param addresses the node's own addresses, for the certificate. May be empty when there is a valid certificate.
    * @throws QuorateError NoAuthority, NotSigned (transient)
    */
@@ -61,7 +61,7 @@ export class Identity {
   }
 
   /**
-   * The identity that was used last. It asks no API server, so its authority may have been replaced.
+   * The node's last TLS key and certificate, without asking the API server whether their CA is still current.
    * @throws QuorateError NotSigned
    */
   async last(): Promise<TlsIdentity> {

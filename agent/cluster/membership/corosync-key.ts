@@ -6,7 +6,6 @@ import { type ConfigMap, type KubeApi, SECRETS, type Secret } from "../../../lib
 export interface CorosyncKeyOptions {
   readonly client: Pick<KubeApi, "get">;
   readonly clock: Clock;
-  /** The cluster's namespace. */
   readonly namespace: string;
 }
 

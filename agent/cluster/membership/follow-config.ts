@@ -19,18 +19,18 @@ import {
   wipeCorosync,
 } from "../corosync/index.ts";
 
-/** What the membership controller published, as far as it concerns this node. */
+/** The content of the ConfigMap in which the controllers publish corosync.conf, as it concerns this node. */
 export interface Published {
   readonly conf: string;
   readonly version: number;
-  /** Whether this node may run corosync, which requires the members to know it first. */
+  /** Whether this node may start corosync. The existing members must first have it in their configuration. */
   readonly admitted: boolean;
   readonly overrideActive: boolean;
   /** Identifies the corosync key to use. Absent if older controllers published the configuration. */
   readonly key?: WantedKey;
 }
 
-/** @throws QuorateError ConfigMapInvalid */
+/** Parses the ConfigMap in which the controllers publish corosync.conf. @throws QuorateError ConfigMapInvalid */
 export function readPublished(config: ConfigMap, node: string, overrideActive: boolean): Published {
   const conf = config.data?.["corosync.conf"];
   const version = Number(config.data?.version);
@@ -62,7 +62,7 @@ function parsed(text: string): unknown {
 
 export interface FollowInput {
   readonly published: Published | undefined;
-  /** The published key. */
+  /** The cluster's corosync key, from its Secret. */
   readonly authkey: Uint8Array | undefined;
   readonly nodeId: number | undefined;
   readonly quorum: Quorum;
@@ -75,10 +75,9 @@ export interface FollowInput {
 }
 
 /**
- * Applies the published configuration to the host's corosync: writes it, loads it and starts corosync. A host that is
- * not admitted yet is left as it is. A host that has left the cluster is reset to one that was never in a cluster.
- * @returns the result for the newest version, for ClusterNode.status.corosync.lastLoad; undefined when there was
- * nothing to do.
+ * Writes and loads the corosync.conf that the controllers published, and starts corosync. Does nothing until they allow
+ * this host to join. On a host that has left the cluster, stops corosync and removes its files.
+ * @returns the value for ClusterNode.status.corosync.lastLoad; undefined if there was nothing to do
  */
 export async function followConfig(
   host: Host,

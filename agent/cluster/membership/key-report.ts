@@ -8,15 +8,14 @@ import { AUTHKEY_PATH } from "../corosync/index.ts";
 export type KeyStatus = Pick<CorosyncStatus, "keyFingerprint" | "keyRevision" | "sealedKey">;
 
 export interface KeyReportOptions extends Pick<NodeContext, "host" | "log"> {
-  /** The cluster's namespace. */
   readonly namespace: string;
-  /** `Cluster.status.keyRecipient`: set while the controllers have lost the key. */
+  /** The public key to encrypt the host's corosync key to. Set only while the controllers have lost their copy. */
   readonly recipient: () => string | undefined;
   /** The revision of the published corosync key that this host last processed. */
   readonly revision: () => number | undefined;
 }
 
-/** Reports which key the host has. If the controllers have lost it, it is reported too, encrypted to them. */
+/** Reports the fingerprint of the host's corosync key, and the key itself, encrypted, if the controllers lost it. */
 export class KeyReport {
   readonly #options: KeyReportOptions;
   /** The cached encrypted key. Encryption is randomized, so repeating it would change the status each time. */
@@ -28,7 +27,7 @@ export class KeyReport {
 
   async observe(): Promise<KeyStatus> {
     const { host, namespace, recipient, revision, log } = this.#options;
-    // Read the revision first, so that the reported key file is at least as new as that revision.
+    // Read the key's revision before its file. Otherwise a rotation could pair the new revision with the old key.
     const keyRevision = revision();
     const key = await host.readFile(AUTHKEY_PATH);
     if (key === undefined) return {};

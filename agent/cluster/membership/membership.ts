@@ -45,9 +45,7 @@ export class Membership {
     return this.#keyRevision;
   }
 
-  /**
-   * This host has left its cluster: no guest runs here, the watchdog is closed, and corosync is off and has no files.
-   */
+  /** Whether this host has left its cluster: it runs no guest, its watchdog is closed, and corosync is wiped. */
   get hasLeft(): boolean {
     return this.#left;
   }

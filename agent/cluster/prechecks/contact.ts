@@ -1,22 +1,22 @@
 /** Tracks the state of one link between two hosts from the probe packets that they exchange. Pure. */
 
-/** The data of one packet. All times are in milliseconds. */
+/** A UDP packet by which two hosts test a corosync link before a join. All times are in milliseconds. */
 export interface Probe {
   /** Uids of the ClusterNodes of the sender and of the receiver. */
   readonly from: string;
   readonly to: string;
   /** The send time on the sender's elapsed-time clock. The receiver echoes it. */
   readonly sentAt: number;
-  /** The sender's time of day. */
+  /** The sender's wall-clock time, for measuring the clock offset between the hosts. */
   readonly wallMs: number;
-  /** The packet is as large as the sender's interface allows. */
+  /** The probe is padded to the MTU of the sender's interface, to detect a smaller MTU on the path. */
   readonly isFull: boolean;
   /** Acknowledges the receiver's recent packets. Absent if none has arrived. */
   readonly heard?: {
-    /** The `sentAt` of the newest packet received. `agoMs` is the time since it arrived. */
+    /** Echoes the send time of the newest probe received, so that its sender can compute the round trip. */
     readonly sentAt: number;
     readonly agoMs: number;
-    /** Whether full-size packets arrive too. */
+    /** Whether the other host's MTU-sized probes arrive too, not only its small ones. */
     readonly full: boolean;
   };
 }

@@ -11,7 +11,7 @@ export interface HostFacts {
   readonly memberVersions: ReadonlyMap<string, string>;
   /** /etc/corosync/corosync.conf of the host. */
   readonly conf: string | undefined;
-  /** An administrator has chosen to abandon the foreign cluster that this host was configured for. */
+  /** An administrator has allowed replacing this host's corosync.conf, which belongs to a non-Quorate cluster. */
   readonly isGivenUp: boolean;
   /** The corosync name of the cluster to join. Undefined if there is no Cluster yet. */
   readonly clusterName: string | undefined;
@@ -50,7 +50,7 @@ function foreignCluster({ corosync, conf, clusterName, isGivenUp }: HostFacts): 
   const present = classifyConf(conf);
   const found = corosync?.running?.clusterName ?? nameIn(present);
   const isFree = present.kind === "None" || found === clusterName || (present.kind === "Foreign" && isGivenUp);
-  // A damaged file of Quorate's own is replaced.
+  // A damaged corosync.conf that Quorate wrote does not block the join: it is simply replaced.
   const isDamaged = present.kind === "Own" && present.summary === undefined;
   if (clusterName === undefined || (!runs && (isFree || isDamaged)))
     return { name, passed: true, reason: "NotConfigured" };

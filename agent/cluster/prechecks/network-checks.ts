@@ -7,7 +7,7 @@ import type { PathContact } from "./probes.ts";
 const PATIENCE_MS = 5_000;
 /** Corosync recommends a round-trip time below this. */
 const QUICK_MS = 5;
-/** The round-trip limit above `FEW_NODES` nodes. Corosync's token visits each node, so latencies add up. */
+/** A round trip this slow blocks a join in clusters above `FEW_NODES` nodes: corosync's token visits each in turn. */
 const SLOW_MS = 10;
 const FEW_NODES = 3;
 /** The samples needed before a network counts as slow, since a busy host delays single packets. */
@@ -17,7 +17,9 @@ const CLOCK_OFF_MS = 1_000;
 /** The clock offset that fails the check: it distorts ages of copies, log times and schedules. */
 const CLOCK_WRONG_MS = 10_000;
 
-/** @param nodes the number of nodes, including this one. @param now the time on this host's elapsed-time clock */
+/**
+ * Judges ports, MTU, latency and clock offset from the probe results. @param nodes the cluster's size with this host
+ */
 export function networkChecks(contacts: readonly PathContact[], nodes: number, now: number): Precheck[] {
   const working = contacts.filter((one) => isOpen(one, now));
   return [
@@ -83,7 +85,7 @@ function packetSize(working: readonly PathContact[], now: number): Precheck {
 
 function roundTripTime(working: readonly PathContact[], nodes: number): Precheck {
   const name = "RoundTripTime";
-  // Round down to steps, so that the status does not change with every measurement.
+  // Round the latency down to a multiple of QUICK_MS, so that the status does not change with every measurement.
   const step = (ms = 0) => Math.floor(ms / QUICK_MS) * QUICK_MS;
   const times = working.map((one) => ({ ms: step(bestSample(one.contact)?.roundTripMs), ...one.path }));
   const { ms, peer, link } = times.reduce((worst, each) => (each.ms > worst.ms ? each : worst));

@@ -12,7 +12,7 @@ export interface Path {
   readonly local: string;
   /** The other host's address, or undefined if it has none on this link yet. */
   readonly remote: string | undefined;
-  /** Whether a failure of this path blocks the join. Other paths delay it only for the grace period. */
+  /** Whether unanswered probes on this link block the host's join. If false, they only delay it by a few seconds. */
   readonly isNeeded: boolean;
   /** The other host's agent, which must answer the probes, is unreachable. */
   readonly isSilent: boolean;

@@ -41,12 +41,12 @@ export class Prechecks {
     this.#host = new Recheck(clock, HOST_MS);
   }
 
-  /** Undefined for a host that is not about to join. Members show the state of their links in other ways. */
+  /** The results of the checks that a host must pass to join corosync. Undefined unless it is about to join. */
   get results(): readonly Precheck[] | undefined {
     return this.#isToJoin() ? (this.#found ?? [notTestedYet("the checks have just begun")]) : undefined;
   }
 
-  /** Called a few times a second, so that a cluster forms without delay. */
+  /** Exchanges network probes and updates the results. Called several times a second, so that joins are not delayed. */
   async reconcile(): Promise<void> {
     const { caches, onChange } = this.#options;
     const self = caches.self();
@@ -75,7 +75,7 @@ export class Prechecks {
     const members = membersIn(caches.corosyncConfig());
     if (self === undefined || isLeaving(self) || members.has(node)) return false;
     const running = corosync.status?.running?.clusterName;
-    // A host that runs this cluster already has lost only its published configuration.
+    // If corosync already runs this cluster but no members are published, the ConfigMap was lost: this is no join.
     return members.size > 0 || running === undefined || running !== this.#clusterName();
   }
 
@@ -91,7 +91,7 @@ export class Prechecks {
     const { addresses, caches, corosync, guests, host, namespace, node } = this.#options;
     const members = membersIn(caches.corosyncConfig());
     const bound = caches.guests().filter((guest) => guest.status?.nodeName === node);
-    // A service whose marker file is empty is listed by its unit.
+    // The guests that may run here. A running service guest may be listed by its unit instead of its name.
     const expected = new Set(
       bound.flatMap(({ metadata, spec }) => [`${namespace}.${metadata.name}`, spec.service?.unit]),
     );

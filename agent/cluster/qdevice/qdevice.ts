@@ -40,7 +40,7 @@ RestartSec=1s
 export class QDevice {
   readonly #options: QDeviceOptions;
   readonly #found: Recheck;
-  /** The `spec.qdevice.host` that the state is about. */
+  /** The Cluster's `spec.qdevice.host` at the last check, so that a result for an earlier server is not reported. */
   #server: string | undefined;
   #state: QDeviceState | undefined;
 
@@ -61,7 +61,7 @@ export class QDevice {
     const what = JSON.stringify([settings, cluster()?.spec.qdevice, config()?.metadata.resourceVersion]);
     if (!this.#found.isDue(what)) return;
     const server = cluster()?.spec.qdevice?.host;
-    // Leave another cluster's QDevice alone until that cluster is imported.
+    // Leave corosync-qdevice alone while the host has a corosync.conf that Quorate did not write.
     if (await hasForeignConf(host)) return this.#found.confirm(what);
     try {
       const state = await this.#align(settings);
@@ -75,7 +75,7 @@ export class QDevice {
     this.#server = server;
   }
 
-  /** Returns `Refused` if the qnetd server is a guest of this cluster. A server already in use is not rechecked. */
+  /** Refuses a qnetd server that is a guest of this cluster, and so would fail with it. One in use is not rechecked. */
   async #refusal(server: string | undefined): Promise<QDeviceState | undefined> {
     const { host, clock, guests } = this.#options;
     if (server === undefined || (server === this.#server && this.#state?.service === "Running")) return undefined;

@@ -36,7 +36,9 @@ const RESCAN_MS = 10_000;
 const MOST_GUESTS = 1024;
 const MOST_DISKS = 4096;
 
-/** Reports what this host has from an earlier cluster, or for Guests without a node, so that it can be adopted. */
+/**
+ * Finds the guests, disks and corosync.conf already on this host, so that new or restored objects can take them over.
+ */
 export class AdoptionScanner {
   readonly #options: FoundOptions;
   #disks: { readonly atMs: number; readonly storages: string; readonly found: Listing } | undefined;
@@ -65,7 +67,7 @@ export class AdoptionScanner {
     };
   }
 
-  /** Finds these Guests' processes, records and disks on this host. Throws rather than return a partial result. */
+  /** Finds these Guests' processes, state files and disks on this host. Throws rather than return a partial result. */
   async searchFor(sought: readonly Guest[]): Promise<SoughtOnHost> {
     const [guests, listing] = await Promise.all([this.#findGuests(), this.#findDisks()]);
     const asked = sought.slice(0, MOST_GUESTS);
@@ -82,9 +84,9 @@ export class AdoptionScanner {
   }
 
   /**
-   * Prepares the copies that an administrator chose on this node. Call it before `searchFor`, which must not report a
-   * rollback that is half done.
-   * @returns the guests without a node, except any whose rollback is not complete
+   * For each unbound Guest that an administrator chose to recover on this node, rolls its copies back to a common
+   * snapshot. Call it before `searchFor`, which must not report a half-done rollback.
+   * @returns the unbound Guests, except those whose rollback is not complete
    */
   async prepareChosen(guests: readonly Guest[], node: string): Promise<Guest[]> {
     const sought = new Set(guests.filter(({ status }) => status?.nodeName === undefined));
@@ -131,7 +133,7 @@ export class AdoptionScanner {
   async #findDisks(): Promise<Listing> {
     const { clock, cluster, storage, log } = this.#options;
     const known = this.#disks;
-    // An applied export creates the Cluster last, so the first listing may cover no storage.
+    // The cached disk list is valid only for the same storages: a restore of the objects creates the Cluster last.
     const storages = JSON.stringify(cluster()?.spec.storages ?? []);
     if (known?.storages === storages && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
     const found: FoundDisk[] = [];
@@ -154,7 +156,7 @@ export class AdoptionScanner {
           });
         }
       } catch (error) {
-        // A missing storage holds up only the guests that use it. Other hosts report a shared one.
+        // A missing storage must not fail the scan: it should delay only the guests that use it.
         if (classify(error).reason !== "StorageMissing") throw error;
         if (driver?.shared !== true) missingStorages.push(name);
         log.debug({ storage: name }, classify(error).message);
@@ -176,7 +178,7 @@ function lineageOf(storageName: string, state: VolumeState | undefined): Partial
   return Object.fromEntries(Object.entries(lineage).filter(([, value]) => value !== undefined));
 }
 
-/** A disk's newest snapshot time and whether it was written since, to distinguish an imported disk from replicas. */
+/** A disk's newest snapshot time and whether it was written since. On import, this tells it from its replicas. */
 function ageOf(state: VolumeState | undefined): Pick<FoundDisk, "snapshotTime" | "modified"> {
   if (state === undefined) return {};
   const newest = state.versions.at(-1);
@@ -184,7 +186,7 @@ function ageOf(state: VolumeState | undefined): Pick<FoundDisk, "snapshotTime" |
   return { snapshotTime: rfc3339(newest.createdAt * 1000), ...((state.writtenBytes ?? 0) > 0 && { modified: true }) };
 }
 
-/** A corosync.conf that others wrote may hold the key itself. */
+/** Redacts the secret key that a corosync.conf written outside Quorate may contain. */
 function withoutKey(conf: string): string {
   return conf.replace(/^([ \t]*(?:totem\.)?key[ \t]*:).*$/gm, "$1 (not shown)");
 }

@@ -7,7 +7,6 @@ const peers = gauge(
   ["namespace", "link", "state"],
 );
 
-/** Exports this host's link status as metrics. */
 export function setLinkMetrics(namespace: string, links: ClusterNodeStatus["linkStatus"] = []): void {
   peers.reset();
   for (const { number: link, peersUp = 0, peersTotal = 0 } of links) {

@@ -10,11 +10,11 @@ export interface LinkFacts {
   readonly addresses: readonly { readonly address: string }[];
   /** The host's name, and the address that it should have on each link. */
   readonly assigned?: { readonly name: string; readonly links: readonly NodeLinkAddress[] };
-  /** Numbers of the links that may be down. */
+  /** The corosync links that the Cluster marks as optional. Their failure leaves LinksHealthy true. */
   readonly optionalLinks?: ReadonlySet<number>;
 }
 
-/** A peer with a higher latency is reported as slow, since corosync is designed for fast networks. */
+/** A host with a higher latency is reported as slow, since corosync is designed for fast networks. */
 const SLOW_MS = 3;
 
 export function linkStatus(corosync: CorosyncStatus | undefined): NonNullable<ClusterNodeStatus["linkStatus"]> {
@@ -52,7 +52,7 @@ export function linksHealthy(facts: LinkFacts): Finding {
     const message = `${absent.join("; ")}: the address or the interface is gone, or its cable is out; corosync uses the link again by itself when the address is back`;
     return { type, status: "False", reason: "AddressMissing", message: message.slice(0, 1000) };
   }
-  // Corosync lists only links to peers, so the node of a one-host cluster has none.
+  // Having no links is healthy in a one-host cluster, because corosync lists only links to other hosts.
   if (links.length === 0 && corosync?.running?.configuredNodes.length !== 1)
     return {
       type,

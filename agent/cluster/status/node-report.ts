@@ -60,12 +60,12 @@ export class NodeReport {
     this.#hardware = options.hardware ?? { addresses: hostAddresses, capacity: hostCapacity };
   }
 
-  /** Adds the fencing and precheck results. Their components depend on this one, and so are constructed later. */
+  /** Registers the source of the status's fencing and pre-join check results, which is constructed after this class. */
   include(answers: Answers): void {
     this.#answers = answers;
   }
 
-  /** Sets the LRM's mode and epoch for the next status write. */
+  /** Sets the LRM's mode, and the `leaseTransitions` of the Lease that it holds, for the next status write. */
   setLrmState(mode: ReportedMode, epoch: number | undefined): void {
     this.#mode = mode;
     this.#epoch = epoch;
@@ -89,7 +89,7 @@ export class NodeReport {
     const facts = { ...this.#facts(bootId), key: await key(), ...(await this.#findings()) };
     const status = nodeStatus(facts, before, self.metadata.generation ?? 0, rfc3339(clock.wallMs()));
     setLinkMetrics(this.#options.namespace, status.linkStatus);
-    // If the status was lost on the server, at least the fields for fencing are written again.
+    // Rewrite even an unchanged status if the ClusterNode has lost the fields that fencing relies on.
     const isThere =
       self.status?.watchdog?.longestTimeoutSeconds === status.watchdog?.longestTimeoutSeconds &&
       self.status?.corosync?.configVersion === status.corosync?.configVersion;
@@ -99,7 +99,7 @@ export class NodeReport {
     this.#options.onWritten(before, status);
   }
 
-  /** The guests and disks on this host that no object accounts for, and that can be adopted. */
+  /** The guests and disks on this host that a newly created Cluster, or Guests without a node, could take over. */
   async #findings(): Promise<Pick<NodeFacts, "found" | "sought">> {
     const { caches, found, log, node } = this.#options;
     if (!caches.continues()) return { found: await found.observe() };
@@ -108,7 +108,7 @@ export class NodeReport {
     try {
       return { sought: await found.searchFor(await found.prepareChosen(guests, node)) };
     } catch (error) {
-      // The rest of the status must still be written. The guests without a node keep waiting.
+      // A failed search for the disks of unbound Guests must not block the rest of the status. Those Guests wait.
       log.warn(
         { reason: classify(error).reason },
         `cannot search for guests without a node: ${classify(error).message}`,
@@ -180,7 +180,7 @@ export class NodeReport {
     };
   }
 
-  /** The host's capacity. It is cached, because counting CPUs makes the kernel describe each in full. */
+  /** The host's CPU count and memory. Cached, because `os.cpus()` is slow: it reads the details of every CPU. */
   #capacityNow(): NodeFacts["capacity"] {
     const now = this.#options.clock.elapsedMs();
     if (this.#capacity === undefined || now - this.#capacity.at >= CAPACITY_MS)

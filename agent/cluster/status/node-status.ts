@@ -32,9 +32,9 @@ export interface NodeFacts extends LinkFacts {
     | {
         readonly device: string;
         readonly identity?: string;
-        /** The timeout read back from the device. Absent until the keeper has opened it. */
+        /** The watchdog's actual timeout. Absent until the keeper has opened the device. */
         readonly timeoutSeconds?: number;
-        /** As reported by the keeper. False is certain; true may stem from an earlier keeper process. */
+        /** Whether the keeper reports the watchdog as armed. It also does when unsure, so only false is certain. */
         readonly armed: boolean;
         /** Arming failed because the device is missing, in use or unsuitable. `message` has the cause. */
         readonly cannotBeArmed?: boolean;
@@ -46,16 +46,16 @@ export interface NodeFacts extends LinkFacts {
     | undefined;
   /** Why the keeper could not be installed. Reported only while it does not respond. */
   readonly keeperProblem?: string | undefined;
-  /** See `ClusterNode.status.watchdog`. 0 if the watchdog is certainly closed; undefined if that is unknown. */
+  /** The longest timeout that the watchdog has or is about to get. 0 if it is closed; undefined if unknown. */
   readonly longestWatchdogTimeoutSeconds: number | undefined;
   readonly transfer: { readonly address: string; readonly port: number } | undefined;
   readonly capacity: { readonly cpu: number; readonly memoryBytes: number };
   readonly usage: ClusterNodeStatus["usage"];
-  /** Undefined until the agent has probed QEMU. */
+  /** The host's support for virtual machines. Undefined until the agent has probed QEMU. */
   readonly machines?: ClusterNodeStatus["machines"];
   /** Null: the host has no LXC. Undefined: not known yet. */
   readonly containers?: ClusterNodeStatus["containers"] | null;
-  /** Whether machines are confined. Undefined before the first start. */
+  /** Whether QEMU processes are fully sandboxed, or why not. Undefined until this agent has started one. */
   readonly confinement?: { readonly problem?: string } | undefined;
   /** The expiry status of the agent's client certificate. Undefined if it uses none. */
   readonly signIn?: { readonly reason: string; readonly message: string } | undefined;
@@ -65,19 +65,19 @@ export interface NodeFacts extends LinkFacts {
   readonly qdevice?: QDeviceState | undefined;
   /** The results of the checks before a join. Undefined unless the host is about to join. */
   readonly prechecks?: readonly Precheck[] | undefined;
-  /** What this host has from an earlier cluster. Reported only while the Cluster has no configuration in force. */
+  /** The corosync.conf, guests and disks already on this host. Reported until the Cluster has taken the hosts over. */
   readonly found?: ClusterNodeStatus["found"];
-  /** This host's processes, records and disks of Guests without a node. Reported only while such Guests exist. */
+  /** What this host has of Guests that are not bound to a node: processes, state files and disks. */
   readonly sought?: ClusterNodeStatus["sought"];
 }
 
-/** The host's IP addresses with prefix length, except loopback and link-local. The agent shares its network. */
+/** The host's IP addresses with prefix length, except loopback and link-local. The agent uses the host's network. */
 export function hostAddresses(): { interface: string; address: string }[] {
   return Object.entries(networkInterfaces())
     .flatMap(([name, list]) => (list ?? []).map((entry) => ({ name, entry })))
     .filter(
       ({ entry }) =>
-        // A routed network may give the host an address of its own on the interface `lo`.
+        // Filter by address, not by interface: in a routed network, the host's real address may be on `lo`.
         !entry.address.startsWith("127.") &&
         entry.address !== "::1" &&
         entry.cidr !== null &&
@@ -111,7 +111,7 @@ export function nodeStatus(
     ...(machines === undefined ? [] : [accelerated(machines)]),
     ...(facts.storages?.length ? [storagesAvailable(facts.storages)] : []),
   ];
-  // An agent that has not started a machine yet keeps the previous agent's condition.
+  // GuestsConfined is known only after a machine has started, so a restarted agent keeps the old condition.
   const kept = facts.confinement === undefined ? before?.conditions?.filter(({ type }) => type === CONFINED) : [];
   return {
     addresses: [...addresses],
@@ -199,7 +199,7 @@ function watchdogStatus(
     longestWatchdogTimeoutSeconds === undefined
       ? before?.watchdog?.longestTimeoutSeconds
       : Math.max(longestWatchdogTimeoutSeconds, timeoutSeconds ?? 0);
-  // Keep the identity too: it determines how many timeouts fencing waits for.
+  // Without a keeper, keep the watchdog driver's last known name: the wait before a fence depends on the driver.
   const identity = (watchdog ?? before?.watchdog)?.identity;
   const times = {
     ...(identity === undefined ? {} : { identity }),

@@ -5,7 +5,7 @@ import { boolean, type Of, optional, record, StateFile, text } from "../../runti
 
 /** The state file of the previous boot's keeper. If `armed`, nobody has closed the watchdog. */
 const SCHEMA = record({ armed: boolean, bootId: text, expiring: optional(boolean), since: optional(text) });
-/** A damaged file is ignored: the keeper reports it, and here only an event is lost. */
+/** The keeper's state file. Damage is ignored: the keeper reports it, and only a HostWasReset event is lost. */
 const KEEPER_STATE = new StateFile<Of<typeof SCHEMA>>(SCHEMA, { use: undefined });
 
 /**
@@ -20,15 +20,15 @@ export class ResetWatch {
     this.#host = host;
   }
 
-  /** Call this before anything is armed in this boot, because that overwrites the old state file. */
+  /** Reads whether the previous boot left the watchdog armed. Call it before arming, which overwrites that state. */
   async read(): Promise<void> {
     const state = await KEEPER_STATE.read(this.#host, STATE_PATH);
     this.#left = state?.armed ? state : undefined;
   }
 
   /**
+   * The message of a HostWasReset event. Undefined within the same boot, or after an orderly shutdown.
    * @param before the node's previous status on the API server
-   * @returns the event's message; undefined within the same boot, or after an orderly shutdown
    */
   resetOf(node: string, before: ClusterNodeStatus | undefined, bootId: string): string | undefined {
     const last = before?.agent?.bootId;
