@@ -16,9 +16,9 @@ import { ANY_NODE, type CopyMark, type Snapshot } from "./snapshot.ts";
  * - A **cursor** (ZFS bookmark) on the source serves as a job's base if the snapshot was destroyed anyway.
  */
 
-/** Other nodes that may become targets later. */
+/** The nodes, other than a replication run's source and target, that may need an incremental base later. */
 export interface OtherNodes {
-  /** Whether snapshots must still be kept for this node. False for a node that has left the cluster. */
+  /** Whether incremental bases must be kept for `node`. False for a node that has left the cluster. */
   readonly counts: (node: string) => boolean;
   /** The nodes that may have a copy of the volume. If absent, any node may. */
   readonly mayHave?: readonly string[];
@@ -43,7 +43,8 @@ export function isNeeded(
 ): boolean {
   if (newestOn.some((node) => node !== ANY_NODE && counts(node))) return true;
   if (!newestOn.includes(ANY_NODE)) return false;
-  // A node known to have a newer snapshot uses that as its base. Marks from before the takeover are unreliable.
+  // A node whose copy has a newer snapshot does not need this one. A `newestOn` list with ANY_NODE is no proof of that:
+  // it predates the guest's start from this volume, and may be outdated.
   const isSettled = (node: string) =>
     versions.some(
       (other) => other.order > order && other.newestOn?.includes(node) === true && !other.newestOn.includes(ANY_NODE),
@@ -60,15 +61,15 @@ export function marksOfTakeOver(snapshots: readonly Snapshot[]): CopyMark[] {
   return snapshots.map(({ id }) => ({ node: ANY_NODE, id }));
 }
 
-/** A snapshot, and the new list of nodes whose copy ends with it. An empty list removes the mark. */
+/** An update of a snapshot's `newestOn`, the list of nodes whose copy ends with that snapshot. */
 export interface Marking {
   readonly version: Snapshot;
   readonly newestOn: readonly string[];
 }
 
 /**
- * Computes the updates to the snapshots' `newestOn` lists. Store them in the returned order: additions come before
- * removals, so a node's base is always marked. Marks for snapshots that do not exist here are ignored.
+ * Merges `marks`, which say with which snapshot a node's copy ends, into the snapshots' `newestOn` lists. Store the
+ * updates in order: additions come first, so an interruption exposes no base to pruning. Unknown snapshots are ignored.
  */
 export function markUpdates(snapshots: readonly Snapshot[], marks: readonly CopyMark[]): Marking[] {
   const here = new Set(snapshots.map(({ id }) => id));
@@ -104,8 +105,8 @@ export interface RunOfVolume {
 }
 
 /**
- * Maintains the holds, marks and cursor of one volume during a replication run, so that the next run finds an
- * incremental base wherever this one is interrupted.
+ * Protects one volume's incremental bases from pruning during a replication run, so that source and target keep a
+ * common snapshot wherever the transfer is interrupted.
  */
 export class BaseTracker {
   readonly #run: RunOfVolume;
@@ -114,18 +115,18 @@ export class BaseTracker {
     this.#run = run;
   }
 
-  /** Places the job's hold on a snapshot that the run uses as its base or sends. */
+  /** Protects a snapshot from deletion, as with `zfs hold`, because the job sends it or uses it as its base. */
   async holdBase(name: string): Promise<void> {
     const { storage, volume, job } = this.#run;
     await storage.hold(volume, job, [name]);
   }
 
   /**
-   * Marks the snapshots that the target may have after this run. Call it before sending: an acknowledgement may be
-   * lost, and concurrent runs of other jobs must carry these snapshots too. Clears the marks that failed runs left
-   * after `base`, because those snapshots never arrived.
+   * Adds the target node to `newestOn` of each snapshot that its copy may end with, so that they are not pruned and
+   * other jobs send them too. Call it before sending, since an acknowledgement may be lost. Removes the node from
+   * snapshots after `base` that failed replication runs never delivered.
    * @param whole the name of the newest snapshot that the target has for all volumes. This volume may be ahead of it,
-   * if a run failed at a later volume
+   * if a replication run failed at a later volume
    */
   async begins(
     { versions }: VolumeState,
@@ -138,17 +139,18 @@ export class BaseTracker {
       ({ order, newestOn }) => base !== undefined && order <= base.order && newestOn?.includes(node),
     );
     const own = steps.filter(({ isForeign }) => !isForeign).map(({ to }) => to);
-    // Keep the first stream's snapshot, so that the stream can be resumed.
+    // The snapshots to protect from pruning. They include the first one to send, so that its stream can be resumed.
     const mayHave = [
       ...had.filter(({ name }, i) => i === 0 || name === whole),
       ...(base?.job === undefined ? [] : [base]),
-      // A copy that ends with a snapshot of its own job appears to have completed a run, and is never rolled back.
+      // Also protect this job's earlier snapshots. If the transfer stops at one, the copy looks complete and is not
+      // rolled back, so that snapshot is the next incremental base.
       ...own.filter(({ name }, i) => i === 0 || i === own.length - 1 || jobOfSnapshot(volume, name) === job),
     ];
     await storage.mark(volume, [{ node }, ...mayHave.map(({ id }) => ({ node, id, also: true as const }))], versions);
   }
 
-  /** The marks to send to the target: the base of each other node, and `newest` as this node's base. */
+  /** Which snapshot each node's copy ends with (`newest` for this node), so that the target keeps those bases. */
   marksFor({ versions }: VolumeState, newest: Snapshot): CopyMark[] {
     const { source, others } = this.#run;
     const marked = new Set<string>();
@@ -163,7 +165,7 @@ export class BaseTracker {
     return [...marks, { node: source, id: newest.id }];
   }
 
-  /** Predicts the source volume's marks after `arrived`, without storing them. */
+  /** The source volume's state once the target's copy is known to end with the given snapshot. Stores nothing. */
   afterArrival(source: VolumeState, { id }: Snapshot): VolumeState {
     const changes = markUpdates(source.versions, [{ node: this.#run.target, id }]);
     const next = new Map(changes.map(({ version, newestOn }) => [version, { ...version, newestOn }]));
@@ -171,8 +173,8 @@ export class BaseTracker {
   }
 
   /**
-   * Records that the target has confirmed this snapshot, and clears its other marks. Call it after pruning, which
-   * removes most of those marks with their snapshots.
+   * Records that the target's copy ends with the given snapshot, and removes that node from `newestOn` of all others.
+   * Call it after pruning, which leaves fewer snapshots to update.
    * @param snapshots the snapshots that remain after pruning
    */
   async arrived(snapshots: readonly Snapshot[], { id }: Snapshot): Promise<void> {
@@ -181,8 +183,8 @@ export class BaseTracker {
   }
 
   /**
-   * Releases this job's holds on other jobs' snapshots, which were bases of this run or a failed one. Call it once the
-   * run is complete and recorded.
+   * Removes the deletion protection (hold) that this job put on other jobs' snapshots to use them as incremental bases.
+   * Call it once the replication run is complete and recorded.
    */
   async release({ versions }: VolumeState, base: Snapshot | undefined): Promise<void> {
     const { storage, volume, job } = this.#run;
@@ -199,8 +201,8 @@ export class BaseTracker {
   }
 
   /**
-   * On the named snapshots, releases the holds of deleted jobs, and this job's holds on snapshots that it did not take.
-   * @param jobs the guest's existing jobs, if known
+   * Removes stale deletion locks (holds) from the named snapshots: those of deleted jobs, and this job's on snapshots
+   * that it did not take. @param jobs the guest's existing jobs, if known
    */
   async releaseStale(names: readonly string[], jobs: readonly JobId[] | undefined): Promise<void> {
     const { storage, volume, job: own } = this.#run;

@@ -3,7 +3,7 @@ import type { Command } from "./replication-storage.ts";
 
 export type ByteRange = readonly [offset: number, length: number];
 
-/** Ranges that may differ between two snapshots of a disk, within their common length. They may exceed its end. */
+/** Byte ranges that may differ between two snapshots of a disk. They omit a resize, and may exceed the disk's end. */
 export interface Changes {
   readonly written: readonly ByteRange[];
   /** Ranges that read as zeros in the newer snapshot, and possibly in the older one too. */

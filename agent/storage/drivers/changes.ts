@@ -17,11 +17,11 @@ export interface StorageChange {
 
 type Change = Omit<StorageChange, "storage">;
 /**
- * Maps a method's arguments to the change to report. Null for members that affect neither a volume's role nor the data
- * that a guest would start from.
+ * Maps a driver method's arguments to the StorageChange that a call causes. Null for members that affect neither
+ * whether a volume is a copy nor the data that a guest would start from.
  */
 type Effect<M> = M extends (...args: infer A) => Promise<unknown> ? ((...args: A) => Change) | null : null;
-/** An effect for every member of T, so that a new driver method does not compile until it is classified. */
+/** For each member of T, the StorageChange that it causes. A new driver method does not compile without an entry. */
 type Effects<T> = { readonly [K in keyof T]-?: Effect<T[K]> };
 
 const all = <K extends string, E>(effect: E, ...names: K[]) =>

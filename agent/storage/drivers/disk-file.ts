@@ -34,7 +34,7 @@ export async function ensureDiskFile(
   return disk;
 }
 
-/** See `StorageDriver.grow`. */
+/** Enlarges a disk file to at least `sizeBytes`, and never shrinks it. @returns whether it grew */
 export async function growDiskFile(host: Host, disk: string, sizeBytes: number): Promise<boolean> {
   requireSize(disk, sizeBytes);
   const bytes = await fileSize(host, disk);
@@ -46,7 +46,6 @@ export async function growDiskFile(host: Host, disk: string, sizeBytes: number):
   return true;
 }
 
-/** @throws QuorateError InvalidSize */
 export function requireSize(disk: string, sizeBytes: number): void {
   if (Number.isSafeInteger(sizeBytes) && sizeBytes >= 512 && sizeBytes % 512 === 0) return;
   throw new QuorateError("InvalidSize", `${disk}: a disk of ${sizeBytes} bytes is not a positive multiple of 512`);
@@ -81,7 +80,7 @@ export async function replaceDiskFile(host: Host, disk: string, source: string):
   const partial = `${dirname(disk)}/.${DISK_FILE}.partial`;
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
   try {
-    // A zvol reports no holes, and `cp` would give the copy the device's permissions.
+    // A zvol reports no holes, so `cp` must detect zeros. It also copies the device's mode, which `chmod` corrects.
     const sparse = isZvol(source) ? "--sparse=always" : "--sparse=auto";
     await run("cp", "--remove-destination", sparse, "--reflink=auto", "--", source, partial);
     if (isZvol(source)) await run("chmod", "0600", "--", partial);

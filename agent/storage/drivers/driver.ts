@@ -26,7 +26,7 @@ export interface NewVolume {
   readonly sizeBytes: number;
   /** Absolute host path of the initial content: a raw disk, or for a file system a tar archive or a folder. */
   readonly image?: string;
-  /** The volume may be a clone of the image. */
+  /** Allows a copy-on-write clone of the cached `image`, instead of a full copy of it. */
   readonly mayClone?: boolean;
   /** The uid of the Guest object. */
   readonly guest?: string;
@@ -51,9 +51,9 @@ export type ReplicatingDriver = StorageDriver & { readonly replication: Replicat
 
 /** A scratch area for a storage's self-test. It has the storage's settings, and is hidden from its listings. */
 export interface TrialArea {
-  /** Creates the area. @returns drivers for a replication source and target inside it */
+  /** Creates the self-test's scratch area. @returns drivers for a replication source and target inside it */
   create(): Promise<readonly [ReplicatingDriver, ReplicatingDriver]>;
-  /** Destroys the area in whatever state it is. Succeeds if it is missing. */
+  /** Destroys the self-test's scratch area, in whatever state it is. Succeeds if it is missing. */
   remove(): Promise<void>;
 }
 
@@ -64,13 +64,13 @@ export interface StorageDriver {
   readonly shared: boolean;
   /** Absent if the storage cannot take or send snapshots. */
   readonly replication?: ReplicationStorage;
-  /** Manages recovery points. If absent, data that replication sets aside is not shown as RecoveryPoints. */
+  /** If absent, the diverged data that replication preserves on this storage get no RecoveryPoint objects. */
   readonly recoveryPoints?: RecoveryPointStorage;
   /** Receives disks during live migration. If absent, live migration requires the storage to be shared. */
   readonly incoming?: IncomingCopies;
   /** Absent if the storage cannot be a target of synchronous replication. */
   readonly clones?: SyncClones;
-  /** Absent if the storage does not support GuestSnapshots, guest clones and drills. */
+  /** Absent if the storage does not support GuestSnapshots, guest clones and FailoverTests. */
   readonly snapshots?: SnapshotAccess;
   /** Absent if the agent runs no self-test on the storage. */
   readonly trialArea?: TrialArea;
@@ -89,21 +89,21 @@ export interface StorageDriver {
 
   /**
    * Makes the volume usable by its guest on this node: mounted, writable, and labelled with the Guest's uid. A copy
-   * becomes the guest's own disk, after recording `marksOfTakeOver` and `tookOverAt`. Only the node that owns the guest
-   * may call this. Errors: `DataMissing`, `StorageMissing`, `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
-   * @param fileSystem set if the guest expects a file system. An adopted dataset is then labelled as one
+   * becomes the guest's own disk, and keeps its snapshots as bases for other nodes. Only the guest's bound node may
+   * call this. Errors: `DataMissing`, `StorageMissing`, `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
+   * @param fileSystem set if the guest expects a file system. An imported dataset is then labelled as one
    */
   activate(id: VolumeId, guest?: string, fileSystem?: FileSystem): Promise<ActiveVolume>;
 
   /**
-   * Enlarges an active volume to at least `sizeBytes`, also while a guest has it open. It never shrinks one. A file
-   * system has no quota after a take-over or a restore, until this is called.
+   * Enlarges an active volume to at least `sizeBytes`, also while a guest has it open. It never shrinks one. A
+   * container's file system that was restored, or activated from a copy, has no quota until this is called.
    * Errors: `DataMissing`, `VolumeIsReplica`, `InvalidSize`.
    * @returns whether it grew
    */
   grow(id: VolumeId, sizeBytes: number): Promise<boolean>;
 
-  /** Removes the quota of an active file system, until `grow`. Absent: the storage has no file systems. */
+  /** Removes a container volume's quota, until `grow` sets it again. Absent if the storage has no such volumes. */
   liftQuota?(id: VolumeId): Promise<void>;
 
   /** Unmounts the volume and makes it read-only. Succeeds if it is missing. Errors: `Locked` while it is open. */
@@ -135,8 +135,8 @@ export interface StorageDriver {
   list(): Promise<FoundVolume[]>;
 
   /**
-   * Checks a volume that other software created, before `activate` adopts it. Read-only. Absent if the storage cannot
-   * adopt volumes. Errors: `DataMissing`, `NameTaken`.
+   * Checks that a volume that other software created can be imported for a guest. Read-only. Absent if the storage
+   * cannot import volumes. Errors: `DataMissing`, `NameTaken`.
    */
   examine?(id: VolumeId, fileSystem?: FileSystem): Promise<ExistingDisk>;
 

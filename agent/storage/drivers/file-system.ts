@@ -15,7 +15,7 @@ export interface FileSystem {
   readonly root?: Root & { readonly isNewSystem: boolean };
 }
 
-/** Marker file in a new container's root, present until its first start has replaced the image's keys. */
+/** Marker file in a new container's root. It makes the first start replace the SSH host keys from the image. */
 export const NEW_ROOT_MARK = "/.quorate-new";
 
 /** The root-only directory for mounting container volumes. It is outside any tree that is deleted recursively. */
@@ -76,14 +76,14 @@ export async function requireOwners(host: Host, folder: string, { idMap }: FileS
 }
 
 /**
- * Makes a file system equal to another, and writes only the files that differ. No container may use it. It can be
- * interrupted and repeated.
+ * Makes `folder` equal to `source`, writing only the files that differ. No container may be using `folder`. Safe to
+ * repeat after an interruption.
  */
 export function copyDifferences(host: Host, source: string, folder: string, signal?: AbortSignal): Promise<void> {
   return rsync(host, source, folder, [], signal ? { signal } : {});
 }
 
-/** Like `copyDifferences`, but between different storages, and with progress reports. */
+/** Makes `folder` equal to `source`, which is on another storage, with rsync. Reports the bytes copied. */
 export function copyAcross(
   host: Host,
   source: string,

@@ -13,7 +13,7 @@ export function requireGuest(volume: string, has: string | undefined, guest: str
     throw otherGuest(volume, `belongs to another Guest object (uid ${has})`, adopt);
 }
 
-/** The error for a volume that is not this guest's. `is` describes what it is. */
+/** The error for another guest's volume. `is` states the problem, and `adopt` is the command to reassign it. */
 export function otherGuest(volume: string, is: string, adopt: string): QuorateError {
   return new QuorateError(
     "OtherGuest",

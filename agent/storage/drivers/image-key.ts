@@ -3,7 +3,7 @@ import type { Host } from "../../host/index.ts";
 import { runOnFile } from "./disk-file.ts";
 import type { NewVolume } from "./driver.ts";
 
-/** Volumes with the same key can be clones of one prepared image. `bytes` is the size of the file. */
+/** The cache key of an image: new volumes with equal keys can be clones of one import. `bytes` is its file size. */
 export async function imageKey(
   host: Host,
   { image, sizeBytes, fileSystem }: NewVolume & { readonly image: string },

@@ -1,10 +1,10 @@
 import type { VolumeId } from "./names.ts";
 import type { Stamp } from "./stamp.ts";
 
-/** The disk of a volume that a guest may use. */
+/** A volume that is open for writing on this host. */
 export interface ActiveVolume {
   readonly path: string;
-  /** Whether to open it with O_DIRECT. */
+  /** Whether to open the disk with O_DIRECT. */
   readonly direct: boolean;
   /** Set if `path` is a file system's top folder. Only root can reach it, and it may be mounted nosuid and nodev. */
   readonly isFileSystem?: true;
@@ -16,7 +16,7 @@ export interface ActiveVolume {
  */
 export interface IncomingCopies {
   /**
-   * Opens a writable disk on a copy, which remains a copy.
+   * Opens a copy for a live migration's writes. It does not become the guest's own disk until `keep`.
    * @param snapshot the id that the copy's newest snapshot must have. Errors: `StaleData`
    */
   open(id: VolumeId, snapshot: string): Promise<ActiveVolume>;

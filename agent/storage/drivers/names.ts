@@ -1,6 +1,6 @@
 import { QuorateError } from "../../../lib/errors.ts";
 
-/** One disk of one guest, without its storage. See VolumeRef. */
+/** Identifies a guest's volume within one storage. */
 export interface VolumeId {
   readonly vmid: number;
   /** The name in the guest's spec: `root`, `data-1`. */
@@ -13,8 +13,8 @@ export interface VolumeRef extends VolumeId {
 }
 
 /**
- * Identifies a volume by its Guest's uid and its name, which are the same on all nodes. The on-disk name contains the
- * vmid, which each node looks up from the uid.
+ * A volume with the uid of its Guest. Agents identify a volume to each other by that uid and the volume's name. Each
+ * looks up the vmid, which the on-disk name contains, from the uid.
  */
 export interface GuestVolume extends VolumeRef {
   /** The uid of the Guest object. */
@@ -36,7 +36,7 @@ const VMID_MAX = 999_999_999;
 /** Name of the self-test area directly below a storage. It is not a valid name for a volume or ZFS storage. */
 export const TRIAL_AREA = ".quorate-trial";
 
-/** A volume's on-disk name, such as `vm-100-root`. Throws `InvalidName` (user) for an invalid vmid or name. */
+/** A volume's on-disk name, such as `vm-100-root`. Throws `InvalidName` for an invalid vmid or name. */
 export function volumeName(id: VolumeId): string {
   if (!Number.isInteger(id.vmid) || id.vmid < 1 || id.vmid > VMID_MAX) {
     throw invalid(`vmid ${id.vmid} is not a whole number from 1 to ${VMID_MAX}`);
@@ -50,7 +50,7 @@ export function volumeOf(name: string): VolumeId | undefined {
   return vmid !== undefined && LABEL.test(volume) ? { vmid: Number(vmid), volume } : undefined;
 }
 
-/** Returns the name when it is a DNS label (storages, volumes), else throws `InvalidName` (user). */
+/** Returns `name` if it is a DNS label, else throws `InvalidName`. `what` describes it in the error message. */
 export function checkedLabel(what: string, name: string): string {
   if (!LABEL.test(name)) {
     throw invalid(
@@ -60,13 +60,12 @@ export function checkedLabel(what: string, name: string): string {
   return name;
 }
 
-/** Returns `uid` if it is a well-formed Guest uid, else throws `InvalidName` (user). */
 export function checkedUid(uid: string): string {
   if (!UID.test(uid)) throw invalid(`${JSON.stringify(uid)} is no uid of a Guest object`);
   return uid;
 }
 
-/** Returns `job` if it is a valid job id for this vmid, else throws `InvalidName` (user). */
+/** Returns `job` if it is a valid job id for this vmid, else throws `InvalidName`. */
 export function checkedJob(job: JobId, vmid: number): JobId {
   if (Number(JOB.exec(job)?.[1]) !== vmid) {
     throw invalid(`replication job ${JSON.stringify(job)} is not of the form ${vmid}-<n>`);
@@ -96,7 +95,7 @@ export function timeInName(name: string): number {
   return Date.parse(`${parts.slice(0, 3).join("-")}T${parts.slice(3).join(":")}Z`);
 }
 
-/** The job that made the snapshot, or nothing for a snapshot of the user or of another tool. */
+/** The job id in a snapshot name of the form `quorate-<job>-<time>`. Undefined for any other name. */
 export function snapshotJob(name: string): JobId | undefined {
   return SNAPSHOT.exec(name)?.[1];
 }
@@ -117,7 +116,7 @@ export function checkedJobOfSnapshot(id: VolumeId, name: string): JobId {
   );
 }
 
-/** Returns the path of a storage when it is absolute, else throws `InvalidPath` (user). */
+/** Returns a storage's path if it is absolute and free of `..`, else throws `InvalidPath`. */
 export function checkedPath(storage: string, path: string): string {
   if (/^\/[^\0\n]*[^/\0\n]$/.test(path) && !path.split("/").includes("..")) return path;
   throw new QuorateError("InvalidPath", `storage "${storage}": path ${JSON.stringify(path)} is not absolute`);
@@ -126,7 +125,7 @@ export function checkedPath(storage: string, path: string): string {
 /** The features that own snapshots, other than replication jobs. */
 export type SnapshotOwner = "user" | "backup" | "mirror";
 
-/** The pseudo job id under which a guest's user, backup or mirror snapshots are taken and held. */
+/** The id that stands in for a replication job's id in the names of a guest's user, backup or mirror snapshots. */
 export function ownerId(vmid: number, owner: SnapshotOwner): JobId {
   return `${vmid}-${owner}`;
 }
@@ -141,7 +140,6 @@ export function isUserId(job: JobId | undefined): boolean {
   return job?.endsWith("-user") === true;
 }
 
-/** The guest a job belongs to. */
 export function jobVmid(job: JobId): number {
   return Number(JOB.exec(job)?.[1]);
 }

@@ -33,9 +33,8 @@ export interface OpenRecoveryPoint {
  * point's is refused (`NotOurs`).
  */
 export interface RecoveryPointStorage {
-  /** Errors: `StorageMissing`. */
   list(): Promise<StoredRecoveryPoint[]>;
-  /** The size of the pool, used and free. */
+  /** The pool's total size: used plus free bytes. */
   poolBytes(): Promise<number>;
   /** Atomically replaces an active disk's content with that at `source`. The old content becomes a recovery point. */
   replace(id: VolumeId, source: string, wallMs: number): Promise<void>;
@@ -47,9 +46,9 @@ export interface RecoveryPointStorage {
   /** Creates a recovery point from the named snapshot of a copy, for inspection. The copy is unchanged. */
   show(id: VolumeId, snapshot: string, wallMs: number): Promise<void>;
   open(name: string): Promise<OpenRecoveryPoint>;
-  /** Undoes `open`. Errors: `Locked` while the recovery point is in use. */
+  /** Unmounts what `open` has mounted. Errors: `Locked` while the recovery point is in use. */
   close(name: string): Promise<void>;
-  /** Errors: `Locked` while the recovery point is in use, has a hold, or has dependent clones. */
+  /** Errors: `Locked` while the recovery point is in use, has a ZFS hold, or has dependent clones. */
   destroy(name: string): Promise<void>;
 }
 
@@ -64,7 +63,6 @@ export function parseRecoveryPointName(name: string): RecoveryPointName | undefi
   return volume === undefined || Number.isNaN(keptAt) ? undefined : { name, volume, keptAt };
 }
 
-/** @throws QuorateError NotOurs */
 export function checkedRecoveryPoint(name: string): string {
   if (parseRecoveryPointName(name) !== undefined) return name;
   throw new QuorateError("NotOurs", `${JSON.stringify(name)} is not the name of a kept branch`);

@@ -6,9 +6,8 @@ import type { StorageDriver } from "./driver.ts";
 import { openZfs } from "./zfs/index.ts";
 
 /**
- * Opens a storage of `Cluster.spec.storages` on this host. Touches nothing yet. Undefined if a required setting is
- * missing.
- * @throws QuorateError InvalidDataset, InvalidPath (user)
+ * Creates the driver for an entry of `Cluster.spec.storages`, without accessing the storage. Undefined if a required
+ * setting is missing. @throws QuorateError InvalidDataset, InvalidPath
  */
 export type OpenStorage = (host: Host, storage: ClusterStorage, node: string) => StorageDriver | undefined;
 

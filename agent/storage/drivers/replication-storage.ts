@@ -38,14 +38,13 @@ export interface ExpectedStream {
   readonly isFileSystem?: true;
 }
 
-/** What a volume must record after a stream has arrived. */
+/** The metadata to store on a copy after it has received a snapshot. */
 export interface ReceiveMetadata {
   /** The replication job that maintains this copy from now on. */
   readonly job: JobId;
   /** The uid of the owning Guest. Absent if the sender is an older agent. */
   readonly guest?: string | undefined;
   readonly marks?: readonly CopyMark[] | undefined;
-  /** The stamp to store on the received snapshot. */
   readonly stamp?: Stamp | undefined;
 }
 
@@ -53,18 +52,18 @@ export interface ReceiveMetadata {
 export interface Receiving {
   /** The receive command, which reads the stream from standard input. */
   readonly command: Command;
-  /** The number of leading bytes of the stream that `check` needs. */
+  /** How many leading bytes of the stream the caller must collect for validation by `check`. */
   readonly headBytes: number;
   /**
    * Validates the first `headBytes` of the stream (or all, if shorter) before they reach the command, because the
    * source may be compromised. Throws `StreamRefused` unless `send` could have produced it for the requested snapshot.
    */
   check(head: Buffer): void;
-  /** Validates each later chunk, if the header is not sufficient. The buffer is reused, so copy what you keep. */
+  /** Validates each chunk of the stream after its header. The buffer is reused, so copy what you keep. */
   checkMore?(piece: Buffer): void;
   /**
-   * Call this after the command has succeeded. Verifies that the snapshot exists (`StreamBroken`), holds it for the job
-   * that took it, and stores the `ReceiveMetadata`. After a full stream, the volume gets its final name only then.
+   * Call this after the receive command has succeeded. Verifies that the snapshot exists (`StreamBroken`), protects it
+   * from deletion, and stores the metadata. After a full stream, the volume gets its final name only then.
    */
   commit(arrival: ReceiveMetadata): Promise<void>;
   /** Removes the received data, unless the stream can be resumed. */
@@ -84,13 +83,13 @@ export interface ReplicationStorage {
 
   /**
    * Snapshots all the volumes under one name, at the same instant if `atomicSnapshots` is true.
-   * @param newestOn a node for which `mark` will be called next. The driver may set that mark now, to save a command
+   * @param newestOn the target node. The driver may store it in `Snapshot.newestOn` now, to save a later command
    */
   snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp, newestOn?: string): Promise<void>;
 
   /**
-   * Sets or removes a snapshot's stamp, or the disk's if `snapshot` is omitted. On a copy, the disk's stamp takes
-   * effect at `activate`.
+   * Sets or removes the stamp of a snapshot or, without `snapshot`, of the volume itself. A copy's own stamp is ignored
+   * until the copy becomes the guest's disk.
    */
   stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void>;
 
@@ -117,7 +116,7 @@ export interface ReplicationStorage {
   receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving>;
 
   /**
-   * Records which snapshot each node's copy ends with. `marked` (base-tracker.ts) merges these with the existing marks.
+   * Stores which snapshot each listed node's copy ends with, so that pruning keeps those incremental bases.
    * @param snapshots the current snapshots, if known, to save a listing
    */
   mark(id: VolumeId, marks: readonly CopyMark[], snapshots?: readonly Snapshot[]): Promise<void>;
@@ -128,19 +127,19 @@ export interface ReplicationStorage {
    */
   moveCursor?(id: VolumeId, to: SnapshotRef | undefined, old: readonly SnapshotRef[]): Promise<void>;
 
-  /** Lists the jobs' holds on the named snapshots, if the storage can report them. */
+  /** Lists which jobs protect the named snapshots from deletion, as `zfs holds` does, if the storage can tell. */
   holdsOn?(id: VolumeId, names: readonly string[]): Promise<{ name: string; job: JobId }[]>;
 
-  /** Places the job's hold on the named snapshots, whoever took them. Idempotent. */
+  /** Protects the named snapshots from deletion on behalf of `job`, as `zfs hold` does. Idempotent. */
   hold(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;
 
-  /** Releases the job's hold on the named snapshots. A missing hold or snapshot is not an error. */
+  /** Ends the job's protection of the named snapshots, as `zfs release` does. Ignores missing holds and snapshots. */
   release(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;
 
   /**
-   * Destroys the `old` snapshots, after releasing the holds of this job and of the job that took each. Missing ones are
-   * skipped. Returns the ones kept because of another hold or a dependent recovery point. Throws `NotOurs` up front if
-   * a snapshot is not from one of the guest's jobs, or if its id does not match.
+   * Destroys the `old` snapshots, after releasing the deletion locks (holds) of `job` and of the job that took each.
+   * Skips missing ones. Returns the ones kept by another hold or a dependent recovery point. Throws `NotOurs` up front
+   * if a snapshot is not from one of the guest's jobs, or if its id does not match.
    * @param snapshots the current snapshots, if known, to save a listing
    */
   discard(
@@ -170,7 +169,8 @@ export interface ReplicationStorage {
   ): Promise<string>;
 
   /**
-   * Completes a `rollBackWithRecoveryPoint` that was interrupted between its renames. @returns whether there was one
+   * Completes a `rollBackWithRecoveryPoint` whose interruption left the copy under a temporary name.
+   * @returns whether there was one
    */
   finishRecoveryPoint(id: VolumeId): Promise<boolean>;
 
@@ -179,7 +179,7 @@ export interface ReplicationStorage {
 
   /**
    * Destroys the volume if it is this job's copy, else throws `NotOurs`. Succeeds if it is missing. Its recovery points
-   * remain, without Quorate's holds.
+   * remain, but Quorate stops protecting their snapshots from deletion.
    */
   remove(id: VolumeId, job: JobId): Promise<void>;
 
@@ -189,6 +189,6 @@ export interface ReplicationStorage {
   /** The stream position in a resume token, for detecting progress. Without this method, tokens are compared. */
   positionOf?(token: string): string;
 
-  /** Translates the failure of a sending or receiving command into an error with one of our reasons. */
+  /** Gives a failed send or receive command a specific reason, such as NoSpace, if its output is recognized. */
   failure(error: QuorateError): QuorateError;
 }

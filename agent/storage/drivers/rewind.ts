@@ -1,4 +1,4 @@
-/** Userland ZFS unmounts the clones of a dataset to rename it. That fails while a backup reads one of them. */
+/** Interrupts backups that block a volume's rename. To rename it, zfs-fuse must unmount the clones that they read. */
 import { classify } from "../../../lib/errors.ts";
 import type { StorageDriver } from "./driver.ts";
 import type { VolumeId } from "./names.ts";

@@ -8,7 +8,7 @@ import { zfsScratch } from "./zfs/index.ts";
 
 type Storage = Pick<ClusterStorage, "name" | "dataset" | "path" | "keyFile">;
 
-/** @returns an empty folder that only root can enter. Each guest has one at most */
+/** Creates an empty, root-only folder for a guest's temporary files, replacing its last one. @returns its path */
 export async function openScratch(host: Host, storage: Storage, vmid: number): Promise<string> {
   await removeScratch(host, storage, vmid);
   const folder = folderOf(storage, vmid);

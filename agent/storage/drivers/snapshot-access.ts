@@ -3,13 +3,13 @@ import type { VolumeId } from "./names.ts";
 /** Reads, restores and clones the snapshots of a volume. Each operation can be interrupted and repeated. */
 export interface SnapshotAccess {
   /**
-   * Exposes a snapshot of a disk or copy until `close`. If `user` already has a snapshot of this volume open, that one
-   * is returned instead.
+   * Exposes a snapshot of a disk or copy until `close`. `user` names the reader, such as "restore". If it already has a
+   * snapshot of this volume open, that one is returned instead.
    * @returns a host path, which must not be written to. Errors: `DataMissing`, `NotOurs`
    */
   open(id: VolumeId, snapshot: string, user: string): Promise<string>;
   close(id: VolumeId, user: string): Promise<void>;
-  /** Closes all snapshots that `user` has open on this storage, including those of orphaned volumes. */
+  /** Closes all snapshots that the reader named `user` has open on this storage, whichever volume they are of. */
   closeAll(user: string): Promise<void>;
   /**
    * Restores an active disk to one of its snapshots, writing only the blocks that differ. All snapshots remain, and the
@@ -27,7 +27,7 @@ export interface RestoreOrder {
   readonly version: string;
   /** The disk's path, as returned by `StorageDriver.activate`. */
   readonly disk: string;
-  /** The time in the recovery point's name, in epoch milliseconds. Reuse it on retries, to avoid a second one. */
+  /** Names the recovery point for the overwritten data (epoch ms). Reuse it on retries, to avoid a second point. */
   readonly keptAt: number;
   readonly signal: AbortSignal;
 }

@@ -15,7 +15,7 @@ export interface Snapshot {
   readonly job?: JobId;
   /** Creation time in seconds since the epoch, by the source's clock. Use `order` to sort a volume's snapshots. */
   readonly createdAt: number;
-  /** The number of holds on the snapshot, including Quorate's. */
+  /** The number of locks against the snapshot's deletion (as by `zfs hold`), including Quorate's. */
   readonly holds: number;
   /** Bytes written between the previous snapshot and this one, if the storage reports it. */
   readonly writtenBytes?: number;
@@ -27,17 +27,17 @@ export interface Snapshot {
   readonly stamp?: Stamp | undefined;
 }
 
-/** Identifies a snapshot by its id. The name must match too. */
+/** Identifies a snapshot or ZFS bookmark. Both the id and the name must match. */
 export type SnapshotRef = Pick<Snapshot, "id" | "name" | "isCursor">;
 
 /** Wildcard in a snapshot's `newestOn` list: any node may need the snapshot. Never a valid node name. */
 export const ANY_NODE = "*";
 
-/** States that a node's copy ends with the snapshot `id`. Without `id`, it clears the node's marks. */
+/** States that a node's copy ends with the snapshot `id`, which must be kept. Without `id`, the node needs none. */
 export interface CopyMark {
   readonly node: string;
   readonly id?: string;
-  /** Adds to the node's marks instead of replacing them, as it may have either snapshot. Implied for `ANY_NODE`. */
+  /** Also keeps the snapshots recorded for the node earlier, as its copy may end with any. Implied for `ANY_NODE`. */
   readonly also?: true;
 }
 

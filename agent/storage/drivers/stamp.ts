@@ -9,11 +9,11 @@ export interface Stamp {
   readonly run: number;
   /** Orders the snapshots within one guest run, from 1. It is 0 on the disk that the guest itself writes to. */
   readonly sequence: number;
-  /** The data includes every write of that guest run. */
+  /** The data includes every write of the guest run `run`, because the guest had stopped. */
   readonly final?: true;
   /** The data includes all guest writes up to this time. With sequence 0, this is when the guest run began. */
   readonly dataTime: string;
-  /** Of a mirror's snapshot: `dataTime` by the clock of the site that made it, if that differs. */
+  /** For a mirror's snapshot: the time of its data by the sending site's clock, if that differs from `dataTime`. */
   readonly sourceDataTime?: string;
   /** Set on a disk received by live migration: the earlier guest run whose writes it fully includes. */
   readonly continues?: number;
@@ -23,7 +23,7 @@ export interface Stamp {
   readonly volumes?: number;
 }
 
-/** The limit on run numbers, so that placement can pack a run and a sequence into one safe integer. */
+/** The highest guest run number. Copies are ranked by `run * 2 ** 32 + sequence`, which must be a safe integer. */
 const MAX_RUN = 2 ** 21 - 1;
 const MAX_SEQUENCE = 2 ** 32 - 2;
 
@@ -33,8 +33,8 @@ export function stampOfRun(run: number, wallMs: number, continues?: number): Sta
 }
 
 /**
- * The stamp for a disk salvaged from a live migration that never handed over, or from a synchronous copy. Sequences
- * advance once a second, so adding `secondsSince` ranks the disk above the snapshots taken in that time.
+ * The stamp for a disk with writes beyond its last snapshot, left by a failed live migration or by synchronous
+ * replication. `sequence` counts seconds, so adding `secondsSince` ranks it above snapshots taken in that time.
  */
 export function stampOfSalvaged({ run, sequence }: Stamp, dataTime: string, secondsSince = 0): Stamp {
   return { run, sequence: Math.min(sequence + secondsSince + 1, MAX_SEQUENCE), dataTime };
@@ -59,7 +59,8 @@ export function nextStamp(
   if (own.sequence > 0) return own;
   const { run } = own;
   const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
-  // Counting seconds keeps sequences increasing even if a deleted job's newer snapshots survive only on its copy.
+  // The sequence is at least the guest run's age in seconds. Counting local snapshots is not enough: a deleted job's
+  // snapshots, with higher sequences, may survive only on its copy.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
   const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
   return { run, sequence, ...(atRest && { final: true }), dataTime: rfc3339(wallMs) };

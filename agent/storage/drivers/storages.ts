@@ -45,15 +45,15 @@ export class Storages {
     return interruptReaders ? withRewind(watched, interruptReaders) : watched;
   }
 
-  /** Sets the single listener for changes. It applies to drivers that `of` returns after this call. */
+  /** Sets the single listener for changes to volumes. Only drivers that are obtained after this call notify it. */
   onChange(listener: (change: StorageChange) => void): void {
     this.#listener = listener;
   }
 
   /**
-   * The guest's volumes on unshared storages, except new ones that have no disk yet and ones with `CreateEmpty`.
-   * Volumes waiting to be hot-plugged come first in the send order, so a copy that has a snapshot of the other volumes
-   * has it for these too.
+   * The guest's volumes on unshared storages, except new ones without a disk and ones with `ifMissing: CreateEmpty`.
+   * Volumes waiting to be hot-plugged come first. Replication sends in this order, so a copy that has a snapshot of the
+   * other volumes has it for these too.
    */
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;

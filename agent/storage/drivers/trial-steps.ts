@@ -1,4 +1,4 @@
-/** Replicates a scratch volume with a storage's own driver, to find a kernel or a tool that breaks it. */
+/** A storage's self-test: replicates a scratch volume locally, to detect a kernel or tool that breaks replication. */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { buffer, text } from "node:stream/consumers";
@@ -10,7 +10,7 @@ import type { Command, ReplicationStorage, SendStep } from "./replication-storag
 import type { Snapshot } from "./snapshot.ts";
 
 export type TrialOutcome =
-  /** `isPartial`: sending was not tested, because the volumes inherit their encryption. */
+  /** `isPartial`: the self-test skipped sending, because volumes that inherit their encryption cannot be sent raw. */
   | { readonly result: "Passed"; readonly isPartial?: true }
   /** `Postponed`: the self-test was inconclusive, for example because the pool is full. */
   | { readonly result: "Failed" | "Postponed"; readonly message: string };
@@ -79,7 +79,7 @@ async function replicate(host: Host, area: TrialArea, begin: (step: string) => v
   const { path } = await source.ensureVolume(SOURCE, { sizeBytes: VOLUME_BYTES });
   let written = "";
   let from: Snapshot | undefined;
-  // Fixed names keep the message of a lasting failure the same, so that its event is not repeated.
+  // Fixed snapshot names keep a persistent failure's message the same, so that it causes only one Kubernetes event.
   for (const name of [0, 1000].map((wallMs) => snapshotName(JOB, wallMs, new Set()))) {
     begin("write");
     const input = randomUUID();

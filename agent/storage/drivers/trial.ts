@@ -1,4 +1,4 @@
-/** Runs a storage's self-test (trial) under a host lock, and records the result. Shared by the agent and `check`. */
+/** Runs a storage's self-test (trial) under a host lock, and stores the result. Also used by the `check` command. */
 import { createHash } from "node:crypto";
 import type { ClusterStorage } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
@@ -10,7 +10,7 @@ import { runTrial, type TrialOutcome } from "./trial-steps.ts";
 /** Stored state of a storage's self-test. Without `passedWith`, a test is due and scratch volumes may remain. */
 export interface TrialRecord {
   readonly storage: ClusterStorage;
-  /** A digest of the versions of the kernel, ZFS and the agent. */
+  /** A digest of the kernel, ZFS and agent versions with which the storage last passed its self-test. */
   readonly passedWith?: string | undefined;
   /** Why the last conclusive self-test failed. */
   readonly problem?: string | undefined;
@@ -28,13 +28,14 @@ export function digest(...values: readonly unknown[]): string {
   return createHash("sha256").update(JSON.stringify(values)).digest("hex").slice(0, 16);
 }
 
-/** The path of a storage's self-test record. It depends on the settings, so changing them causes a new test. */
+/** The file with a storage's self-test result. Its name hashes the settings, so changing them causes a new test. */
 export function recordPath({ type, dataset, path, volumeFormat = "File", keyFile }: ClusterStorage): string {
   return `${PATHS.storageTrials}/${digest(type, dataset, path, volumeFormat, keyFile)}.json`;
 }
 
 /**
- * @param versions the software digest to record if the self-test passes. If absent, an earlier one is kept
+ * Runs a storage's self-test, and stores the result on the host.
+ * @param versions a digest of the software versions, stored if the test passes. If absent, an earlier one is kept
  * @returns undefined if the driver has no self-test, or `Busy` while another one runs on the host
  */
 export async function tryStorage(
@@ -58,7 +59,7 @@ export async function tryStorage(
   return outcome;
 }
 
-/** Removes the self-test record and leftovers of a storage that was removed from the Cluster. */
+/** Removes the self-test's result file (`path`) and scratch volumes, for a storage that has left the Cluster. */
 export async function forgetTrial(host: Host, path: string): Promise<void> {
   const lock = await takeLock(host);
   if (typeof lock === "string") return;
@@ -67,7 +68,7 @@ export async function forgetTrial(host: Host, path: string): Promise<void> {
   try {
     if (found !== undefined && found.passedWith === undefined) await open(host, found.storage)?.trialArea?.remove();
   } finally {
-    // Remove the record even if the cleanup fails, because the pool may be permanently lost.
+    // Remove the result file even if the scratch volumes cannot be removed: the pool may be permanently lost.
     await host.removeFile(path);
   }
 }
@@ -76,7 +77,7 @@ function takeLock(host: Host) {
   return takeHostLock(host, PATHS.trialLock, "a trial of a storage");
 }
 
-/** Opens the driver directly, because drivers from `Storages` would report scratch volumes to the inventory. */
+/** Opens a driver without the change listener, so that the self-test's volumes cause no DiskInventory update. */
 function open(host: Host, storage: ClusterStorage) {
   return named(STORAGE_DRIVERS, storage.type)?.(host, storage, "");
 }

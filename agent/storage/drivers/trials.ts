@@ -22,7 +22,7 @@ export class StorageTrials {
   /** The failure message of each storage's self-test, by storage name. */
   readonly problems = new Map<string, string | undefined>();
   readonly #options: StorageTrialsOptions;
-  /** Backoff state of the self-tests that have not passed, by record path. */
+  /** Backoff state of the storage self-tests that have not passed, by the path of their result file. */
   readonly #retries = new Map<string, { readonly at: number; readonly pauseMs: number }>();
   #running: Promise<void> | undefined;
 
@@ -30,7 +30,7 @@ export class StorageTrials {
     this.#options = options;
   }
 
-  /** Runs the due self-tests in turn. Never rejects, but may hang with a pool, so the agent does not await it. */
+  /** Runs the storage self-tests that are due. Never rejects, but hangs if a pool does, so do not await it. */
   reconcile(signal: AbortSignal): Promise<void> {
     this.#running ??= this.#reconcile(signal)
       .catch((error: unknown) => this.#options.log.warn(`storages not tried: ${classify(error).message}`))
@@ -58,7 +58,7 @@ export class StorageTrials {
     }
   }
 
-  /** Loads a storage's self-test record into `problems`. It may come from `check`, or from before a restart. */
+  /** Reads a storage's last self-test result from its file, which another process may write. Updates `problems`. */
   async #read(storage: ClusterStorage): Promise<TrialRecord | undefined> {
     const found = await TRIAL.read(this.#options.host, recordPath(storage));
     this.problems.set(storage.name, found?.problem);

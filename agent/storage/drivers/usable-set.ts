@@ -17,10 +17,10 @@ export function usableSet(states: readonly VolumeState[], wanted: number): Whole
   return wholeSets(states, wanted).sort((a, b) => b.volumes.length - a.volumes.length)[0];
 }
 
-/** The newest complete snapshot, if the guest's volumes are unknown. Stale copies of removed volumes are ignored. */
+/** The newest snapshot that reached all volumes of its replication run. For when the guest's volumes are unknown. */
 export function latestSet(states: readonly VolumeState[]): WholeSet | undefined {
   const sets = wholeSets(states, states.length);
-  // Clocks can step back, so creation times only order the sets that share no volume.
+  // Clocks can step back, so compare snapshots by their order on a common volume. Creation times are the fallback.
   const isSuperseded = ({ name, volumes }: WholeSet) =>
     volumes.some(
       ({ versions }) => versions.findLast((each) => sets.some((set) => set.name === each.name))?.name !== name,
@@ -37,7 +37,7 @@ function wholeSets(states: readonly VolumeState[], wanted: number): WholeSet[] {
     ({ name }) => name,
   );
   const volumesOf = (name: string) => having.get(name)?.map(({ state }) => state) ?? [];
-  // The volume count to assume if the stamp lacks one, as just after a receive. For jobs: all volumes present.
+  // How many volumes must have a snapshot for it to be complete, if its stamp has no count (as just after a receive).
   const unstamped = (job: string) => (isRetainedId(job) ? wanted : states.length);
   const isWhole = ({ name, job, stamp }: Snapshot) =>
     job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? unstamped(job), wanted);

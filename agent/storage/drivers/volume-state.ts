@@ -13,7 +13,7 @@ export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw" | "LargeBlocks
 export interface VolumeState {
   readonly id: VolumeId;
   readonly exists: boolean;
-  /** The snapshots, in the order of their creation on this node. The key is part of the protocol between agents. */
+  /** The snapshots, in creation order on this node. The field keeps this name because agents exchange it. */
   readonly versions: readonly Snapshot[];
   /**
    * Identifies this volume among all that had the same name on this node. A recreated copy has another value. Absent if

@@ -17,7 +17,7 @@ export interface HeldVolume {
 }
 
 /**
- * @param held all volumes of one vmid
+ * Builds the DiskInventory entries for `held`, which are all volumes of one vmid on this node.
  * @param guest the Guest with that vmid, if there is one
  * @param isStandby this site is the standby, so the Guest may list other volumes than the peer sends
  */
@@ -63,8 +63,8 @@ function startSet(held: readonly HeldVolume[], guest: Guest | undefined): Volume
 }
 
 /**
- * Reports copies that were rolled back after a live migration with their state before the rollback, because a failover
- * restores that state from their recovery points.
+ * Corrects the DiskInventory entries on a live migration's source node. Its disks were rolled back to become copies,
+ * but a failover can restore their last writes from recovery points, so the entries show that newer state.
  * @param recoveryPoints the names of the recovery points on this node
  */
 export function withHandover(
@@ -73,7 +73,8 @@ export function withHandover(
   { volumes, dataTime }: HandoverRecord,
   recoveryPoints: readonly string[],
 ): readonly DiskReport[] {
-  // Compare stamps, which stay valid after a partial reverse replication run or an interrupted start.
+  // Whether the copy is still at the snapshot that it was rolled back to. Compares stamps, which stay valid after a
+  // partial replication run from the guest's new node, or an interrupted start.
   const isAt = (volume: string, snapshot: string) => {
     const { versions } = held.find(({ state }) => state.id.volume === volume)?.state ?? {};
     const { stamp } = versions?.find(({ id }) => id === snapshot) ?? {};
@@ -111,7 +112,7 @@ function ofSnapshot({ name, stamp, createdAt }: Snapshot): Lineage {
 function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   const newest = versions.at(-1);
   if (stamp === undefined) return {};
-  // The disk was taken over from a copy, and the guest has not run on it yet.
+  // A nonzero sequence means that the disk was a copy, and the guest has not run on it yet: its stamp still applies.
   if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
   return { run: stamp.run, final: true, dataTime };

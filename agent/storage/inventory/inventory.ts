@@ -29,14 +29,14 @@ export interface InventoryOptions extends NodeContext {
   readonly syncCopies: Pick<SyncCopies, "shownIn">;
   /** The number of other members in this host's corosync membership. */
   readonly members: () => number;
-  /** Whether a guest with this vmid may have a process or synchronous clones on this host. */
+  /** Whether a guest with this vmid may have a process, or disk clones for synchronous replication, on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
   readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
-/** How often a copy's routine progress is reported. Capped at a third of its guest's `maxDataAgeSeconds`. */
+/** How often new snapshots of a copy update the DiskInventory. Capped at a third of the guest's `maxDataAgeSeconds`. */
 const ADVANCE_MS = 60_000;
-/** After a membership change, progress is reported immediately for this long, because a failover may follow. */
+/** For this long after a corosync membership change, new snapshots are published at once: a failover may follow. */
 const ALERT_MS = 60_000;
 const REMOVE_AGAIN_MS = 5_000;
 const MOST_DISKS = 4096;
@@ -55,7 +55,7 @@ export class Inventory {
   readonly #object: WatchCache<DiskInventory>;
   readonly #observers = new Map<string, StorageObserver>();
   readonly #mutex = new KeyedMutex();
-  /** Vmids with changes that are not reported yet. */
+  /** Vmids whose snapshots have changed since the DiskInventory was last written. */
   readonly #advanced = new Set<number>();
   readonly #fulfilled = new WeakSet<DiskRemoval>();
   #isUrgent = true;
@@ -74,12 +74,12 @@ export class Inventory {
     storages.onChange((change) => this.#changed(change));
   }
 
-  /** The local storages, as they are reported. */
+  /** The health of the local storages, for `DiskInventory.status.storages`. */
   get storages(): StorageReport[] {
     return [...this.#observers.values()].map(({ report }) => report);
   }
 
-  /** The guest's disks and copies in the last report. Does not read the storages. */
+  /** The guest's disks and copies on this node, as last listed for the DiskInventory. Does not read the storages. */
   disksOf({ status }: Guest): DiskReport[] {
     return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
   }
@@ -89,7 +89,7 @@ export class Inventory {
     return this.#observers.get(storage)?.hasNoRecoveryPoints === true;
   }
 
-  /** Publishes the inventory when due, and executes `spec.remove`. Called about once a second. */
+  /** Updates the DiskInventory when due, and destroys the disks in its `spec.remove`. Called about once a second. */
   async reconcile(): Promise<void> {
     const { caches, clock, members } = this.#options;
     if (!caches.continues() || (caches.cluster()?.spec.storages ?? []).length === 0) return;
@@ -103,13 +103,13 @@ export class Inventory {
       await this.#report();
     const requests = this.#stored()?.spec.remove ?? [];
     if (requests.length === 0 || now < this.#removeAt) return;
-    // A command on a failed pool could hold up the reports.
+    // Skip disks on failed pools, where a command could hang and block updates of the DiskInventory.
     const reachable = this.#disks.filter(({ storageName }) => this.#observers.get(storageName)?.isWell);
     this.#removeAt = now + REMOVE_AGAIN_MS;
     await removeDisks(requests, reachable, this.#fulfilled, this.#options);
   }
 
-  /** Publishes all pending changes. If that fails, `reconcile` retries later. */
+  /** Writes all pending changes to the DiskInventory now. If that fails, `reconcile` retries later. */
   async flush(): Promise<void> {
     this.#isUrgent = true;
     await this.#report().catch((error: unknown) =>
@@ -118,7 +118,7 @@ export class Inventory {
   }
 
   /**
-   * Reads the storages and classifies the local data from which the guest would start.
+   * Rereads the storages, and determines whether this node has usable data for the guest, and how recent they are.
    * @returns undefined while a storage is unavailable, but not yet reported as failed
    */
   async dataOf(guest: Guest, storageNames: readonly string[]): Promise<NodeData | undefined> {
@@ -140,7 +140,7 @@ export class Inventory {
     await this.#object.stop();
   }
 
-  /** Forces a new report after an etcd restore, which has reverted the DiskInventory. */
+  /** Forces a rewrite of the DiskInventory after an etcd restore, which has reverted it. */
   #handleRestore(): void {
     const { status, lastTransitionTime } = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) ?? {};
     if (status !== "True" || lastTransitionTime === this.#restoredAt) return;
@@ -170,7 +170,7 @@ export class Inventory {
     return Math.min(ADVANCE_MS, ((caches.resource(name)?.spec.maxDataAgeSeconds ?? Infinity) * 1000) / 3);
   }
 
-  /** Whether a failover may be about to choose a copy, and so needs a current report. */
+  /** Whether a failover may be about to choose a copy, and so needs an up-to-date DiskInventory. */
   #isAwaited(now: number): boolean {
     const { caches } = this.#options;
     if (now - this.#members.since < ALERT_MS) return true;
@@ -214,7 +214,7 @@ export class Inventory {
       try {
         await Promise.all(this.#local().map(({ observer, driver }) => observer.read(driver, false)));
         const disks = await this.#reports(caches.guests());
-        // A periodic health check must not publish routine replication progress ahead of its interval.
+        // Skip the status write if copies have only received newer snapshots. Those are published every ADVANCE_MS.
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
         if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
         this.#disks = disks;
@@ -250,7 +250,7 @@ export class Inventory {
       const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
       const reports = (guest && (await this.#options.syncCopies.shownIn(plain, guest))) ?? plain;
       const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
-      // Ignore a damaged handover record here. Starting the guest reports it.
+      // Read the file that an outgoing live migration left about its disks. If it is damaged, a start reports that.
       const handover = hasRecoveryPoint
         ? await readHandover(this.#options.host, vmid).catch(() => undefined)
         : undefined;

@@ -5,9 +5,9 @@ import type { NodeContext } from "../../context.ts";
 
 interface RemovalParts extends Pick<NodeContext, "log" | "storages"> {
   readonly caches: Pick<NodeCaches, "guests" | "readable">;
-  /** Whether a guest with this vmid may have a process or synchronous clones on this host. */
+  /** Whether a guest with this vmid may have a process, or disk clones for synchronous replication, on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
-  /** Removes the host's records of the guest, so that its name can be used again. */
+  /** Removes the agent's state files for the deleted guest, so that its name can be used again. */
   readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
@@ -31,7 +31,7 @@ export async function removeDisks(
     for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
       const driver = storages.of(storageName);
       if (driver === undefined) continue;
-      // Recovery points may be clones of the volumes.
+      // Destroy the recovery points first: they may be clones of the volumes, and block their removal.
       for (const { name, volume, guest } of (await driver.recoveryPoints?.list()) ?? [])
         if (volume.vmid === vmid && guest === uid) await driver.recoveryPoints?.destroy(name);
       for (const { id, guest } of await driver.list())

@@ -23,20 +23,20 @@ export class StorageObserver {
   freeBytes: number | undefined;
   readonly #name: string;
   readonly #clock: Clock;
-  /** Vmids whose volumes have changed, or all. */
+  /** The vmids whose volumes must be reread from the storage. */
   #stale: Set<number> | "All" = "All";
   #areRecoveryPointsStale = true;
   #isListed = true;
   #found: StorageState | undefined;
   #unwellSince: number | undefined;
   /**
-   * The state that the storage itself last reported, and since when. Unset after a check that fails or hangs, which
-   * does not prove that guests cannot write.
+   * The result of the last health check, and since when it has been the same. Unset after a check that throws or hangs,
+   * because that does not prove that guests cannot write.
    */
   #answer: { readonly state: StorageState; readonly time: string } | undefined;
   #checkedAt = -Infinity;
   #listedAt = -Infinity;
-  /** `StorageDriver.revision` before the last full listing. Unset if any listing has partly failed since. */
+  /** The driver's change token before the last full listing. Unset after a partial failure, to force a new listing. */
   #revision: string | undefined;
   readonly #closed = new AbortController();
   #reading: Promise<void> | undefined;
@@ -57,7 +57,7 @@ export class StorageObserver {
     );
   }
 
-  /** The state to report. A failure shows only after `FAILS_AFTER_MS`. */
+  /** The storage's health for the DiskInventory. It stays Available until a failure has lasted `FAILS_AFTER_MS`. */
   get state(): StorageState {
     const hasFailed = this.#clock.elapsedMs() - (this.#unwellSince ?? Infinity) >= FAILS_AFTER_MS;
     return hasFailed ? (this.#found ?? "Suspended") : "Available";
@@ -134,7 +134,7 @@ export class StorageObserver {
         if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
         this.#isListed = true;
       } catch (error) {
-        // A listing may fail on a busy pool. That delays starts, but only a failed health check stops running guests.
+        // Listing can fail on a pool that is merely busy. Do not report it as failed, which would stop its guests.
         if (driver.health === undefined || classify(error).reason === "StorageMissing") throw error;
         this.#isListed = false;
       }
@@ -155,7 +155,7 @@ export class StorageObserver {
     const states = found.length === 0 ? [] : await inspectAll(driver, found, listAgain);
     const listsRecoveryPoints = stale === "All" || this.#areRecoveryPointsStale;
     this.#areRecoveryPointsStale = false;
-    // A damaged recovery point must not fail the pool, because no guest starts from one.
+    // Ignore errors here: no guest starts from a recovery point, so a damaged one must not mark the storage as failed.
     const recoveryPoints = listsRecoveryPoints ? await driver.recoveryPoints?.list().catch(listAgain) : undefined;
     const owned = states.map((state, i) => ({ ...found[i], ...state })).filter(({ exists }) => exists);
     const kept = [...this.volumes].filter(([vmid]) => !isStale(vmid));

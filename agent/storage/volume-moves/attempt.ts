@@ -1,7 +1,7 @@
 /**
- * One attempt to move volumes of a guest. The guest uses its old disks, and its jobs replicate them, until the new
- * disks and their copies are complete. The last run to each target has both, so a failover finds a copy whichever
- * storage the status names.
+ * One attempt to move a guest's volumes to other storages. The guest uses its old disks, and its jobs replicate them,
+ * until the new disks and their copies are complete. The last replication run to each node sends old and new disks, so
+ * a failover finds a copy whichever storage `Guest.status.volumes` names.
  */
 import { isDeepStrictEqual } from "node:util";
 import { bytesOf, currentRun, type Guest, nodeOfDisk, type VolumeMove, volumeMoves } from "../../../crds/index.ts";
@@ -24,14 +24,17 @@ const POLL_MS = 250;
 /** A machine is paused only when its QEMU block mirrors have at most this much left to copy. */
 const CONVERGED_BYTES = 8 * 2 ** 20;
 const PAUSE_LIMIT_MS = 10_000;
-/** The new disks are resent until a round is this quick, or this many times, because the final sync blocks jobs. */
+/**
+ * The new disks are replicated repeatedly until a pass is this quick, or this many times. That shortens the last
+ * transfer, during which the guest's ReplicationJobs are blocked.
+ */
 const [QUICK_RUN_MS, MOST_ROUNDS] = [10_000, 4];
-/** Retries of the replication step before the attempt fails and its local copy is discarded. */
+/** How often replicating the new disks is tried, and the pause between tries, before the move discards them. */
 const [TRIES, RETRY_MS] = [6, 20_000];
 const STOP_WITHIN_MS = 600_000;
 
 export class Attempt {
-  /** The moves in this attempt. Excludes volumes that a running guest cannot switch. */
+  /** The volumes to move, with their storages. Excludes those that can move only once the guest has stopped. */
   moves: readonly VolumeMove[];
   readonly #parts: MoveParts;
   readonly #journals: Journals;
@@ -41,7 +44,7 @@ export class Attempt {
   #sources: readonly Source[] = [];
   #disks: Disk[] = [];
   #mirrors: DiskMirrors | undefined;
-  /** The nodes that received the final sync. */
+  /** The replication targets that get the last snapshot of the new disks before the guest switches to them. */
   #targets: readonly string[] = [];
 
   constructor(parts: MoveParts, journals: Journals, guest: Guest, lock: GuestLock) {
@@ -57,7 +60,7 @@ export class Attempt {
     return this.moves.some(({ targetStorageName }) => this.#parts.storages.of(targetStorageName)?.shared);
   }
 
-  /** Copies the disks and switches to them. Afterwards, even on failure, the caller must resolve any journal. */
+  /** Copies the disks and switches the guest to them. Even on failure, follow it with the cleanup in settle.ts. */
   async run(): Promise<void> {
     const { drivers } = this.#parts;
     const isRunning = await runsHere(drivers, this.#definition);
@@ -78,7 +81,7 @@ export class Attempt {
     await this.#commit(journal);
   }
 
-  /** Limits `moves` to the volumes that can switch live. @returns the sizes of the machine's disks */
+  /** Limits `moves` to the volumes that QEMU can switch while the guest runs. @returns the disk sizes, by volume */
   async #chooseLive(): Promise<ReadonlyMap<string, number>> {
     const sizes = (await this.#parts.drivers.switcher(this.#definition)?.volumes(this.#definition)) ?? new Map();
     const live = this.moves.filter(({ name }) => sizes.has(name));
@@ -94,7 +97,7 @@ export class Attempt {
     return sizes;
   }
 
-  /** @throws QuorateError if the objects do not ask for these moves, or forbid them */
+  /** Rereads the Guest from the API server, and throws if the volume moves were reverted or are blocked. */
   async #confirm(): Promise<MoveView> {
     const view = await confirmedView(this.#parts, this.#guest);
     const wanted = volumeMoves(view.guest);
@@ -149,13 +152,14 @@ export class Attempt {
     for (const { pair, snapshots } of this.#sources) {
       if (this.hasSharedTarget) await this.#confirm();
       this.#disks.push(await copier.create(pair, snapshots, this.#copying(pair, "Copying")));
-      // Replication stamps its snapshots only if all disks record the same run number.
+      // Give the new disk the old one's stamp. Snapshots get a stamp only if all of the guest's disks agree on it.
       const run = currentRun(this.#guest);
       const [own] = await driverOf(this.#parts, pair.from).inspect([pair.from]);
       const stamp = own?.stamp ?? (run === undefined ? undefined : stampOfRun(run, clock.wallMs()));
       await driverOf(this.#parts, pair.to).replication?.stamp(pair.to, stamp);
     }
-    // Sync disks with snapshots here: a full QEMU mirror would rewrite the blocks that they share with them.
+    // The disks that the agent copies itself. QEMU's block mirror gets only disks without snapshots: it rewrites every
+    // block, so the new disk would share none with its snapshots.
     const synced = this.#sources.filter(({ snapshots }) => mirrors === undefined || snapshots.length > 0);
     await mirrors?.hold(
       synced.map(({ pair }) => pair.from.volume),
@@ -192,7 +196,8 @@ export class Attempt {
     const volumes = this.#replicated(view);
     const onProgress: ReplicationParts["onProgress"] = ({ volume, bytes: copiedBytes, totalBytes }) =>
       moveReports.progress(this.#definition.name, volume, { phase: "Replicating", copiedBytes, totalBytes });
-    // Only QEMU mirrors write to the new disks. Their snapshots must not be stamped final before the final sync.
+    // Pause the guest for a snapshot only if QEMU block mirrors write to the new disks. `isAtRest` is false, so that
+    // these preliminary snapshots never claim to have the guest's last writes.
     const quiesce = this.#mirrors ? () => this.#pauseInSync() : async () => async () => undefined;
     const own = { quiesce, onProgress, isAtRest: async () => false };
     for (let round = 0; round < MOST_ROUNDS && volumes.length > 0; round++) {
@@ -201,12 +206,13 @@ export class Attempt {
         this.#show("Replicating");
         using _slot = await slots.take("Full", signal);
         await this.#converge();
-        // Refresh the new disks first, because a copy's data time is that of its replication run.
+        // Update the new disks from the old ones first, or their copies would be stamped as more recent than they are.
         if (isBehind) await this.#sync(this.#sources, "Snapshot", "Copying").then(() => this.#show("Replicating"));
-        // Set aside any copy that an earlier move left on the target's new storage.
+        // If an earlier move left a conflicting copy on the target node's new storage, make it a recovery point.
         const settings = { setAsideOnNodeName: targetOf(job) };
         const limit = job.spec.bandwidth !== undefined && { bytesPerSecond: bytesOf(job.spec.bandwidth) };
-        // Disks that were synced at different times are sent separately, so that they get no common snapshot.
+        // Disks that were copied at different times are sent separately. A common snapshot would make them look
+        // consistent with each other.
         for (const set of isBehind ? volumes.map((volume) => [volume]) : [volumes])
           await replication.sendMoved(job, view.guest, { volumes: set, settings, ...limit }, own, signal);
       }
@@ -214,7 +220,7 @@ export class Attempt {
     }
   }
 
-  /** Requests a container restart through the status, and syncs once it has stopped. The lock delays its start. */
+  /** Requests a container's restart, and copies its last changes once it stops. The guest's lock delays the start. */
   async #syncStopped(): Promise<void> {
     const { clock, guests } = this.#parts;
     const { name, namespace } = this.#definition;
@@ -238,14 +244,14 @@ export class Attempt {
     }
   }
 
-  /** The final sync: locks the guest exclusively, and sends each target one snapshot of both old and new disks. */
+  /** Locks the guest for the switch of disks, and sends each replication target one snapshot of old and new disks. */
   async #lastRuns(): Promise<void> {
     const { node, replication, storages } = this.#parts;
     await this.#untilOnlyRuns();
     await this.#confirm();
     await this.#untilOnlyRuns(() => this.#lock.convert({ operation: "VolumeSwitch" }));
     this.#show("Switching");
-    // Skip the check for failed jobs: the run that this lock just aborted may count as failed.
+    // Unlike `#confirm`, this accepts failed ReplicationJobs: taking the lock may just have aborted their runs.
     const view = await confirmedView(this.#parts, this.#guest);
     const [{ guest }, moved] = [view, this.#replicated(view)];
     const present = storages.replicatedVolumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node);
@@ -289,7 +295,7 @@ export class Attempt {
     }
   }
 
-  /** Waits for the lock holders that `convert` cannot abort. @param then runs synchronously after the last check */
+  /** Waits for operations that a move cannot abort, such as backups. `then` is called before another can begin. */
   async #untilOnlyRuns(then?: () => Promise<void>): Promise<void> {
     const { clock, locks } = this.#parts;
     const { name } = this.#definition;
@@ -308,7 +314,7 @@ export class Attempt {
       } catch (error) {
         await this.#lock.convert({ operation: "VolumeMove" });
         if (attempt === TRIES || signal.aborted || classify(error).class === "user") throw error;
-        // Throws if a QEMU mirror has failed, which ends the attempt.
+        // Throws if a QEMU block mirror has failed, which retrying the replication cannot repair.
         await this.#mirrors?.progress();
         moveReports.obstacle(name, classify(error));
         await clock.sleep(RETRY_MS, signal);
@@ -321,7 +327,7 @@ export class Attempt {
     if (await runsHere(this.#parts.drivers, this.#definition)) throw failure(waiting("the guest was started"));
   }
 
-  /** The new disks that jobs are going to replicate. */
+  /** The moved volumes, on their new storages, that the guest's ReplicationJobs will replicate after the move. */
   #replicated({ guest }: MoveView): GuestVolume[] {
     const moved = this.#sources.map(({ pair }) => pair.to);
     const volumes = guest.status?.volumes?.map((each) => {

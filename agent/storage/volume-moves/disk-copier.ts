@@ -1,7 +1,7 @@
 import type { Disk } from "../../guests/drivers/index.ts";
 import type { FileSystem, GuestVolume } from "../drivers/index.ts";
 
-/** One volume on two storages of this host. Both name the Guest's uid. */
+/** A volume that is being moved: its disk on the old storage (`from`) and on the new one (`to`) of this host. */
 export interface DiskPair {
   readonly from: GuestVolume;
   readonly to: GuestVolume;
@@ -17,13 +17,12 @@ export interface CopyOptions {
 
 export type SyncMode = "AtRest" | "Snapshot" | "Tracked";
 
-/** Copies a guest's own disk to another storage of its host. It never changes the content of `from`. */
+/** Copies a guest's disk to another storage of its host, without changing the original's content. */
 export interface DiskCopier {
   /**
-   * Creates `to`, which must not exist, as an active disk of the guest. It is empty, or has the content of the last
-   * snapshot.
-   * @param snapshots the names of snapshots of `from`, oldest first. `to` gets them with their ids, stamps and holds;
-   * see `keepsSnapshots`
+   * Creates the writable disk `pair.to`, which must not exist. It is empty, or has the content of the last snapshot.
+   * @param snapshots the snapshots of `pair.from` to transfer, oldest first. They keep their ids, stamps and deletion
+   * protection. The storages must be compatible; see `keepsSnapshots`
    */
   create(pair: DiskPair, snapshots: readonly string[], options: CopyOptions): Promise<Disk>;
   /**
@@ -32,8 +31,8 @@ export interface DiskCopier {
    * read. `Tracked`: a machine writes to it, and a QEMU mirror recopies the blocks written meanwhile.
    */
   sync(pair: DiskPair, source: SyncMode, options: CopyOptions): Promise<void>;
-  /** Flushes writes to a disk from `create`, so that its next snapshot includes them. */
+  /** Flushes writes to a disk on the new storage, so that its next snapshot includes them. */
   flush(disk: Disk): Promise<void>;
-  /** Removes what an interrupted call has left, apart from `to`. It can be repeated. */
+  /** Removes the temporary snapshot and partial stream of an interrupted copy, but not the new disk. Idempotent. */
   cleanUp(pair: Pick<DiskPair, "from" | "to">): Promise<void>;
 }

@@ -26,7 +26,7 @@ export async function pipeStream(
     for await (const piece of checked(source.stdout ?? [], receiving)) {
       if (target.stdin === null) break;
       await withinStall("receiving a snapshot", written(target.stdin, piece)).catch(async (error: unknown) => {
-        // A command that stops reading reports the reason when it exits.
+        // The write probably failed because the receive command exited. Prefer its error, which names the cause.
         if (classify(error).reason !== "StorageStalled") await succeeded("receiving a snapshot", receiver);
         throw error;
       });

@@ -18,7 +18,7 @@ import {
 import type { CopyOptions, DiskCopier, DiskPair } from "./disk-copier.ts";
 import { pipeStream } from "./host-copier-stream.ts";
 
-/** The reader name under which a move opens its temporary snapshot. */
+/** Identifies volume moves to `SnapshotAccess`, which tracks open snapshots by the name of their reader. */
 const READER = "move";
 const SECTOR_BYTES = 512;
 const [DESTROY_TRIES, DESTROY_PAUSE_MS] = [10, 500];
@@ -54,7 +54,7 @@ export class HostCopier implements DiskCopier {
       options.signal.throwIfAborted();
       return await diskAt(this.#host, to.volume, active);
     } catch (error) {
-      // If this cleanup fails, it is retried from the journal.
+      // Remove the incomplete new disk. If that fails, the move's rollback (settle.ts) tries again.
       await this.#destroy(to).catch(() => {});
       throw failure(pair, error, options.signal);
     }
@@ -64,7 +64,7 @@ export class HostCopier implements DiskCopier {
     const [host, { from, to, fileSystem }, { signal, onProgress }] = [this.#host, pair, options];
     const [source, target, driver] = [await this.#open(from, pair), await this.#open(to, pair), this.#driver(to)];
     try {
-      // `Tracked` needs no snapshot: the mirror repairs each block that changes while it is read.
+      // A running virtual machine needs no snapshot: QEMU's block mirror recopies each block that changes meanwhile.
       const path = mode === "Snapshot" ? await this.#openSnapshot(from) : source.path;
       if (fileSystem !== undefined) {
         // Lift the quota, because a file takes twice its space while it is replaced.
@@ -154,7 +154,7 @@ export class HostCopier implements DiskCopier {
     if (left.length > 0) await replication.discard(ref, jobOf(ref), left);
   }
 
-  /** Activates one of the guest's own disks. Rejects a copy, which `activate` would take over. */
+  /** Opens one of the guest's own disks. Rejects a replicated copy, which `activate` would turn into a guest disk. */
   async #open(ref: GuestVolume, { fileSystem }: DiskPair): Promise<{ path: string; state: VolumeState }> {
     const state = await this.#state(ref);
     if (state.replicaOf !== undefined)

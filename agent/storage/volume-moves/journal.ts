@@ -7,8 +7,8 @@ import { count, list, PATHS, record, StateFile, text, textThat } from "../../run
 import type { DiskPair } from "./disk-copier.ts";
 
 /**
- * `Copying`: the old disks are valid. `Switching`: a machine may be paused, and only QEMU knows which disks it uses.
- * `Switched`: the new disks are valid. `Recorded`: the host's record of the guest names them.
+ * `Copying`: the old disks are valid. `Switching`: the guest may be paused, and only QEMU knows which disks it uses.
+ * `Switched`: the new disks are valid. `Recorded`: the guest's state file on this host also names the new storages.
  */
 const PHASES = ["Copying", "Switching", "Switched", "Recorded"] as const;
 
@@ -16,14 +16,14 @@ export interface Journal {
   readonly phase: (typeof PHASES)[number];
   readonly process: GuestProcess;
   readonly guestUid: string;
-  /** `Guest.status.run.number`. */
+  /** The guest's run number (`Guest.status.run.number`) when the move began. */
   readonly run: number;
   /** Identifies the move's QEMU block mirrors; see `DiskSwitcher.open`. Absent if it uses none. */
   readonly mirrorId?: string | undefined;
   readonly pairs: readonly Pick<DiskPair, "from" | "to">[];
-  /** The new disks, from `Switching` on. */
+  /** The disks on the new storages. Filled in when copying is complete. */
   readonly disks: readonly Disk[];
-  /** What changes in `Guest.status.volumes`. */
+  /** The entries that `Guest.status.volumes` gets when the move completes. */
   readonly moved: readonly GuestVolumeStatus[];
   /** An old disk is on shared storage, so other nodes could start the guest from it. */
   readonly isFromShared: boolean;
@@ -47,7 +47,7 @@ export class Journals {
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, Journal>();
-  /** By guest: why its journal cannot be read. */
+  /** The read errors of unreadable volume move journals, by guest name. */
   readonly damaged = new Map<string, QuorateError>();
 
   constructor(host: Host, namespace: string) {

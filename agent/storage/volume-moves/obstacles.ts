@@ -22,7 +22,6 @@ export interface MoveView {
   readonly guest: Guest;
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
-  /** The guest's ReplicationJobs. */
   readonly jobs: readonly ReplicationJob[];
   readonly record: HAResource["status"];
   readonly isMirrored: boolean;
@@ -43,7 +42,7 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
     const message = `volume "${name}" cannot move to storage "${to}": it has the dataset or path of "${from}"; choose another`;
     return { reason: "NotSupported", message };
   }
-  // After a failover, an older agent would start the guest from the incomplete disk on the spec's storage.
+  // All agents must support moves. After a failover, an older one would start the guest from the half-copied new disk.
   const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
   if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
   if (findCondition(view.cluster, STORE_WENT_BACK)?.status === "True")
@@ -63,7 +62,7 @@ export function areOnePlace({ spec }: Pick<Cluster, "spec">, ...names: [string, 
   return one !== undefined && one === other;
 }
 
-/** The jobs that must have the new disks before the switch. */
+/** The ReplicationJobs whose targets must have copies of the moved disks before the guest switches to them. */
 export function copyingJobs({ node, jobs }: Pick<MoveView, "node" | "jobs">): ReplicationJob[] {
   return jobs.filter(
     (job) =>
@@ -73,7 +72,10 @@ export function copyingJobs({ node, jobs }: Pick<MoveView, "node" | "jobs">): Re
   );
 }
 
-/** What would make the move's final sync slow, if anything. A move blocks snapshots, so it does not start then. */
+/**
+ * Why a volume move must wait for replication: a job is failing or has no copy, or a volume is being added. The move's
+ * last transfer would then be slow, and it blocks the guest's snapshots.
+ */
 export function obstacleToRuns(view: MoveView): Obstacle | undefined {
   const { node, guest, cluster } = view;
   const pending = volumesOf(guest).find(({ name }) => pendingVolumes(guest).has(name))?.name;

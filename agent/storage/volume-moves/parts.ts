@@ -29,14 +29,13 @@ export interface MoveParts
   readonly onRetired: () => void;
 }
 
-/** @throws QuorateError StorageMissing */
 export function driverOf({ storages, node }: MoveParts, { storage }: VolumeRef): StorageDriver {
   const driver = storages.of(storage);
   if (driver !== undefined) return driver;
   throw new QuorateError("StorageMissing", `storage "${storage}" is not on ${node}; see Cluster.spec.storages`);
 }
 
-/** Keeps a disk or copy as a RecoveryPoint. */
+/** Turns a disk or copy that a volume move has made obsolete into a recovery point. */
 export async function retire(parts: MoveParts, ref: VolumeRef & { readonly guest?: string }): Promise<void> {
   const driver = driverOf(parts, ref);
   await driver.requireGuest(ref, ref.guest);
@@ -48,7 +47,10 @@ export function storageInStatus({ status }: Guest, volume: string): string | und
   return status?.volumes?.find(({ name }) => name === volume)?.storageName;
 }
 
-/** Writes an adopted Guest's uid to a disk that a move left behind. Adoption itself covers only current storages. */
+/**
+ * Relabels a disk that a move left behind with the uid of a recreated Guest, if it has a uid from `status.adoptedFrom`.
+ * Recreating the Guest relabels only the disks on its current storages.
+ */
 export async function adoptLeftover(
   parts: MoveParts,
   { metadata: { uid }, status }: Guest,

@@ -16,7 +16,7 @@ export interface Source {
   readonly snapshots: readonly string[];
 }
 
-/** @throws QuorateError DataMissing, SnapshotsInTheWay */
+/** Inspects the disk to move. Throws if it is missing, or has GuestSnapshots that the new storage cannot receive. */
 export async function sourceOf(parts: MoveParts, { cluster, guest }: MoveView, pair: DiskPair): Promise<Source> {
   const { from, to } = pair;
   const [state] = await driverOf(parts, from).inspect([from]);
@@ -35,7 +35,7 @@ export async function sourceOf(parts: MoveParts, { cluster, guest }: MoveView, p
   );
 }
 
-/** Checks the targets' free space, as a full pool pauses its guests. @throws QuorateError NoSpace, StorageMissing */
+/** Throws `NoSpace` or `StorageMissing` unless the disks fit their new storages. A full pool would pause its guests. */
 export async function requireSpace(parts: MoveParts, sources: readonly Source[]): Promise<void> {
   for (const group of Map.groupBy(sources, ({ pair }) => pair.to.storage).values()) {
     const pair = group[0]?.pair;
@@ -61,7 +61,7 @@ export async function requireSpace(parts: MoveParts, sources: readonly Source[])
 
 async function usedBytes(parts: MoveParts, { pair: { from, fileSystem }, state, snapshots }: Source): Promise<number> {
   const { replication, incoming } = driverOf(parts, from);
-  // `incoming` measures only disks, and without their snapshots.
+  // `incoming.usedBytes` omits snapshots and cannot measure container volumes. `replication.usedBytes` covers both.
   const measure = snapshots.length > 0 || fileSystem !== undefined ? replication : incoming;
   return (await measure?.usedBytes?.(from)) ?? state.referencedBytes ?? 0;
 }

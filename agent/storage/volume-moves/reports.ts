@@ -25,7 +25,7 @@ interface Progress {
 /** The progress of this node's volume moves, for the status of their Guests. */
 export class MoveReports {
   readonly #clock: Clock;
-  /** By guest and volume. */
+  /** The last reported progress of each move, by guest name and volume name. */
   readonly #progress = new Map<string, Map<string, Progress & { readonly at: number }>>();
   readonly #obstacles = new Map<string, Obstacle>();
 
@@ -40,7 +40,7 @@ export class MoveReports {
     this.#progress.set(guest, known.set(volume, { ...progress, at }));
   }
 
-  /** Clears the guest's progress after an attempt has ended. */
+  /** Clears the progress of the guest's volume moves, after they have succeeded or failed. */
   ended(guest: string): void {
     this.#progress.delete(guest);
   }
@@ -50,7 +50,10 @@ export class MoveReports {
     else this.#obstacles.set(guest, obstacle);
   }
 
-  /** The Guest's `volumeMoves` and condition. Once set they stay, because another node's agent cannot remove them. */
+  /**
+   * Builds the Guest's `status.volumeMoves` and its VolumesMoved condition. After a move they are set to empty and True
+   * rather than omitted, because an agent cannot remove fields that another node's agent wrote.
+   */
   of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } {
     const [{ name }, moves, type] = [guest.metadata, this.#movesOf(guest), VOLUMES_MOVED];
     if (moves.length === 0) {
@@ -68,7 +71,10 @@ export class MoveReports {
     return { volumeMoves: shown, findings: [{ type, status: "False", reason, message: message.slice(0, 2000) }] };
   }
 
-  /** The moves to report. Includes a reverted move that is already switching, so that targets keep its new copies. */
+  /**
+   * The moves for `status.volumeMoves`. One that the user reverted while the guest is already switching disks stays
+   * listed. Otherwise other nodes would delete their copies of the new disk.
+   */
   #movesOf(guest: Guest): VolumeMove[] {
     const [wanted, progress] = [volumeMoves(guest), this.#progress.get(guest.metadata.name)];
     const switching = (guest.status?.volumeMoves ?? []).filter(

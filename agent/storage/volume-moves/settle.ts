@@ -10,21 +10,23 @@ export async function decide(parts: MoveParts, journals: Journals, found: Journa
   const { process, mirrorId } = found;
   let journal = found;
   const hasMirrors = mirrorId !== undefined && (journal.phase === "Copying" || journal.phase === "Switching");
-  // A machine that exited during the switch was paused, so its old disks have all its writes.
+  // Ask QEMU whether it uses the new disks. If it exited during the switch, the old disks are valid: the guest was
+  // paused, so they have all its writes.
   const isSwitched = hasMirrors && (await drivers.switcher(process)?.settle(process, mirrorId)) === true;
   if (journal.phase === "Switching") {
     if (isSwitched) await Promise.all(journal.disks.map((disk) => copier.flush(disk)));
     journal = await journals.set({ ...journal, phase: isSwitched ? "Switched" : "Copying" });
   }
   if (journal.phase === "Switched") await memory.moved(process.name, journal.moved);
-  // A failover to the old shared disk would silently lose writes, so resume only once the status names the new one.
+  // After a move from shared storage, the guest stays paused until its status names the new storage. Until then, a
+  // failover would use the old disk, and silently lose the new writes.
   if (journal.phase === "Copying" || !journal.isFromShared) await resume(parts, journal);
   return journal.phase === "Switched" ? journals.set({ ...journal, phase: "Recorded" }) : journal;
 }
 
 /**
- * Removes the obsolete disks, then the journal. The journal stays until the Guest's status shows a completed move.
- * @param journal as returned by `decide`
+ * Ends a volume move: removes the disks that are not in use, then the journal. After a successful move, both stay until
+ * the Guest's status names the new storages. @param journal as returned by `decide`
  */
 export async function finish(parts: MoveParts, journals: Journals, journal: Journal): Promise<void> {
   const { client, namespace, caches, guests, log } = parts;
@@ -46,7 +48,8 @@ export async function finish(parts: MoveParts, journals: Journals, journal: Jour
     return journals.remove(name);
   }
   await resume(parts, journal);
-  // Retire under the guest lock, so that an operation with a stale Guest fails instead of reading the old disk.
+  // Turn the old disks into recovery points while the guest is still locked. An operation that has an outdated Guest
+  // object then fails, instead of reading an old disk.
   for (const { from } of journal.pairs)
     await retire(parts, from).catch((error: unknown) =>
       log.warn({ guest: name, volume: from.volume }, `the old disk is retired later: ${classify(error).message}`),
@@ -75,7 +78,7 @@ async function destroyNewDisks(
     if (driver.shared && !isOwner) continue;
     const found = (await driver.list()).find(({ id }) => id.vmid === to.vmid && id.volume === to.volume);
     const isNamed = guest !== undefined && storageInStatus(guest, to.volume) === to.storage;
-    // An adoption may have written the new uid even to a half-copied disk, so accept both uids.
+    // If the Guest was recreated (`adoptedFrom`), the half-copied disk may carry either its old uid or its new one.
     const uids = guest?.status?.adoptedFrom?.includes(guestUid) ? [guestUid, guest.metadata.uid] : [guestUid];
     if (found?.guest === undefined || !uids.includes(found.guest) || found.replicaOf !== undefined) continue;
     if (isNamed || found.guest !== guestUid) {
@@ -83,7 +86,8 @@ async function destroyNewDisks(
       const isReplaced = state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run;
       if (isReplaced || driver.shared || driver.replication === undefined) continue;
     }
-    // Run numbers can repeat after an adoption, so they do not prove that this disk is the half-copied one.
+    // A disk with a recreated Guest's uid is kept as a recovery point. Run numbers can repeat for such a Guest, so they
+    // do not prove that this is the half-copied disk.
     await (found.guest === guestUid ? driver.destroy?.(to) : retire(parts, { ...to, guest: found.guest }));
   }
 }

@@ -4,7 +4,7 @@ import type { Stamp, VolumeState } from "../drivers/index.ts";
 import { areOnePlace } from "./obstacles.ts";
 import { adoptLeftover, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
-/** Changes whenever a sweep may have new work. Undefined for a guest that never had a move. */
+/** A value that changes whenever volume moves may have left disks to clean up. Undefined if the guest had no move. */
 export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): string | undefined {
   const { volumes = [], nodeName, adoptedFrom } = guest.status ?? {};
   if (!hadMoves(guest)) return undefined;
@@ -22,10 +22,11 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
-  // Merge the host's record, because after an etcd restore the status may name the old storage.
+  // Merge in the guest's state file on this host, because after an etcd restore the status may name the old storage.
   const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
-  // Update the uid of leftovers on the target storages. Otherwise the move could not set them aside.
+  // If the Guest was recreated, give its new uid to leftover disks on the target storages. Otherwise they would count
+  // as another guest's, and block the move.
   for (const { name: volume, targetStorageName: storage } of moves)
     if (!storages.of(storage)?.shared) await adoptLeftover(parts, guest, { vmid, volume, storage });
   for (const { name: volume, storageName } of volumesOf(guest)) {
@@ -38,14 +39,15 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       const wanted = [storageName, ...moves.flatMap((move) => (move.name === volume ? move.targetStorageName : []))];
       const isWanted = wanted.some((other) => areOnePlace(cluster, storage, other));
       if (driver === undefined || isWanted || (driver.shared && !isOwner)) continue;
-      // A pool that is being replaced may be gone already.
+      // Ignore errors: the volume may have moved off a pool that has since been removed.
       const [stray] = await driver.inspect([ref]).catch(() => []);
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
       if (stray?.exists !== true || isNewer(stray, valid)) continue;
-      // A shared disk records no run number, so it may be newer than the adopted disk. Leave its uid alone.
+      // Claim the leftover for a recreated Guest, except on shared storage: without a stamp, it may be the newer disk.
       if (!driver.shared) await adoptLeftover(parts, guest, ref);
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
-      // After an adoption, always keep a recovery point: run numbers can repeat, and the uid may have been updated.
+      // Delete only a redundant copy; anything else becomes a recovery point. For a recreated Guest (`adoptedFrom`),
+      // run numbers can repeat, so they cannot prove a copy redundant.
       if (!guest.status?.adoptedFrom?.length && stray.replicaOf !== undefined && addsNothing(stray, valid))
         await driver.replication?.remove(ref, stray.replicaOf);
       else await retire(parts, ref);
@@ -54,13 +56,13 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   }
 }
 
-/** The moves in the spec or the status. A reverted move may still complete, until the guest's node withdraws it. */
+/** The volume moves in the spec or the status. One reverted in the spec may complete while the status lists it. */
 function possibleMoves(guest: Guest): { name: string; targetStorageName: string }[] {
   const moves = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   return moves.map(({ name, targetStorageName }) => ({ name, targetStorageName }));
 }
 
-/** Whether `stray` has newer data than `valid`. False if either records no run number, as on shared storage. */
+/** Whether a move's leftover (`stray`) has newer data than the volume in use (`valid`). False without both stamps. */
 function isNewer(stray: VolumeState, valid: VolumeState): boolean {
   const [one, other] = [stray, valid].map(lineageOf);
   return one !== undefined && other !== undefined && rankOf(one) > rankOf(other);
@@ -71,8 +73,8 @@ function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "ru
 }
 
 /**
- * Whether the leftover copy is redundant: `valid` has all its snapshots. The last may be missing if `valid` is at least
- * as far in the same run of the guest. Another run may have started from older data.
+ * Whether a copy that a move left behind (`stray`) is redundant: the volume in use (`valid`) has all its snapshots. It
+ * may lack the last if it is at least as recent in the same guest run. Another run may have started from older data.
  */
 export function addsNothing(stray: VolumeState, valid: VolumeState): boolean {
   const run = lineageOf(stray)?.run;

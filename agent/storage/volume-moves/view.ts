@@ -3,7 +3,10 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { MoveView } from "./obstacles.ts";
 import type { MoveParts } from "./parts.ts";
 
-/** Builds the view from the caches. They hold no GuestMirrors, so `isMirrored` is always false. */
+/**
+ * Collects from the caches the objects that decide whether a guest's volumes may move. GuestMirrors are not cached, so
+ * `isMirrored` is false here. `confirmedView` checks it before any data are copied.
+ */
 export function viewOf({ node, caches }: MoveParts, guest: Guest): MoveView {
   const [{ name }, cluster] = [guest.metadata, caches.cluster()];
   if (cluster === undefined) throw new QuorateError("ClusterNotFound", "the Cluster is not known on this node");
@@ -11,7 +14,10 @@ export function viewOf({ node, caches }: MoveParts, guest: Guest): MoveView {
   return { node, guest, cluster, nodes: caches.nodes(), jobs, record: caches.record(name), isMirrored: false };
 }
 
-/** Builds the view with quorum reads of the Guest and its GuestMirror. @throws QuorateError WrongNode */
+/**
+ * Collects the objects that decide whether a guest's volumes may move, with the Guest and its GuestMirror read from the
+ * API server. @throws QuorateError WrongNode if the guest is not bound to this node
+ */
 export async function confirmedView(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<MoveView> {
   const { client, namespace, node, caches } = parts;
   const key = { namespace, name };

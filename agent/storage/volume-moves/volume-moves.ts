@@ -16,7 +16,7 @@ import { sweep, sweepFingerprint } from "./sweep.ts";
 import { viewOf } from "./view.ts";
 
 const MOVE = { operation: "VolumeMove" } as const;
-/** The long backoff after a failed copy, because each attempt may block snapshots for hours. */
+/** The backoff after a move fails while copying. It is long, as each try may block the guest's snapshots for hours. */
 const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
 const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
 /** Failure reasons with a short backoff: they occur before any copying, or have an external cause. */
@@ -42,7 +42,8 @@ export class VolumeMoves {
     this.#parts = { ...context, ...collaborators };
     this.#journals = new Journals(host, namespace);
     const onMoveEnd: typeof onEnd = (guest, task) => {
-      // A machine that ends right after the switch keeps its old disks, so the same move may be due again.
+      // Forget the finished task, so that it can run again: if QEMU exits right after switching disks, the move is
+      // rolled back without an error.
       if (task.error === undefined) void this.#moves.cancel(guest);
       onEnd(guest, task);
     };
@@ -60,13 +61,13 @@ export class VolumeMoves {
   /** Resumes machines that a previous agent left paused in a move. Call it first; it needs no API server. */
   begin(): Promise<void> {
     this.#begun ??= this.#journals.load().then(async () => {
-      // `tick` retries failures.
+      // Resolve each interrupted move to its old or new disks. Failures are ignored here, because `tick` retries them.
       await Promise.allSettled(this.#journals.guests().map((name) => this.#decide(name)));
     });
     return this.#begun;
   }
 
-  /** Called about once a second. */
+  /** Starts, cancels and cleans up this node's volume moves. Called about once a second. */
   async tick(isQuorate: boolean, signal: AbortSignal): Promise<void> {
     const { node, caches, guests, locks, moveReports } = this.#parts;
     for (const [name, damage] of [...this.#journals.damaged]) {
@@ -114,7 +115,7 @@ export class VolumeMoves {
       isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await memory.complete(guest, isRunning)));
     if (!isKnown || this.#isBusy(name)) return;
     const fingerprint = JSON.stringify([moves, generation, isRunning]);
-    // A synchronous session ends only when the lock is requested.
+    // Do not wait for synchronous replication to release the guest's lock: it does so only when the move requests it.
     const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
     const obstacle =
       obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
@@ -144,7 +145,8 @@ export class VolumeMoves {
       throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);
-      // `#settleLater` retries failures here. It also removes aborted disks, without the lock, so starts need not wait.
+      // Complete or roll back the move; `#settleLater` retries failures. It also removes an aborted move's disks, after
+      // the guest's lock is released, so that a start need not wait.
       const journal = await this.#decide(name).catch(() => undefined);
       if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
       moveReports.ended(name);
@@ -156,8 +158,8 @@ export class VolumeMoves {
     const journal = this.#journals.get(name);
     const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
     if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
-    // Lock only to cancel QEMU mirrors, whose names a migration also uses. Later phases already block the guest through
-    // UnfinishedSwitch, and a node that the guest has left would never get the lock.
+    // Lock the guest only to cancel QEMU block mirrors, whose names a live migration also uses. In later phases the
+    // journal itself blocks other operations, and a node that the guest has left would never get the lock.
     const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
     const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
     if (needsLock && lock === undefined) return;
@@ -177,7 +179,10 @@ export class VolumeMoves {
     return journal && decide(this.#parts, this.#journals, journal);
   }
 
-  /** The switch has begun, or a start would use a half-copied disk because another node has completed the move. */
+  /**
+   * Whether a move must block other operations on the guest: the switch to the new disks has begun, or another node has
+   * completed the move, so that a start here would use a half-copied disk.
+   */
   #isUnfinished(guest: Guest): boolean {
     const { name } = guest.metadata;
     const { phase = "Copying", pairs = [] } = this.#journals.get(name) ?? {};

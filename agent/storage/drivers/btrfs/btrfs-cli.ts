@@ -96,7 +96,7 @@ export class BtrfsCli {
     await this.#run("btrfs", "qgroup", "clear-stale", path).catch(() => {});
   }
 
-  /** Where the file system of the path is mounted, and the rest of the path. */
+  /** The mountpoint of the file system that contains `path`, and `path` relative to that mountpoint. */
   async mountOf(path: string): Promise<{ mountpoint: string; below: string }> {
     const real = (await this.#run("realpath", "-e", "--", path)).trimEnd();
     const listed = JSON.parse(await this.#run("findmnt", "--json", "-o", "TARGET", "--target", real));
@@ -148,8 +148,8 @@ export class BtrfsCli {
     scratch: string,
     { isReadOnly = false, isFileSystem = false }: { isReadOnly?: boolean; isFileSystem?: boolean | undefined } = {},
   ): Promise<number> {
-    // The host sets a disk file's owner and mode, so they are ignored. In a container's file system they are guest
-    // data. So are timestamps, except in `live`, where reads change them.
+    // Changes that do not count as writes. A disk file's owner, mode and times are not guest data. A container's are,
+    // except for the times in its writable subvolume, which mere reads change.
     const ignored = [
       "",
       "snapshot",
@@ -174,7 +174,6 @@ export class BtrfsCli {
     }
   }
 
-  /** Flushes all changes of the file system to stable storage. */
   async sync(path: string): Promise<void> {
     await this.#run("btrfs", "filesystem", "sync", path);
   }
@@ -194,7 +193,7 @@ const FAILURES: readonly (readonly [printed: RegExp, reason: Reason, next: strin
   [/unexpected EOF|short read|crc32 mismatch|empty stream/i, "StreamBroken", "the next run sends again"],
 ];
 
-/** Translates the output of btrfs into an error with one of our reasons. */
+/** Gives a failed btrfs command a specific reason, such as NoSpace, and a remedy, if its output is recognized. */
 export function btrfsFailure(error: QuorateError): QuorateError {
   const [, reason, next] = FAILURES.find(([printed]) => printed.test(error.message)) ?? [];
   return reason === undefined ? error : new QuorateError(reason, `${error.message}; ${next}`, { cause: error });

@@ -6,7 +6,7 @@ import type { BtrfsCli } from "./btrfs-cli.ts";
 import type { BtrfsIncoming } from "./btrfs-incoming.ts";
 import { BtrfsVolume } from "./btrfs-volume.ts";
 
-/** Clones for synchronous replication. They live outside the volume's folder, so changes to the copy spare them. */
+/** Writable clones for synchronous replication. They are outside the copy's folder, so they survive its changes. */
 export class BtrfsClones implements SyncClones {
   readonly #btrfs: BtrfsCli;
   readonly #path: string;

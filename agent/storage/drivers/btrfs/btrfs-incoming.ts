@@ -17,7 +17,7 @@ export class BtrfsIncoming implements IncomingCopies {
     this.#path = path;
   }
 
-  /** @param content a subvolume to take the initial content from, instead of the snapshot `snapshot` */
+  /** Opens a writable disk for a live migration. @param content the subvolume to clone, instead of `snapshot` */
   async open(id: VolumeId, snapshot: string, content?: string): Promise<ActiveVolume> {
     const { volume, incoming } = this.#of(id);
     await volume.change(async (record) => {

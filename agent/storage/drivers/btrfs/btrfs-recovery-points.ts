@@ -34,7 +34,7 @@ import {
 
 type RecoveryPointRecord = Pick<StoredRecoveryPoint, "guest" | "cause" | "bytes"> & {
   readonly isFileSystem?: true | undefined;
-  /** The `VolumeState.incarnation` of the volume from which the recovery point was made. */
+  /** A random id of the volume that the recovery point was made from. A recreated volume has a different one. */
   readonly incarnation?: string;
 };
 
@@ -137,7 +137,7 @@ export class BtrfsRecoveryPoints implements RecoveryPointStorage {
     if (record === undefined) return;
     if (await holdsForeignData(host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that Quorate did not make; move that away`);
-    // Remove the recovery point of an interrupted call. The volume still has all its data, and possibly more.
+    // An interrupted `retire` may have left a recovery point of this volume. Remove it: the volume has all its data.
     for (const { name, cause, incarnation } of await this.list())
       if (cause === "Moved" && incarnation === record.incarnation) await this.destroy(name);
     await volume.change((same) => same);

@@ -68,7 +68,7 @@ export class BtrfsReplication implements ReplicationStorage {
       const [volume, newest] = [this.#volume(state.id), state.versions.at(-1)];
       if (newest === undefined || state.replicaOf !== undefined) return { state, isUnchanged: false };
       const [live, last] = [await btrfs.show(volume.live), await btrfs.show(volume.version(newest.name))];
-      // A snapshot is made as its transaction ends, so each later write has a higher generation.
+      // Compare btrfs generations. A snapshot is taken at the end of a transaction, so later writes have a higher one.
       return { state, isUnchanged: live.changed <= last.created };
     };
     return Promise.all(states.map(observe));
@@ -192,7 +192,7 @@ export class BtrfsReplication implements ReplicationStorage {
       throw new QuorateError("NotOurs", `${volume.path} is no copy of job ${job}; left alone`);
     if (await holdsForeignData(this.#btrfs.host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that no job has made; left alone`);
-    // An empty change runs the cleanup, which throws if the copy has an unrecorded disk with newer data.
+    // Even a no-op `change` throws if the copy has a writable subvolume with newer data, which must not be destroyed.
     await volume.change((same) => same);
     await volume.destroy();
   }

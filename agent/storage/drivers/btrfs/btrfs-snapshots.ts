@@ -38,7 +38,7 @@ export class BtrfsSnapshots implements SnapshotAccess {
     }
   }
 
-  /** Restores a disk file in place. A new file would mostly be replicated again, even if it shared its blocks. */
+  /** Restores a volume to a snapshot. A disk file is patched in place, as replication would resend a new file. */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host } = this.#btrfs;
     const volume = this.#volume(id);

@@ -42,13 +42,13 @@ export interface StoredSnapshot extends Pick<Snapshot, "id" | "name" | "order" |
 export interface VolumeRecord
   extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt" | "stamp" | "isFileSystem"> {
   readonly incarnation: string;
-  /** UUID of the `live` subvolume when the volume became a copy. A snapshot or recovery point has its data. */
+  /** UUID of the guest's former writable subvolume. It may be deleted: a snapshot or recovery point has its data. */
   readonly endedLive?: string | undefined;
-  /** The id of the snapshot from which the subvolume `incoming` was created. */
+  /** The id of the snapshot that was cloned to receive a live migration's writes. */
   readonly incomingFrom?: string;
   /** Name of the cached image from which the container's file system was created. */
   readonly image?: string;
-  /** The `order` to assign to the next snapshot. */
+  /** The sequence number (`Snapshot.order`) for the volume's next snapshot. */
   readonly next: number;
   readonly versions: readonly StoredSnapshot[];
 }
@@ -69,7 +69,7 @@ export class BtrfsVolume {
   readonly #btrfs: BtrfsCli;
   readonly #storage: string;
 
-  /** @param folder overrides the volume's location while it is being staged */
+  /** @param folder another location for the volume, while it is being received and must not be visible yet */
   constructor(btrfs: BtrfsCli, storage: string, id: VolumeId, folder = `${storage}/${volumeName(id)}`) {
     this.#btrfs = btrfs;
     this.#storage = storage;
@@ -112,21 +112,20 @@ export class BtrfsVolume {
     return { ...fields, ...own, id, exists: true, versions: snapshotsOf(id, record) };
   }
 
-  /** @throws QuorateError DataMissing */
   async require(): Promise<VolumeRecord> {
     const record = await this.read();
     if (record !== undefined) return record;
     throw new QuorateError("DataMissing", `volume ${volumeName(this.id)} is not on this host: no ${this.path}`);
   }
 
-  /** Creates the volume's folder and record, without a disk or snapshots. */
+  /** Creates the volume's folder and `volume.json`, without a disk or snapshots. */
   async make(guest: string | undefined, isFileSystem = false): Promise<void> {
     await this.#btrfs.host.folders.make(this.path, 0o700);
     const attributes = { ...(guest !== undefined && { guest }), ...(isFileSystem && { isFileSystem }) };
     await this.#write({ incarnation: randomUUID(), next: 1, versions: [], ...attributes });
   }
 
-  /** Atomically replaces a container's `live` subvolume. @param make creates the new subvolume at the given path */
+  /** Atomically replaces a container's writable subvolume. @param make creates the new one at the given path */
   async replaceLive(make: (path: string) => Promise<void>): Promise<void> {
     const [btrfs, staged] = [this.#btrfs, this.staging("fill")];
     await btrfs.destroy(staged);
@@ -140,7 +139,7 @@ export class BtrfsVolume {
     await this.change((same) => same);
   }
 
-  /** Completes a pending `replaceLive`. Runs at the start of each change, to recover from an interruption. */
+  /** Replaces a container's writable subvolume with the prepared one, `next`, if any. Also recovers from a crash. */
   async #finishReplace(): Promise<void> {
     const [btrfs, next] = [this.#btrfs, `${this.path}/next`];
     if (!(await btrfs.host.folders.isThere(next))) return;
@@ -166,8 +165,8 @@ export class BtrfsVolume {
   }
 
   /**
-   * The UUID of the `live` subvolume, if it exists, after checking that a snapshot would preserve all its data.
-   * @throws QuorateError UnexpectedChildren
+   * The UUID of the guest's writable subvolume (`live`), if it exists.
+   * @throws QuorateError UnexpectedChildren if a snapshot of it would omit data, such as a nested subvolume
    */
   async checkedLiveUuid(): Promise<string | undefined> {
     if (!(await this.#btrfs.host.folders.isThere(this.live))) return undefined;
@@ -198,8 +197,8 @@ export class BtrfsVolume {
   }
 
   /**
-   * Removes a copy's `live` subvolume, but only if it is recorded in `endedLive`, or is unmodified (as after an
-   * interrupted `activate`). `replicaOf` alone does not justify that: `volume.json` may have come from a backup.
+   * Removes a copy's writable subvolume, but only if its data were saved (`endedLive`) or equal the newest snapshot.
+   * Otherwise it throws: `volume.json` may have come from a backup, and wrongly describe the guest's disk as a copy.
    */
   async #removeLive({ versions, endedLive, isFileSystem }: VolumeRecord): Promise<void> {
     const uuid = await this.checkedLiveUuid();
@@ -254,7 +253,7 @@ export function snapshotsOf(id: VolumeId, { versions }: VolumeRecord): Snapshot[
   }));
 }
 
-/** Appends a snapshot to the record. Its time is parsed from the name, because btrfs streams do not carry it. */
+/** Adds a snapshot to the content of `volume.json`. Its time comes from its name, as btrfs streams carry none. */
 export function withSnapshot(
   record: VolumeRecord,
   snapshot: Pick<StoredSnapshot, "id" | "name" | "heldBy" | "stamp">,

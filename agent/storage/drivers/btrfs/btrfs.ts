@@ -117,10 +117,10 @@ export class BtrfsStorage implements StorageDriver {
       );
     // The volume's folder stays closed to all but root, so nobody else gets to a device or a setuid program in it.
     if (isFileSystem) return { path, direct: false, isFileSystem };
-    // The virtual machine's unprivileged user must traverse this folder. The record, snapshots and disk are protected
-    // by their own modes.
+    // The virtual machine's unprivileged user must traverse this folder. `volume.json`, the snapshots and the disk are
+    // protected by their own modes.
     await host.run("chmod", ["0711", "--", volume.path], { timeoutMs: 30_000 });
-    // Before Linux 6.15, a buffer that changes during a direct write gets a wrong checksum.
+    // No O_DIRECT: before Linux 6.15, btrfs stores a wrong checksum if the guest changes a buffer during the write.
     return { path, direct: false };
   }
 
@@ -166,7 +166,7 @@ export class BtrfsStorage implements StorageDriver {
 
   async list(): Promise<FoundVolume[]> {
     await this.#btrfs.requireFileSystem(this.#path);
-    // List a volume even if its record is damaged.
+    // List a volume even if its `volume.json` is damaged.
     const found = ({ id }: BtrfsVolume) => this.inspect([id]).catch(() => [{ id, exists: true }]);
     return (await Promise.all((await volumesIn(this.#btrfs, this.#path)).map(found)))
       .flat()

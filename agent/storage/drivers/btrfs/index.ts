@@ -1,6 +1,6 @@
 /**
  * The btrfs storage driver. A volume is a folder of subvolumes, described in btrfs-volume.ts. Each change commits by
- * replacing the volume's record, so an interrupted operation is safe to repeat.
+ * replacing the metadata file `volume.json`, so an interrupted operation is safe to repeat.
  */
 import type { ClusterStorage } from "../../../../crds/index.ts";
 import type { Host } from "../../../host/index.ts";

@@ -19,7 +19,7 @@ export async function guestIn(host: Host, folder: string): Promise<string | unde
   return (await runOnFile(host, "head", ["-c", "4096"], `${folder}/${GUEST_FILE}`))?.trim() || undefined;
 }
 
-/** Removes a volume's folder, disk first, so that an interrupted removal never leaves a disk without its owner. */
+/** Removes a volume's folder, disk first, so that a crash never leaves a disk without the file naming its Guest. */
 export async function removeFolder(host: Host, folder: string): Promise<void> {
   for (const path of [`${folder}/${DISK_FILE}`, folder])
     await host.run("rm", ["-rf", "--one-file-system", "--", path], { timeoutMs: COPY_TIMEOUT_MS });

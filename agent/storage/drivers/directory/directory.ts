@@ -49,7 +49,7 @@ export class DirectoryStorage implements StorageDriver {
     const directory = this.#directory(id);
     await this.#requireRoot();
     const hasNoOwner = (await this.#requireGuest(id, options.guest)) === undefined;
-    // This guest never had a disk, so this one belongs to another guest.
+    // The volume is new to its guest, so an existing disk without a Guest uid must belong to someone else.
     if (hasNoOwner && (await this.#exists(id)))
       throw otherGuest(directory, "holds a disk without the uid of a Guest object", this.#adopt(id, options.guest));
     await this.#host.folders.make(directory, 0o700);
@@ -151,7 +151,7 @@ export class DirectoryStorage implements StorageDriver {
     return `echo ${guest ?? "<uid>"} > ${this.#directory(id)}/${GUEST_FILE}`;
   }
 
-  /** The storage's path itself is never created. Otherwise an unmounted share would look like an empty storage. */
+  /** Throws if the storage's folder is missing. Creating it would make an unmounted share look like an empty one. */
   async #requireRoot(): Promise<void> {
     try {
       await this.#host.run("find", [this.#path, "-maxdepth", "0", "-type", "d"], { timeoutMs: TIMEOUT_MS });

@@ -22,7 +22,7 @@ const BUSY_PAUSE_MS = 250;
 /** Output limit for `zfs`. A listing takes about 800 bytes a snapshot, and a dataset may have 65,000. */
 const MAX_OUTPUT = 256 * 1024 * 1024;
 
-/** The property that marks a dataset as the target of a job: its local value is the job's id. */
+/** Set on a dataset that is a copy: the id of its replication job. An inherited value does not count. */
 export const REPLICA_PROPERTY = "dev.quorate:replica";
 /** On a dataset: the uid of the Guest object whose volume it is. */
 export const GUEST_PROPERTY = "dev.quorate:guest";
@@ -40,12 +40,12 @@ export const REPLACED_PROPERTY = "dev.quorate:replaced";
 
 /** On a recovery point: it was created so that a user can inspect a copy. */
 export const INSPECTED_PROPERTY = "dev.quorate:inspected";
-/** On a recovery point whose volume moved to another storage: its own name, which is set before the rename. */
+/** Labels a disk that a storage move left behind. The value is its recovery point name, set before the rename. */
 export const MOVED_PROPERTY = "dev.quorate:moved";
 /** `false` asks snapshot tools to leave a dataset alone. */
 export const AUTO_SNAPSHOT_PROPERTY = "com.sun:auto-snapshot";
 
-/** The features of a pool that each ability needs: see zpool-features(7). */
+/** The pool features that each optional replication capability needs; see zpool-features(7). */
 const POOL_FEATURES: Readonly<Record<Ability, readonly string[]>> = {
   Resume: ["extensible_dataset"],
   Cursors: ["bookmarks"],
@@ -54,17 +54,17 @@ const POOL_FEATURES: Readonly<Record<Ability, readonly string[]>> = {
   LargeBlocks: ["large_blocks"],
 };
 
-/** What this host's ZFS can do beyond pool version 23. */
+/** What this host's ZFS can do beyond zfs-fuse (pool version 23), the oldest supported implementation. */
 export interface ZfsFeatures {
   /** One `zfs snapshot` of many datasets is one transaction. */
   readonly atomicSnapshots: boolean;
-  /** `zfs receive -u -s`, the `written` and `encryption` properties and `zfs set` of several properties at once. */
+  /** Kernel OpenZFS, not zfs-fuse: it has `receive -u -s`, `written`, `encryption` and multi-property `zfs set`. */
   readonly openZfs: boolean;
-  /** The property `direct`: the tools and the loaded module are both of OpenZFS 2.3 or later. */
+  /** Whether the `direct` property exists: both the tools and the loaded module are OpenZFS 2.3 or later. */
   readonly directIo: boolean;
 }
 
-/** Values for properties, by their names. */
+/** ZFS property values, by property name. */
 export type Settings = Readonly<Record<string, string>>;
 
 /** Formats properties as `-o` arguments for `zfs create`, `clone` and `receive`. */
@@ -103,8 +103,8 @@ export class ZfsCli {
   }
 
   /**
-   * Renames a dataset. ZFS then remounts its clones, and reports an error if the agent mounted one first. That error is
-   * ignored, because aborting a swap at this point would force a full send of the volume.
+   * Renames a dataset. ZFS then remounts its clones, and fails if the agent mounted one first. That error is ignored:
+   * the rename has succeeded, and aborting halfway through replacing a copy would force a full send.
    */
   async rename(from: string, to: string): Promise<void> {
     try {
@@ -116,7 +116,7 @@ export class ZfsCli {
     }
   }
 
-  /** Runs a command on the snapshot in its last argument. `apply` updates the cached listing, which stays valid. */
+  /** Runs `zfs` on the snapshot in the last argument. `apply` makes the same change in the cached `zfs get` result. */
   changeListed(args: string[], apply: (listing: Listing) => void): Promise<void> {
     return this.listings.change(args.slice(-1), () => this.#change(args), apply);
   }
@@ -163,7 +163,7 @@ export class ZfsCli {
     }
   }
 
-  /** Sets the `wanted` properties, skipping any that are already set according to `has`. */
+  /** Sets the `wanted` properties, except those that the dataset's current properties (`has`) already match. */
   async set(dataset: string, has: Properties | undefined, wanted: Settings): Promise<void> {
     const assignments = Object.entries(wanted)
       .filter(([name, value]) => {
@@ -195,7 +195,7 @@ export class ZfsCli {
     return found;
   }
 
-  /** The holds on these snapshots. Empty on userland ZFS, which lacks `zfs holds`. */
+  /** The ZFS holds on these snapshots. Empty on userland ZFS, which lacks `zfs holds`. */
   async holds(snapshots: readonly string[]): Promise<{ snapshot: string; tag: string }[]> {
     if (snapshots.length === 0 || !(await this.features()).openZfs) return [];
     const { stdout } = await this.#run(["holds", "-H", ...snapshots], QUERY_TIMEOUT_MS);
@@ -205,7 +205,7 @@ export class ZfsCli {
     }));
   }
 
-  /** Determined once for each host. A failure (the daemon is down) is not cached. */
+  /** Detects what this host's ZFS supports. The result is cached, but a failure (zfs-fuse is down) is not. */
   features(): Promise<ZfsFeatures> {
     this.#features ??= this.#detect().catch((error: unknown) => {
       this.#features = undefined;
@@ -241,11 +241,11 @@ export class ZfsCli {
     return this.#get(["-r", "-d", "1"], datasets, more);
   }
 
-  /** Like `properties` for volumes of one storage, but caches the result. It may include other volumes too. */
+  /** Reads and caches the properties of datasets of one storage and their snapshots. May return other datasets too. */
   async list(datasets: readonly string[], how?: Inspection): Promise<Listing> {
     const recent = how === "Recent" ? datasets.flatMap((dataset) => this.listings.recent(dataset) ?? []) : [];
     if (recent.length === datasets.length) return new Map(recent.flatMap((listing) => [...listing]));
-    // One damaged volume must not fail the others of its batch.
+    // If the shared `zfs get` fails, retry alone, so that another caller's damaged volume does not fail this call.
     if (how === "Batched")
       return this.#listBatched(poolOf(datasets[0] ?? ""), datasets).catch(() => this.list(datasets));
     return this.listings.record(datasets, () => this.properties(datasets));
@@ -307,7 +307,7 @@ export class ZfsCli {
     await this.#run(["sync", poolOf(dataset)], QUERY_TIMEOUT_MS, [0], "zpool");
   }
 
-  /** Used and free bytes of the pool that the dataset is in. */
+  /** The total size of the dataset's pool: used plus free bytes. */
   async poolBytes(dataset: string): Promise<number> {
     return (await this.numbers(poolOf(dataset), "used", "available")).reduce((sum, bytes) => sum + bytes, 0);
   }

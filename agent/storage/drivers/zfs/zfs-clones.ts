@@ -10,8 +10,8 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { stateOf } from "./zfs-state.ts";
 
 /**
- * Clones for synchronous replication. A clone never replaces its copy, which would lose all later snapshots, including
- * user snapshots and other nodes' bases. Instead, `stage` writes the ranges that changed in either back to the copy.
+ * The clones of copies that synchronous replication writes to. For a failover, `stage` writes a clone's differing
+ * ranges back to the copy. Replacing the copy would lose its later snapshots, which users and other nodes need.
  */
 export class ZfsClones implements SyncClones {
   readonly #parts: ZfsParts;

@@ -1,4 +1,4 @@
-/** Disks and file systems that other software made. */
+/** Checks datasets that other software created, before they are imported as a guest's volumes. */
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
 import { DISK_FILE, fileSize, runOnFile } from "../disk-file.ts";
@@ -9,7 +9,7 @@ import { isFileSystem, requireIdMaps } from "./zfs-file-system.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { requireType } from "./zfs-stream.ts";
 
-/** See `StorageDriver.examine`. */
+/** Checks that an existing dataset can be imported as a volume. @returns its size, and the processes that use it */
 export async function examineVolume(
   parts: ZfsParts,
   dataset: string,
@@ -49,7 +49,7 @@ async function examineFileSystem(
   const [quota = 0, referenced = 0] = await zfs.numbers(dataset, "refquota", "referenced");
   const sizeBytes = quota || referenced;
   const folder = own.get("mountpoint")?.value ?? "";
-  // The dataset is already labelled, so an interrupted adoption has passed the remaining checks.
+  // Quorate has already labelled the dataset as a container volume, so an interrupted import passed the checks below.
   if (isFileSystem(own)) return { sizeBytes, pids: [] };
   if (own.get("mounted")?.value !== "yes")
     throw new QuorateError("DataMissing", `${dataset} is not mounted; mount it: zfs mount ${dataset}`);
@@ -70,7 +70,7 @@ async function containersOn(host: Host, dataset: string, folder: string): Promis
   // Exit status 1 means no match, or that a process exited during the search.
   const { stdout } = await host.run("find", [...search, ...grep], { timeoutMs: 60_000, exitCodes: [0, 1] });
   const mounts = [...stdout.matchAll(/^\/proc\/(\d+)\/mounts:(\S+) (\S+)/gm)].filter((mount) => mount[2] === dataset);
-  // Ignore processes that have it at the host's path, such as services with a private copy of the host's mounts.
+  // A process that sees the dataset at the host's mountpoint is not a container, even with its own mount namespace.
   const isLikeHost = new Set(
     mounts.filter((mount) => mount[3] === folder.replaceAll(" ", "\\040")).map(([, pid]) => pid),
   );

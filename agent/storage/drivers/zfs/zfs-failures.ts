@@ -80,7 +80,7 @@ const FAILURES: readonly Failure[] = [
   },
 ];
 
-/** Translates the output of ZFS into an error with one of our reasons. */
+/** Gives a failed ZFS command a specific reason, such as NoSpace, and a remedy, if its output is recognized. */
 export function zfsFailure(error: unknown): QuorateError {
   const known = classify(error);
   const printed = (error instanceof CommandError ? error.stderr : known.message).replaceAll(/[\s|]+/g, " ");

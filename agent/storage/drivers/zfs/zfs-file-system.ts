@@ -1,4 +1,4 @@
-/** A dataset that is itself the volume: the file system of a container. */
+/** Container volumes on ZFS: datasets that hold the container's files directly, instead of a disk image. */
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
 import { KeyedMutex } from "../../../runtime/index.ts";
@@ -40,8 +40,8 @@ export async function flushPages(host: Host, ...datasets: readonly string[]): Pr
 }
 
 /**
- * @throws QuorateError NameTaken if the dataset is a guest's disk. Copies and datasets of other software pass, because
- * they may lack the file system label.
+ * Throws `NameTaken` if a container's volume turns out to hold a disk image. Copies and datasets of other software
+ * pass, because they may be file systems without having FILE_SYSTEM_PROPERTY.
  */
 export function requireNoDisk(dataset: string, own: Properties): void {
   if (isFileSystem(own) || own.get(GUEST_PROPERTY)?.local !== true || own.get(REPLICA_PROPERTY)?.local === true) return;

@@ -20,7 +20,7 @@ export interface ZfsFormat {
   readonly inUse: Settings;
   /** Mounts the dataset or exposes its device. @returns the host path of the disk or file system */
   open(dataset: string, own: Properties, access: "ReadOnly" | "Writable"): Promise<string>;
-  /** See `StorageDriver.grow`. */
+  /** Enlarges the disk or quota to at least `sizeBytes`, and never shrinks it. @returns whether it grew */
   grow(dataset: string, own: Properties, sizeBytes: number): Promise<boolean>;
   /** Unmounts the dataset or hides its device, and makes it read-only. */
   close(dataset: string, own: Properties): Promise<void>;

@@ -3,7 +3,7 @@ import { type JobId, snapshotJob } from "../names.ts";
 import type { ZfsCli } from "./zfs-cli.ts";
 import { editListing, type Listing } from "./zfs-listings.ts";
 
-/** Manages the holds of replication jobs on snapshots, given by full name. Each job has its own hold tag. */
+/** Manages the ZFS holds that keep replication snapshots from being destroyed. Each job has its own hold tag. */
 export class ZfsHolds {
   readonly #zfs: ZfsCli;
 
@@ -21,7 +21,7 @@ export class ZfsHolds {
     await unless("no such tag", this.#zfs.change("release", tagOf(job), snapshot));
   }
 
-  /** Lists the jobs' holds on these snapshots. Empty on userland ZFS. */
+  /** Lists the ZFS holds of replication jobs on these snapshots. Empty on userland ZFS. */
   async on(snapshots: readonly string[]): Promise<{ snapshot: string; job: JobId }[]> {
     const all = await this.#zfs.holds(snapshots);
     return all.flatMap(({ snapshot, tag }) =>
@@ -30,8 +30,8 @@ export class ZfsHolds {
   }
 
   /**
-   * Releases the holds of the jobs that made the snapshots, and of jobs that used other jobs' snapshots as a base.
-   * `zfs holds` is not used, because userland ZFS lacks the program for it.
+   * Releases Quorate's ZFS holds on the snapshots. Userland ZFS cannot list holds, so this tries the tag of each
+   * replication job that took one of them.
    */
   async releaseAll(snapshots: readonly { readonly snapshot: string; readonly holds: number }[]): Promise<void> {
     const makerOf = (snapshot: string) => snapshotJob(snapshot.slice(snapshot.indexOf("@") + 1));

@@ -58,9 +58,10 @@ export class ZfsIncoming implements IncomingCopies {
     const { dataset, own, base } = await this.#read(id);
     if (own === undefined || base === undefined) return;
     if (own.get("mounted")?.value === "yes") await zfs.change("unmount", dataset);
-    // The rollback fails rather than destroy a newer snapshot. The next run keeps that as a recovery point.
+    // Without -r, this fails if a newer snapshot exists. The next replication run keeps that as a recovery point.
     await zfs.rollBack(`${dataset}@${base.name}`);
-    // Make the copy read-only last, because `activate` checks INCOMING_PROPERTY only on writable copies.
+    // Make the copy read-only only after the rollback: a guest start assumes that a read-only copy has no writes from
+    // an unfinished migration.
     await format.close(dataset, (await zfs.own(dataset)) ?? own);
     await zfs.change("inherit", INCOMING_PROPERTY, dataset);
   }

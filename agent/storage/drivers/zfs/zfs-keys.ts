@@ -42,7 +42,7 @@ export class ZfsKeys {
     if (this.#location === undefined)
       throw new QuorateError("KeyNotLoaded", `the key of ${root} is not loaded: zfs load-key ${root}`);
     await this.#zfs.change("load-key", "-L", this.#location, root).catch(async (error: unknown) => {
-      // Volumes that share an encryption root are activated concurrently.
+      // Ignore the error if a concurrent call, for another volume of this encryption root, has loaded the key.
       if ((await this.#zfs.own(root))?.get("keystatus")?.value !== "available") throw error;
     });
   }

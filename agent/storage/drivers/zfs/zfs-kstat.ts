@@ -1,8 +1,8 @@
-/** What the kernel module reports about a pool without a command. */
+/** Reads a pool's state and transaction groups from /proc/spl/kstat, without starting a process. */
 import type { Host } from "../../../host/index.ts";
 
 interface TransactionGroup {
-  /** The group's number and birth time. The time distinguishes groups from before and after a pool import. */
+  /** The transaction group's number and birth time. The time keeps ids unique across pool imports. */
   readonly id: string;
   readonly isEmpty: boolean;
 }
@@ -25,7 +25,7 @@ export async function committedGroups(host: Host, pool: string): Promise<Transac
     }));
 }
 
-/** Whether groups were committed after the one with this id, and none of them wrote anything. */
+/** Whether transaction groups were committed after the group `id`, and none of them wrote anything. */
 export function areEmptyAfter(groups: readonly TransactionGroup[], id: string | undefined): boolean {
   const at = groups.findIndex((group) => group.id === id);
   return at >= 0 && at < groups.length - 1 && groups.slice(at + 1).every(({ isEmpty }) => isEmpty);

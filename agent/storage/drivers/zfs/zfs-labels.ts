@@ -1,4 +1,4 @@
-/** Stores user properties of snapshots, such as stamps and marks. */
+/** Sets ZFS user properties on snapshots, such as their stamps, with as few commands as possible. */
 import { classify } from "../../../../lib/errors.ts";
 import { batched } from "./batched.ts";
 import { poolOf, type ZfsCli } from "./zfs-cli.ts";
@@ -45,7 +45,7 @@ export async function storeLabelBatched(zfs: ZfsCli, label: Label): Promise<void
   if (!(await store(poolOf(label.snapshot), [label]))) await storeLabels(zfs, [label]);
 }
 
-/** Tries a channel program, which containers may not run. If false, use plain commands, whose errors are clearer. */
+/** Sets all properties in one `zfs program`. False if that fails, as it may in a container: then use `zfs set`. */
 async function storedByProgram(zfs: ZfsCli, labels: readonly Label[]): Promise<boolean> {
   if (labels.length < 2 || !(await zfs.features()).openZfs) return false;
   const snapshots = labels.map(({ snapshot }) => snapshot);

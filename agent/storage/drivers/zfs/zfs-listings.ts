@@ -1,6 +1,6 @@
 /**
- * Caches each dataset's last listing for the next step of the same replication run. This agent's changes update or
- * invalidate the cache. Outside changes are not detected, so the first step of a run always queries ZFS.
+ * Caches each dataset's `zfs get` result (listing) for reuse within a replication run. This agent's changes update or
+ * invalidate the cache. Outside changes are not detected, so each replication run begins with a fresh query.
  */
 import type { Clock } from "../../../../lib/clock.ts";
 import type { Properties } from "./zfs-properties.ts";

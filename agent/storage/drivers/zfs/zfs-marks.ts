@@ -22,7 +22,7 @@ export function stampLabel(snapshot: string, stamp: Stamp | undefined): Label {
   return { snapshot, property: STAMP_PROPERTY, value: stampSetting(stamp)[STAMP_PROPERTY] };
 }
 
-/** The ordered property updates that store these marks on a dataset's snapshots. */
+/** The snapshot properties to set, in order, to record which snapshot each node's copy ends with. */
 export function markLabels(dataset: string, snapshots: readonly Snapshot[], marks: readonly CopyMark[]): Label[] {
   return markUpdates(snapshots, marks).map(({ version: { name }, newestOn }) => ({
     snapshot: `${dataset}@${name}`,

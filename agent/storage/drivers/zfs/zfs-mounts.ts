@@ -25,7 +25,7 @@ export async function mountParents(zfs: ZfsCli, host: Host, dataset: string): Pr
     if (!isPending || !mountpoint.startsWith("/") || !isWithin(mountpoint, folder)) continue;
     const { stdout } = await host.run("findmnt", ["--list", "--output=TARGET"], { timeoutMs: 30_000 });
     const wouldHide = stdout.split("\n").some((path) => isWithin(mountpoint, path));
-    // A parent that cannot be mounted hides nothing.
+    // Skip a parent that would cover existing mounts. Ignore failures: an unmountable parent cannot cover the dataset.
     if (!wouldHide) await zfs.change("mount", parent).catch(() => {});
   }
 }

@@ -5,7 +5,7 @@ import { recoveryPointName } from "../recovery-points.ts";
 /** The child of a storage's dataset in which full streams are received. It is never mounted or used by a guest. */
 export const STAGING = ".quorate-recv";
 
-/** A dataset and its snapshot together may have this many characters. */
+/** ZFS's limit on the length of a full snapshot name, `dataset@snapshot`. */
 const LIMIT = 255;
 const LONGEST_SNAPSHOT = "@quorate-999999999-9999-20260101T000000Z".length;
 
@@ -31,7 +31,6 @@ export function recoveryPointDataset(parent: string, id: VolumeId, wallMs: numbe
   return `${parent}/${recoveryPointName(id, wallMs)}`;
 }
 
-/** Whether the dataset is a recovery point of this volume. */
 export function isRecoveryPointOf(parent: string, id: VolumeId, dataset: string): boolean {
   const prefix = `${parent}/kept-${volumeName(id)}-`;
   return dataset.startsWith(prefix) && /^[0-9]{8}T[0-9]{6}Z$/.test(dataset.slice(prefix.length));

@@ -14,7 +14,7 @@ export interface ZfsParts {
   readonly dataset: string;
   /** The format of this storage's disks: files or zvols. */
   readonly format: ZfsFormat;
-  /** The format of a dataset, from its properties. `asFileSystem` forces the container format if it is unlabelled. */
+  /** Whether a dataset is handled as a disk or as a container's file system. `asFileSystem` forces the latter. */
   readonly formatOf: (own: Properties | undefined, asFileSystem?: boolean) => ZfsFormat;
   readonly keys: ZfsKeys;
   readonly holds: ZfsHolds;

@@ -1,4 +1,4 @@
-/** The output of `zfs get`. */
+/** Parses the output of `zfs get`. */
 
 interface Property {
   readonly value: string;

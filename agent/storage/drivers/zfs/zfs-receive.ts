@@ -46,7 +46,7 @@ export class ZfsReceiver {
       commit: async (arrival) => {
         await this.#finish(id, into, stream.to, arrival, format);
         if (!isWhole) return;
-        // The rename comes last. A volume with its final name is complete, held, read-only and marked.
+        // Rename last, so that a copy under its final name is always complete, read-only and has its metadata.
         await zfs.change("rename", into, this.#of(id));
         // Load the key now, so that a wrong key is detected before a failover needs it.
         await keys.load(await zfs.own(this.#of(id)));
@@ -76,7 +76,7 @@ export class ZfsReceiver {
   async #prepareIncremental(id: VolumeId, stream: ExpectedStream, format: ZfsFormat): Promise<string> {
     const { zfs, keys } = this.#parts;
     const dataset = this.#of(id);
-    // A cached listing suffices for a copy: if anyone but this agent changed it, `zfs receive` refuses the stream.
+    // Cached properties suffice for a copy: if anyone but this agent changed it, `zfs receive` refuses the stream.
     const listed = zfs.listings.recent(dataset)?.get(dataset);
     const own = listed && localOf(listed, REPLICA_PROPERTY) !== undefined ? listed : await zfs.own(dataset);
     if (own === undefined)
@@ -123,7 +123,7 @@ export class ZfsReceiver {
     return staged;
   }
 
-  /** Turns the received dataset into the job's copy. */
+  /** Checks that the snapshot with GUID `to` has arrived, stores its metadata, and labels the dataset as a copy. */
   async #finish(id: VolumeId, dataset: string, to: string, arrival: ReceiveMetadata, format: ZfsFormat): Promise<void> {
     const { job, guest, stamp, marks = [] } = arrival;
     const { zfs, holds } = this.#parts;
@@ -139,15 +139,14 @@ export class ZfsReceiver {
     const own = properties.get(dataset);
     requireType(dataset, own, format.type);
     const snapshot = `${dataset}@${received.name}`;
-    // Run both concurrently, so that they can share a transaction group.
+    // Set the properties and the ZFS hold concurrently, so that they can share a transaction group.
     const outcomes = await Promise.allSettled([
       storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, snapshots, marks)]),
-      // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that
-      // hold.
+      // Tag the ZFS hold with the job that took the snapshot, since whichever job prunes it releases that tag.
       received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-    // Only a full receive needs this: before an incremental one, the file system was already closed.
+    // Unmount a container volume after a full receive. For an incremental one, that was done beforehand.
     if (format.isFileSystem && own !== undefined && dataset !== this.#of(id)) await format.close(dataset, own);
     await zfs.set(dataset, own, {
       ...format.atRest,

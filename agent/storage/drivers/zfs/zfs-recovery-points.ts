@@ -32,7 +32,7 @@ import type { ZfsRollbacks } from "./zfs-rollbacks.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
 import { requirePlainCopy } from "./zfs-stream.ts";
 
-/** Recovery points on ZFS: read-only clones of a volume's snapshot. While open, a second clone exposes that base. */
+/** Recovery points on ZFS: read-only clones of a volume's snapshot. `open` also clones that origin, for comparison. */
 export class ZfsRecoveryPoints implements RecoveryPointStorage {
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
@@ -62,7 +62,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       );
       const foreign = below.filter((name) => jobOfSnapshot(point.volume, name.split("@")[1] ?? "") === undefined);
       const cause = causeOf(point.name, own, foreign.length < below.length);
-      // A replaced disk's blocks are charged to its origin snapshot, although the volume no longer uses them.
+      // For data that a restore replaced, `used` is too low: ZFS charges those blocks to the clone's origin snapshot.
       const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
       return { ...point, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
     });
@@ -85,7 +85,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       await this.#clone(id, snapshot, wallMs, { ...ofGuest(guest), [REPLACED_PROPERTY]: "yes" });
       return replaceDiskFile(host, await format.open(dataset, known.get(dataset) ?? new Map(), "Writable"), source);
     }
-    // There is no single file to rename. So a clone is written, and takes the volume's place when it is complete.
+    // A zvol or container volume cannot be replaced by renaming a file. So write to a clone, and then swap it in.
     const staged = await staging.prepare(id);
     const history = {
       ...(tookOverAt !== undefined && { [TOOK_OVER_PROPERTY]: String(tookOverAt) }),
@@ -142,7 +142,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       snapshot,
       recoveryPointDataset(this.#dataset, id, wallMs),
     );
-    // Userland ZFS mounts every new clone.
+    // Userland ZFS mounts every new clone, so unmount it.
     await this.close(recoveryPointName(id, wallMs));
   }
 
@@ -151,7 +151,8 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const origins = await this.#zfs.origins(this.#dataset);
     const origin = origins.get(this.#of(name));
     const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY, MOVED_PROPERTY])).get(this.#of(name));
-    // There is no useful base for a replaced disk (it equals its origin) or a moved one (its origin is an image).
+    // Comparing with the origin snapshot is useless for a point left by a restore (they are equal) or by a storage move
+    // (the origin is an image).
     if (origin === undefined || own === undefined || ["Replaced", "Moved"].includes(causeOf(name, own)))
       return { path };
     if (!origins.has(this.#baseOf(name)))
@@ -168,14 +169,14 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
 
   async destroy(name: string): Promise<void> {
     await this.close(name);
-    // After an interrupted `rollBackWithRecoveryPoint`, only this recovery point's origin identifies the staged dataset
-    // as the volume. The volume may also still be a clone of it, so never destroy with -R.
+    // An interrupted rollback can leave the volume under a temporary name. Recovery recognizes it only as this point's
+    // origin, so keep the point. The volume may also still be a clone of the point, so never destroy with -R.
     if ((await this.#zfs.origins(this.#dataset)).get(this.#of(name))?.includes(`/${STAGING}/`) === true)
       throw new QuorateError(
         "Locked",
         `${this.#of(name)} is needed until the next run has given its volume its name back`,
       );
-    // An interrupted `retire` may have left Quorate's holds.
+    // An interrupted storage move may have left ZFS holds on the point's snapshots, which would fail the destroy.
     const moved = (await this.list()).find((point) => point.name === name && point.cause === "Moved");
     if (moved !== undefined) await this.#rollbacks.releaseHolds(moved.volume);
     await this.#zfs.change("destroy", "-r", this.#of(name));

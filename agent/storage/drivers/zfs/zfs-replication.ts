@@ -33,7 +33,7 @@ import { requireSnapshot, type ZfsRollbacks } from "./zfs-rollbacks.ts";
 import { localOf, snapshotsOf, stateOf } from "./zfs-state.ts";
 import { isEmptyStream, readChanges } from "./zfs-unchanged.ts";
 
-/** Flags by stream format. Without `-L`, large blocks are split, and the source would refuse reverse replication. */
+/** `zfs send` flags by format. Without -L, large blocks are split, and a later send in the other direction fails. */
 const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"], LargeBlocks: ["-L"] };
 
 /** For each host, the datasets whose intent log this process has already replayed, or found not to need it. */
@@ -96,7 +96,7 @@ export class ZfsReplication implements ReplicationStorage {
     });
   }
 
-  /** Tests for an empty incremental stream. `written` can be nonzero for a snapshot received from an empty stream. */
+  /** Whether the incremental stream between two snapshots is empty. ZFS's `written` can be nonzero even then. */
   isSame(id: VolumeId, from: SnapshotRef, to: SnapshotRef): Promise<boolean> {
     const snapshot = ({ name }: SnapshotRef) => `${this.#of(id)}@${checkedSnapshot(name)}`;
     return isEmptyStream(this.#host, ["send", "-i", snapshot(from), snapshot(to)]);
@@ -216,7 +216,7 @@ export class ZfsReplication implements ReplicationStorage {
       const message = `${this.#of(id)}: ${kept.join(", ")} is held by somebody else; not rolled back over it`;
       throw new QuorateError("Locked", message);
     }
-    // A former source has bookmarks, and ZFS does not roll back past one.
+    // ZFS does not roll back past a bookmark, and a copy that was once the replication source may have some.
     const cursors = (state.cursors ?? []).filter(({ order }) => order > base.order);
     if (cursors.length > 0) await this.moveCursor(id, undefined, cursors);
     await this.#zfs.rollBack(`${this.#of(id)}@${base.name}`);
@@ -302,7 +302,7 @@ export class ZfsReplication implements ReplicationStorage {
   /** Looks up the named snapshots, omitting any that do not exist. */
   async #named(id: VolumeId, names: readonly string[]): Promise<Snapshot[]> {
     const dataset = this.#of(id);
-    // A held snapshot cannot be destroyed, so its name still has the GUID that was just listed.
+    // The cache is reliable for snapshots with a ZFS hold: they cannot have been destroyed and recreated meanwhile.
     const held = snapshotsOf(id, dataset, this.#zfs.listings.recent(dataset) ?? new Map()).filter(
       ({ name, holds }) => holds > 0 && names.includes(name),
     );

@@ -31,7 +31,7 @@ export async function dropPartial(zfs: ZfsCli, dataset: string, properties: Prop
 }
 
 /**
- * Checks that a resume token matches the step. A forged one could make `zfs send -t` send any dataset, decrypted.
+ * Checks that the target's resume token is for this stream. A forged one could request any dataset, decrypted.
  * @param snapshot the full name of the snapshot to send
  * @throws QuorateError StreamRefused
  */
@@ -62,7 +62,7 @@ function fieldsOf(token: string): ReadonlyMap<string, string> | undefined {
   try {
     const list = inflateSync(Buffer.from(hex, "hex"), { maxOutputLength: 4096 });
     const textAt = (at: number) => list.toString("latin1", at, list.indexOf(0, at));
-    // Native encoding, little endian.
+    // Accept only an nvlist whose header declares native encoding and little-endian byte order.
     if (list[0] !== 0 || list[1] !== 1) return undefined;
     for (let at = FIRST_PAIR; list.readUInt32LE(at) > 0; at += list.readUInt32LE(at)) {
       const [name, type] = [textAt(at + NAME_IN_PAIR), list.readUInt32LE(at + 12)];

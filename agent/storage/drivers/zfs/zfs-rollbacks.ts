@@ -28,9 +28,9 @@ export class ZfsRollbacks {
   }
 
   /**
-   * Clones the snapshot and promotes the clone, which takes over the earlier history. So no data are copied. If this is
-   * interrupted before the promotion, the copy is missing under its name, and the next run sends everything. After the
-   * promotion, `finishRename` completes it.
+   * Rolls a copy back without copying data: clones the snapshot `to`, renames the copy to a recovery point, promotes
+   * the clone, and gives it the copy's name. If interrupted just before `zfs promote`, the copy is missing, and the
+   * next replication run sends everything. After it, `finishRename` completes the work.
    */
   async rollBackWithRecoveryPoint(
     id: VolumeId,
@@ -46,15 +46,15 @@ export class ZfsRollbacks {
     const local = asOptions({ ...this.#formatOf(undefined, state.isFileSystem).atRest, [REPLICA_PROPERTY]: job });
     if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
     await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
-    // Release Quorate's holds, so that an administrator can destroy the recovery point. Do it before the rename,
-    // because nothing revisits the dataset later.
+    // Release Quorate's ZFS holds on the later snapshots, so that an administrator can destroy their recovery point. Do
+    // it before the rename, because nothing revisits the dataset later.
     const beyond = state.versions.filter(({ order }) => order > base.order);
     await this.#holds.releaseAll(beyond.map(({ name, holds }) => ({ snapshot: `${dataset}@${name}`, holds })));
     return this.swap(id, wallMs);
   }
 
   /**
-   * Replaces a volume with its staged clone, which takes over the snapshots up to its origin.
+   * Replaces a volume with its clone in the staging dataset. `zfs promote` moves the earlier snapshots to the clone.
    * @returns the dataset of the recovery point that the old volume becomes
    */
   async swap(id: VolumeId, wallMs: number): Promise<string> {
@@ -75,19 +75,17 @@ export class ZfsRollbacks {
     return kept;
   }
 
-  /**
-   * Completes a `rollBackWithRecoveryPoint` that was interrupted between its renames. @returns whether there was one
-   */
+  /** Completes an interrupted rollback that left the copy under its temporary name. @returns whether there was one */
   async finish(id: VolumeId): Promise<boolean> {
     const staged = await this.#nameless(id);
     if (staged === undefined) return false;
-    // Before the promotion, the clone depends on the copy that was set aside. An interrupted receive does not.
+    // Promote the staged dataset only if it is a clone of a recovery point. It could also be an interrupted receive.
     const origin = (await this.#zfs.origins(`${this.#dataset}/${STAGING}`)).get(staged)?.split("@")[0] ?? "";
     if (isRecoveryPointOf(this.#dataset, id, origin)) await this.#zfs.change("promote", staged);
     return this.finishRename(id);
   }
 
-  /** Gives a staged clone that is already promoted its volume's name. @returns whether there was one */
+  /** Completes a rollback interrupted after `zfs promote`, by renaming the clone. @returns whether there was one */
   async finishRename(id: VolumeId): Promise<boolean> {
     const staged = await this.#nameless(id);
     if (staged === undefined) return false;
@@ -96,7 +94,7 @@ export class ZfsRollbacks {
     return promoted;
   }
 
-  /** Promotes a copy's recovery points, so that they keep the shared snapshots. Call it before destroying the copy. */
+  /** Runs `zfs promote` on a copy's recovery points, which are its clones, so that the copy can be destroyed. */
   async promoteRecoveryPoints(id: VolumeId): Promise<void> {
     const dataset = datasetOf(this.#dataset, id);
     for (const [point, origin] of await this.#zfs.origins(this.#dataset)) {
@@ -106,7 +104,7 @@ export class ZfsRollbacks {
     await this.releaseHolds(id);
   }
 
-  /** See `StorageDriver.destroy`. Never -R: a clone may be another guest's disk. */
+  /** Destroys a volume with its snapshots. Never uses `destroy -R`, because a clone may be another guest's disk. */
   async destroyVolume(id: VolumeId): Promise<void> {
     await this.finish(id);
     await this.#staging.discard(id);
@@ -121,10 +119,7 @@ export class ZfsRollbacks {
     await this.#zfs.change("destroy", "-r", dataset);
   }
 
-  /**
-   * Releases Quorate's holds on the volume's recovery points, left by an interrupted `rollBackWithRecoveryPoint` or a
-   * promotion.
-   */
+  /** Releases the ZFS holds that an interrupted rollback or `zfs promote` left on the volume's recovery points. */
   async releaseHolds(id: VolumeId): Promise<void> {
     const here = await this.#zfs.datasets(this.#dataset, 1);
     const known = await this.#zfs.properties(
@@ -133,7 +128,7 @@ export class ZfsRollbacks {
     await this.#holds.releaseAll(snapshotsIn(known));
   }
 
-  /** The staged dataset of the volume, if no dataset has the volume's name. */
+  /** The volume's temporary dataset, if it exists and no dataset has the volume's final name. */
   async #nameless(id: VolumeId): Promise<string | undefined> {
     const staged = stagedOf(this.#dataset, id);
     const here = await this.#zfs.datasets(this.#dataset, 2);
@@ -146,7 +141,6 @@ export function snapshotsIn(known: ReadonlyMap<string, Properties>): { snapshot:
   return snapshots.map(([snapshot, of]) => ({ snapshot, holds: Number(of.get("userrefs")?.value ?? 0) }));
 }
 
-/** @throws QuorateError DataMissing */
 export function requireSnapshot(dataset: string, { versions }: VolumeState, to: SnapshotRef) {
   const base = versions.find(({ id }) => id === to.id);
   if (base !== undefined) return base;

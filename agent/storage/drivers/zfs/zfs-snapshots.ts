@@ -64,7 +64,7 @@ export class ZfsSnapshots implements SnapshotAccess {
     const [format, guest] = [formatOf(own), localOf(own, GUEST_PROPERTY)];
     const marks = { [REPLACED_PROPERTY]: "yes", ...(guest !== undefined && { [GUEST_PROPERTY]: checkedUid(guest) }) };
     await this.#clone(id, present, kept, marks);
-    // Userland ZFS mounts every new clone.
+    // Userland ZFS mounts every new clone, so unmount it.
     await format.close(kept, (await zfs.own(kept)) ?? new Map());
     // An abandoned restore may have left a different snapshot open.
     await this.close(id, RESTORE);

@@ -8,8 +8,8 @@ import { REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
 import { localOf } from "./zfs-state.ts";
 
 /**
- * `StorageDriver.space`, by one command. Other datasets of the pool are not counted as used: they lower the free space,
- * as in `zfs list`.
+ * Measures a storage's space usage with one command. Other datasets of the pool are not counted as used: they lower the
+ * free space, as in `zfs list`.
  */
 export async function zfsSpace(zfs: ZfsCli, dataset: string): Promise<PoolSpace> {
   const known = await zfs.properties([dataset], ["used", "available", "usedbysnapshots"]);

@@ -16,20 +16,20 @@ export class ZfsStaging {
     this.#dataset = dataset;
   }
 
-  /** Removes an earlier staged dataset of the volume. @returns the name for the new one */
+  /** Returns the temporary dataset name under which to build a volume, after destroying any leftover of that name. */
   async prepare(id: VolumeId): Promise<string> {
     await this.discard(id);
     const staging = `${this.#dataset}/${STAGING}`;
     const settings = { mountpoint: "none", canmount: "off", [AUTO_SNAPSHOT_PROPERTY]: "false" };
     if ((await this.#zfs.own(staging)) === undefined)
       await this.#zfs.change("create", ...asOptions(settings), staging).catch((error: unknown) => {
-        // Another guest's concurrent first replication may have just created it.
+        // A concurrent receive for another guest may have just created the shared staging dataset.
         if (classify(error).reason !== "NameTaken") throw error;
       });
     return stagedOf(this.#dataset, id);
   }
 
-  /** Destroys the volume's staged dataset, if it exists. */
+  /** Destroys the temporary dataset in which the volume was being received or built, if it exists. */
   async discard(id: VolumeId): Promise<void> {
     const staged = stagedOf(this.#dataset, id);
     const known = await this.#zfs.properties([staged]);

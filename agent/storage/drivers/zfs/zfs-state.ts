@@ -63,7 +63,7 @@ function toSnapshot(id: VolumeId, name: string, properties: Properties): Snapsho
     name,
     id: guid,
     order: Number(value("createtxg")),
-    // The kernel dates a snapshot by the host's clock. Quorate's names have the cluster's time.
+    // Prefer the time in the name, which is by the cluster's clock. ZFS's `creation` is by one host's clock.
     createdAt: (job !== undefined && timeInName(name) / 1000) || Number(value("creation")),
     holds: Number(value("userrefs")),
     ...(/^[0-9]+$/.test(value("written")) ? { writtenBytes: Number(value("written")) } : {}),

@@ -5,13 +5,13 @@ import { AUTO_SNAPSHOT_PROPERTY, asOptions } from "./zfs-cli.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { snapshotsIn } from "./zfs-rollbacks.ts";
 
-/** Maximum depth of datasets below the self-test area, reached by staged volumes. */
+/** How deep datasets nest below the storage self-test's dataset. The deepest are `.quorate-recv/<volume>`. */
 const DEPTH = 2;
 
 /** The self-test area of a ZFS storage. @param open creates a driver for the area's dataset */
 export function zfsTrialArea({ host, zfs, holds, dataset }: ZfsParts, open: () => ReplicatingDriver): TrialArea {
   const area = `${dataset}/${TRIAL_AREA}`;
-  // Mount outside the storage's mountpoint, where a newly imported pool may still be mounted later.
+  // Mount outside the storage's mountpoint: a newly imported pool may be mounted there later, and hide these volumes.
   const mountpoint = `${PATHS.scratch}/trial.${dataset.replaceAll("/", "+")}`;
   return {
     async create() {

@@ -13,7 +13,7 @@ interface Changes {
   readonly unchanged: ReadonlySet<string>;
 }
 
-/** By host and storage: properties that were read after the transaction group with this id was committed. */
+/** Cached dataset properties, by host and storage. Valid while no transaction group after `group` writes anything. */
 const lastRead = new WeakMap<Host, Map<string, Pick<Changes, "known"> & { readonly group: string | undefined }>>();
 
 /**

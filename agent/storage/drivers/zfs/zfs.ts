@@ -74,7 +74,7 @@ export class ZfsStorage implements StorageDriver {
   readonly #parts: ZfsParts;
   readonly #rollbacks: ZfsRollbacks;
 
-  /** @param child the volumes are in this child of the storage's dataset */
+  /** @param child for the storage's self-test: keeps all volumes in this child of the storage's dataset */
   constructor(
     host: Host,
     config: Pick<ClusterStorage, "name" | "volumeFormat" | "keyFile"> & { readonly dataset: string },
@@ -133,8 +133,8 @@ export class ZfsStorage implements StorageDriver {
     const path = await this.#open(dataset, properties, format);
     const isFile = holdsDiskFile(format);
     if (found !== undefined && whose === undefined) {
-      // A volume without a disk file was never used. One with a disk belongs to somebody else, because this guest never
-      // had a disk.
+      // The volume is new to its guest, but a dataset without a Guest uid exists. Reuse it only if it has no disk,
+      // which would be someone else's data.
       if (!isFile || (await fileSize(this.#host, path)) !== undefined)
         throw otherGuest(dataset, "holds a disk without the uid of a Guest object", adopt(dataset, options.guest));
       await this.#writeOwner(dataset, options.guest);
@@ -152,7 +152,7 @@ export class ZfsStorage implements StorageDriver {
     const encryption = await this.#parts.keys.ofNewVolume(this.#dataset);
     const owner = guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(guest) };
     const options = asOptions({ ...encryption, ...owner });
-    // A clone cannot be an encryption root of its own.
+    // Encrypted volumes are not cloned from the image: each must be its own encryption root, which a clone cannot be.
     if (mayClone && image !== undefined && Object.keys(encryption).length === 0)
       await cloneImage(this.#parts, this.#of(id), { image, sizeBytes, fileSystem }, owner);
     else if (fileSystem !== undefined) {
@@ -215,23 +215,23 @@ export class ZfsStorage implements StorageDriver {
     const whose = requireOwner(dataset, properties, guest);
     const wasWritable = replicaOf(properties) !== undefined && properties.get("readonly")?.value === "off";
     if (wasWritable && !keepsIncoming && (await this.incoming.setAsideUnsettled(id))) return this.activate(id, guest);
-    // A copy from another node must not choose its own mountpoint. On the guest's own disk, an administrator may set
-    // it.
+    // Reject a mountpoint that came with a stream, as it could cover a host directory. An administrator may set one
+    // only on the guest's own disk.
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
     else requirePlainCopy(dataset, known);
     if (fileSystem !== undefined) {
       requireType(dataset, properties, "filesystem");
       requireNoDisk(dataset, properties);
-      // Set this label before the Guest uid, because a dataset with a uid and no label counts as a disk.
+      // Set this property before the Guest uid: after a crash, a dataset with only the uid would count as a disk.
       await this.#zfs.set(dataset, properties, { [FILE_SYSTEM_PROPERTY]: "yes" });
     }
     if (whose === undefined) await this.#writeOwner(dataset, guest);
-    // An interrupted `recoveryPoints.replace` may have left a partial disk in the staging dataset.
+    // An interrupted restore of a zvol or container volume may have left a partial clone, which is discarded below.
     const format = this.#parts.formatOf(properties, fileSystem !== undefined);
     if (!holdsDiskFile(format)) await this.#parts.staging.discard(id);
     await dropPartial(this.#zfs, dataset, properties);
     const path = await this.#open(dataset, properties, format);
-    // The replica mark is removed last. A half-activated volume still belongs to its job.
+    // Turn a copy into the guest's disk. REPLICA_PROPERTY is removed last, so after a crash it is still a copy.
     if (replicaOf(properties) !== undefined) {
       const snapshots = snapshotsOf(id, dataset, known);
       const newest = snapshots.at(-1);
@@ -251,7 +251,7 @@ export class ZfsStorage implements StorageDriver {
         `${path} cannot be written; check \`zpool status\` and \`zfs get readonly ${dataset}\``,
       );
     }
-    // O_DIRECT on a file bypasses the ARC since OpenZFS 2.3. On a zvol it only avoids a second cache.
+    // Use O_DIRECT only for zvols, where it avoids double caching. On a file it bypasses the ARC since OpenZFS 2.3.
     return { path, direct: format.type === "volume", ...(format.isFileSystem && { isFileSystem: true }) };
   }
 
@@ -401,7 +401,7 @@ function replicaOf(properties: Properties): string | undefined {
   return localOf(properties, REPLICA_PROPERTY);
 }
 
-/** @returns the uid of the Guest object in the dataset: this guest's, or undefined. @throws QuorateError OtherGuest */
+/** Throws `OtherGuest` if the dataset stores another Guest's uid. @returns the stored uid, if any */
 function requireOwner(dataset: string, properties: Properties, guest: string | undefined): string | undefined {
   const whose = localOf(properties, GUEST_PROPERTY);
   requireGuest(dataset, whose, guest, adopt(dataset, guest));
