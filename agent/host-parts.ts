@@ -1,4 +1,4 @@
-/** Builds the context, and the parts that manage the host itself. */
+/** Builds the services that the agent's components share, and the components that manage the host itself. */
 import { EventRecorder } from "../lib/kube/index.ts";
 import type { NodeCaches } from "./caches.ts";
 import { CorosyncObserver } from "./cluster/corosync/index.ts";
@@ -13,18 +13,18 @@ import type { NodeAgentOptions } from "./options.ts";
 import { GuestLocks } from "./runtime/index.ts";
 import { type OpenStorage, Storages } from "./storage/drivers/index.ts";
 
-/** Calls from the parts to the LRM, which is built after them. */
+/** Callbacks by which the agent's other components reach the LRM, which is constructed after them. */
 export interface LrmHooks {
   /** Wakes the LRM after a change. */
   readonly onChange: () => void;
-  /** Replaces `onChange` where only the Guest or HAResource of this name has changed. */
+  /** Wakes the LRM when only the Guest or HAResource of this name has changed. */
   readonly onGuestChange: (guest: string) => void;
   /** Publishes the node's status. @returns the cluster's current watchdog timeout in seconds */
   readonly announce: () => Promise<number | undefined>;
   /** When this node's Lease was last renewed. */
   readonly renewedAt: () => number | undefined;
   readonly permit: () => StartPermit;
-  /** See `Lrm.renewLeaseNow`. */
+  /** Renews this node's Lease at once, instead of at the next heartbeat. */
   readonly renewLeaseNow: (signal: AbortSignal) => Promise<void>;
 }
 

@@ -9,7 +9,7 @@ export interface DriversOptions extends QemuOptions, ContainerOptions {
   readonly ownerOfUnit?: (unit: string) => string | undefined;
 }
 
-/** All drivers of this host. A new one is a folder here, a line here, and a line in shapes.ts. */
+/** Creates all guest drivers. A new driver needs its own folder, an entry in this list, and one in shapes.ts. */
 export function openDrivers(options: DriversOptions): readonly GuestDriver[] {
   return [
     new LibvirtDriver(options),

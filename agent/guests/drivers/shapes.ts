@@ -4,5 +4,5 @@ import { DOMAIN } from "./libvirt/index.ts";
 import { MACHINE } from "./machine/index.ts";
 import { SERVICE } from "./service/index.ts";
 
-/** Each driver's mapping of Guest objects, in the order of registry.ts. */
+/** For each driver, how it recognizes its Guests and extracts their settings. In the order of registry.ts. */
 export const SHAPES: readonly GuestShape[] = [DOMAIN, MACHINE, CONTAINER, SERVICE];

@@ -11,7 +11,7 @@ export interface SleepWatchOptions extends Pick<NodeContext, "clock" | "log"> {
   readonly renewedAt: () => number | undefined;
 }
 
-/** The host was suspended if elapsed time gains this much on awake time. Otherwise they differ only by rounding. */
+/** The host was suspended if the clock that counts suspend time gains this much on the one that does not. */
 const SLEPT_MS = 1_000;
 
 /**

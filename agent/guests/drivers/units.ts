@@ -23,7 +23,6 @@ const KNOWN = ["active", "inactive", "failed", "activating", "deactivating"] as 
 /** Maps the systemd states other than active, inactive and failed to guest states. */
 export const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
 
-/** A unit's state as reported by systemd. */
 export interface UnitStatus {
   readonly active: (typeof KNOWN)[number] | "other";
   /** False when systemd has no such unit. */
@@ -77,7 +76,7 @@ export class HostUnits {
     return new Map(
       asked.flatMap((unit, i) => {
         const block = blocks[i];
-        // D-Bus is queried per unit, so only the output of systemctl needs its name checked.
+        // Check that a block of systemctl's output is about this unit. D-Bus is queried per unit, and needs no check.
         const isOfUnit = watched || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
         if (block === undefined || !isOfUnit) return [];
         const status = parsed.get(block) ?? statusOf(block, unit);
@@ -125,14 +124,14 @@ export class HostUnits {
         ],
         ...properties.map((property) => `--property=${property}`),
         "--",
-        // systemd replaces `$NAME` by variables of its environment, also in arguments.
+        // Escape `$`, or systemd would expand environment variables in the arguments.
         ...command.map((arg) => arg.replaceAll("$", "$$$$")),
       ],
       { timeoutMs: TIMEOUT_MS },
     );
   }
 
-  /** A failed transient unit stays loaded, and leaves the host degraded. */
+  /** Unloads a failed transient unit, which would otherwise keep systemd's system state "degraded". */
   async resetFailed(unit: string): Promise<void> {
     if ((await this.#host.systemd?.list(unit))?.length === 0) return;
     await this.#host.run("systemctl", ["reset-failed", "--", unit], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1, 5] });
@@ -144,7 +143,6 @@ export class HostUnits {
     await this.#host.run("systemctl", args, { timeoutMs: TIMEOUT_MS });
   }
 
-  /** Starts or stops a unit the host has. */
   async change(verb: "start" | "stop", unit: string, timeoutMs: number): Promise<void> {
     const result = verb === "start" ? await this.#host.systemd?.start(unit, timeoutMs) : undefined;
     if (result === undefined) await this.#host.run("systemctl", ["--no-ask-password", verb, "--", unit], { timeoutMs });

@@ -25,7 +25,10 @@ export class Converter {
     this.#sandbox = new Sandbox(host);
   }
 
-  /** @param source may be renamed or deleted. @throws QuorateError ImageRefused, ImageTooLarge, NoSpace, ToolMissing */
+  /**
+   * Unpacks an image and converts it to raw, consuming `source`. @throws ImageRefused, ImageTooLarge, NoSpace,
+   * ToolMissing
+   */
   async toRaw(folder: string, source: string, signal: AbortSignal): Promise<{ file: string; format: string }> {
     const run = (program: readonly string[], exitCodes = [0]) => this.#run(folder, program, exitCodes, signal);
     const compression = compressionOf(await this.#store.headOf(source));
@@ -40,7 +43,7 @@ export class Converter {
     const found = compression === undefined ? format : `${format}+${compression}`;
     if (format === "tar") return { file: unpacked, format: found };
     if (format === "raw" || format === "iso") {
-      // This only saves space, so it may fail on file systems without hole punching.
+      // Making the file sparse only saves space, so tolerate a file system that cannot punch holes.
       await run(["fallocate", "--dig-holes", "--", unpacked], [0, 1]);
       return { file: unpacked, format: found };
     }

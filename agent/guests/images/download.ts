@@ -39,7 +39,7 @@ export class Downloads {
     return length === null ? undefined : Number(length[1]);
   }
 
-  /** @throws QuorateError DownloadFailed, ToolMissing */
+  /** Downloads a checksum file to `path`, and returns its content. @throws QuorateError DownloadFailed, ToolMissing */
   async checksums(url: string, path: string, signal: AbortSignal): Promise<Buffer> {
     const args = ["--max-filesize", String(MAX_CHECKSUM_BYTES), "--max-time", "60"];
     const result = await this.#curl(url, path, args, signal);
@@ -83,7 +83,7 @@ function failure(
   field: string,
   result: { exitCode: number; stdout: string; stderr: string },
 ): QuorateError {
-  // curl quotes a proxy that it cannot parse, with its password.
+  // Strip `user:password@` from curl's message, which may quote the proxy's URL.
   const detail = result.stderr
     .replace(/^curl: \(\d+\) /, "")
     .replaceAll(/\S*@/g, "")

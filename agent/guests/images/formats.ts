@@ -35,7 +35,7 @@ export function compressionOf(head: Buffer): Compression | undefined {
   return COMPRESSIONS.find(([mark]) => has(head, 0, mark))?.[1];
 }
 
-/** @throws QuorateError ImageRefused */
+/** Detects an image's format from its first bytes. @throws QuorateError ImageRefused if unsupported or unsafe */
 export function formatOf(head: Buffer): Format {
   if (head.length === 0) throw refused("the file is empty; use a whole image");
   if (compressionOf(head) !== undefined) throw refused("it is compressed twice; unpack it once");
@@ -63,7 +63,7 @@ function checkedTar(head: Buffer): Format {
   return "tar";
 }
 
-/** Even "qemu-img info" opens an external data file, so the header is read here first. */
+/** Refuses a qcow2 that is encrypted or refers to other files. Even `qemu-img info` would open its data file. */
 function checkedQcow2(head: Buffer): Format {
   if (head.length < 104) throw refused("the qcow2 file ends in its header; use a whole image");
   const version = head.readUInt32BE(4);
@@ -75,7 +75,7 @@ function checkedQcow2(head: Buffer): Format {
   return "qcow2";
 }
 
-/** With a capacity of 0, QEMU follows the extents that the embedded descriptor lists. */
+/** Refuses a vmdk that would make QEMU read other host files: by a parent, by its type, or by a capacity of 0. */
 function checkedVmdk(head: Buffer): Format {
   const text = head.toString("latin1");
   if (text.includes("parentFileNameHint")) throw refused(`the vmdk image has a backing file; ${FLATTEN}`);

@@ -12,7 +12,7 @@ const OTHERS_READ = 0o004;
 export interface FolderFile {
   /** The file's path, with symbolic links resolved. */
   readonly path: string;
-  /** The store key of the converted image, which changes with the file. Absent if the file is used directly. */
+  /** The key of the file's converted copy in the image store. It changes with the file. Absent if none is needed. */
   readonly key?: string;
 }
 
@@ -34,7 +34,7 @@ export async function findFile(host: Host, store: ImageStore, name: string): Pro
     const path = await run("realpath", "-e", "--", candidate);
     const head = await store.headOf(path);
     const format = compressionOf(head) ?? formatOf(head);
-    // A disk is copied by root, but a CD is read by the machine's own user.
+    // An ISO is used in place only if it is world-readable, because QEMU reads it as an unprivileged user.
     const isPublic = dirname(path) === IMAGES && (Number.parseInt(facts, 8) & OTHERS_READ) !== 0;
     if (format === "raw" || (format === "iso" && isPublic)) return { path };
     return { path, key: keyPrefixOf(name) + short(`${path} ${facts}`) };

@@ -16,7 +16,7 @@ import { ImageStore, isArchive, type Stored } from "./store.ts";
 const UNUSED_MS = 600_000;
 /** An image counts as needed for this long after a start asked for it. */
 const ASKED_MS = 60_000;
-/** A start waits this long for a conversion, so that a small file causes no warning. */
+/** A guest's start waits this long for its image's conversion, so that a small image does not get it refused. */
 const PATIENCE_MS = 3_000;
 const PROGRESS_EVERY_MS = 5_000;
 const DOWNLOADING: Progress = { state: "Downloading", message: "the download begins" };
@@ -24,18 +24,17 @@ const CONVERTING: Progress = { state: "Converting", message: "it is being conver
 
 export interface ImagesOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
   readonly client: KubeApi;
-  /** All guests of the cluster. */
   readonly guests: () => readonly Guest[];
-  /** Whether the Kubernetes objects belong to the cluster that this host runs. */
+  /** False while this host's Cluster object is missing or was recreated, so that Guests may be missing too. */
   readonly hasObjects: () => boolean;
 }
 
 type State = Omit<GuestImageNode, "name" | "observedGeneration">;
 
-/** The images of this node. */
+/** Downloads, converts and removes the images that this node's guests need, and reports them in each GuestImage. */
 export class Images {
   readonly #options: ImagesOptions;
-  /** Kept apart from the agent's other caches, which must all be fresh before any guest starts. */
+  /** The GuestImage cache. It is not one of `NodeCaches`, where it would block all guest starts while it is stale. */
   readonly #cache: WatchCache<GuestImage>;
   readonly #store: ImageStore;
   readonly #imports: Imports;
@@ -94,7 +93,7 @@ export class Images {
     await this.#endOutdated(images);
     const stored = await this.#store.list();
     const states = images.map((image) => this.#stateOf(image, stored.get(keyOf(image)), needed));
-    // Remove nothing while the objects are lost: they may be restored, and an upload cannot be fetched again.
+    // Remove no image while the Cluster object is lost: its Guests may be restored, and uploads cannot be refetched.
     if (!this.#options.hasObjects()) this.#unusedSince.clear();
     else await this.#sweep(images, [...stored.keys()]);
     await Promise.all(images.map((image, at) => this.#report(image, states[at], signal)));
@@ -108,7 +107,7 @@ export class Images {
   async receive(name: string, data: Readable, signal: AbortSignal): Promise<void> {
     const { client, namespace, node } = this.#options;
     const what = `GuestImage "${name}"`;
-    // An error of the stream before it is read is found by the pipeline later.
+    // Keep an early stream error from crashing the agent. It surfaces later, when the upload is read.
     data.on("error", () => {});
     const image = await client.get(GUEST_IMAGES, { namespace, name }, { signal });
     if (image === undefined) throw new QuorateError("NotFound", `${what} does not exist; create it with spec.digest`);
@@ -138,7 +137,7 @@ export class Images {
       return await client.get(GUEST_IMAGES, { namespace, name }, { signal });
     } catch (error) {
       const { reason, message } = classify(error);
-      // The agent is newer than the chart, so fall back to the image folder.
+      // An older Helm chart lacks the GuestImage CRD or its RBAC rule. Fall back to the host's image folder.
       if (reason === "KindNotServed" || reason === "Forbidden") return undefined;
       throw this.#notReady(`GuestImage "${name}"`, { state: "Failed", message });
     }
@@ -169,7 +168,7 @@ export class Images {
     throw this.#notReady(what, stateOfJob(this.#jobs.get(key)));
   }
 
-  /** Refuses a start for an image that is not ready. Only a failure gets a `cause`, and so a warning. */
+  /** The error that defers a start until its image is ready. A failed image sets `cause`, which triggers a warning. */
   #notReady(what: string, { state, message: why }: Pick<State, "state" | "message">): StartRefused {
     const options = state === "Failed" ? { cause: why } : {};
     return new StartRefused("ImageNotReady", `${what} is not ready on node ${this.#options.node}: ${why}`, options);
@@ -186,7 +185,7 @@ export class Images {
     return isShown ? { ...own, ...stateOfJob(job) } : undefined;
   }
 
-  /** Takes the next step for an image that is needed and not in the store. */
+  /** Starts downloading a missing image or its checksum file, if possible. @returns the image's state on this node */
   #fetch(image: GuestImage): State {
     const { url, checksumURL = "" } = image.spec;
     const [key, digest] = [keyOf(image), digestOf(image)];
@@ -199,7 +198,7 @@ export class Images {
     if (digest !== undefined)
       return stateOfJob(
         this.#jobs.want(key, sourceOf(image), DOWNLOADING, async (job) => {
-          // The last import may have ended since the caller listed the store.
+          // Check the image store again: an earlier download may have finished meanwhile.
           if ((await this.#store.list()).get(key) === undefined) await this.#imports.download(job, url, digest);
         }),
       );
@@ -223,7 +222,7 @@ export class Images {
   async #endOutdated(images: readonly GuestImage[]): Promise<void> {
     const wanted = new Set(images.map((image) => `${keyOf(image)} ${sourceOf(image)}`));
     const known = new Set(images.map(({ metadata }) => metadata.uid));
-    // Keep downloads for objects that the cache lacks: they may be new. `#sweep` cancels them if deleted.
+    // Spare downloads whose GuestImage is not in the cache: it may be new. Those of deleted ones expire as unused.
     await this.#jobs.tasks.cancelAll(
       (key, source) => known.has(source.split(" ")[0]) && !wanted.has(`${key} ${source}`),
     );

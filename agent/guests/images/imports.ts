@@ -63,7 +63,7 @@ export class Imports {
       const isResumed = (await this.#store.sizeOf(path)) > 0;
       let found = await fetch();
       if (found !== digest && isResumed) {
-        // The resumed part may be from another version of the file, or damaged by a crash.
+        // A resumed download has a wrong digest. Start over: its first part may be outdated, or damaged by a crash.
         await this.#host.folders.remove(path);
         found = await fetch();
       }

@@ -19,7 +19,7 @@ export interface Job {
   readonly failure: QuorateError | undefined;
 }
 
-/** Imports that run in the background, one for each key. A task's fingerprint is the source of its import. */
+/** Runs image downloads, uploads and conversions in the background, at most one for each image. */
 export class Jobs {
   readonly tasks: TaskRunner;
   readonly #progress = new Map<string, Progress>();
@@ -43,7 +43,7 @@ export class Jobs {
   /** Starts the import, unless it runs, backs off after a failure, or must wait for others. */
   want(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>): Job {
     const { tasks } = this;
-    // The caller still lacks the image, so forget an earlier success, or a failure with another source.
+    // The image is still missing, so discard a finished task that succeeded, or that failed for another URL or file.
     const last = tasks.get(key);
     if (last?.isRunning === false && (last.error === undefined || last.fingerprint !== source)) void tasks.cancel(key);
     if (tasks.isDue(key, source) && tasks.running < AT_A_TIME) this.start(key, source, first, work);

@@ -22,7 +22,7 @@ export function digestOf({ metadata, spec, status }: GuestImage): string | undef
   );
 }
 
-/** The image's key in the store. Until the digest is known, it is a temporary key for the checksum file. */
+/** The image's name in the host's image store: its digest or, until that is known, a temporary name. */
 export function keyOf(image: GuestImage): string {
   const key = digestOf(image)?.replace(":", "-") ?? `checksums-${image.metadata.uid}-${image.metadata.generation}`;
   if (/^[a-z0-9-]+$/.test(key)) return key;

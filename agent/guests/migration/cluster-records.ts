@@ -1,4 +1,4 @@
-/** Implements `Records` with the API server and the agent's caches. */
+/** Gives the live migration protocol its access to Guests, Migrations and Leases. */
 import {
   bytesOf,
   GUESTS,
@@ -26,7 +26,6 @@ export interface ClusterRecordsOptions
     Pick<Records, "announce"> {
   readonly guests: Pick<GuestWatch, "observe" | "running" | "prepareArrival">;
   readonly caches: Pick<NodeCaches, "continues" | "guest">;
-  /** Finds a Migration in the cache. */
   readonly migration: (uid: string) => Migration | undefined;
   readonly isArmed: () => boolean;
   readonly goesDown: () => boolean;
@@ -63,7 +62,7 @@ export function clusterRecords(
   };
 }
 
-/** A Migration's spec is immutable, so the cache suffices, unless the command arrives before the Migration does. */
+/** A Migration's downtime, bandwidth and transport settings. They are immutable, so a cached object will do. */
 async function limitsOf(uid: string | undefined, options: ClusterRecordsOptions): Promise<Limits> {
   if (uid === undefined) return { downtimeMs: DOWNTIME_MS };
   const { client, namespace, migration } = options;
@@ -82,8 +81,8 @@ function whyCannotReceive({ source }: Move, { caches, goesDown, members }: Clust
 }
 
 /**
- * Checks that the target may receive the guest, which requires the CRM's command. Unlike a start, this need not read
- * other nodes' Leases: the guest only resumes here after the source has handed it over.
+ * Checks that this node may receive a live migration, which requires the CRM's command. Unlike a start, it need not
+ * check other nodes' Leases: the guest resumes here only after the source has given it up.
  */
 async function admit(move: Move, options: ClusterRecordsOptions): Promise<Guest> {
   const { node, namespace, client, clock, isArmed } = options;
@@ -97,7 +96,7 @@ async function admit(move: Move, options: ClusterRecordsOptions): Promise<Guest>
     throw refused("no command asks for this migration");
   const hindered = whyCannotReceive(move, options);
   if (hindered !== undefined) throw refused(hindered);
-  // The LRM arms the watchdog when it sees the command.
+  // An HA guest needs an armed watchdog. Wait for the LRM, which arms it when it sees the migration command.
   const until = clock.elapsedMs() + ARMING_MS;
   while (resource !== undefined && !isArmed()) {
     if (clock.elapsedMs() > until) throw refused(`its watchdog is not armed; see ClusterNode "${node}"`);

@@ -22,7 +22,7 @@ export class LiveMigrations {
   readonly #parts: MoveParts;
   readonly #source: Source;
   readonly #target: Target;
-  /** Aborted when a migration's handover is recorded in the Guest, to wake its polling loop. */
+  /** Wakes each migration's retry loop as soon as Guest.status shows that the guest has left its source node. */
   readonly #recorded = new WeakMap<MigrationMark, AbortController>();
   #signal: AbortSignal | undefined;
   #loaded: Promise<void> | undefined;
@@ -33,7 +33,7 @@ export class LiveMigrations {
     marks.subscribe((mark) => {
       if (mark !== undefined) void this.#retryUntilFinished(mark);
       locks.refresh();
-      // Later phases are written while the guest is paused, and a report must not prolong the downtime.
+      // Trigger a Lease update only when a migration begins or ends. In between, it would prolong the guest's pause.
       if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();
     });
     this.#parts = options;
@@ -49,8 +49,8 @@ export class LiveMigrations {
   }
 
   /**
-   * Loads the stored migration state, without the API server. Call it before any guest is reported or started. A second
-   * call only replaces the signal.
+   * Resumes the migrations saved on this host, without the API server. Call it before any guest is reported or started.
+   * A second call only replaces the signal.
    */
   async begin(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
@@ -58,7 +58,7 @@ export class LiveMigrations {
     await this.#loaded;
   }
 
-  /** Retries the work that a migration's stored phase requires, until that mark is replaced or removed. */
+  /** Keeps trying to advance a migration from the phase saved in `mark`, until it reaches another phase or ends. */
   async #retryUntilFinished(mark: MigrationMark): Promise<void> {
     const { node, clock, log, marks } = this.#parts;
     const { guest, source } = mark.move;
@@ -80,14 +80,14 @@ export class LiveMigrations {
     }
   }
 
-  /** Call when an object changes. Wakes the polling loop of each migration whose handover is recorded. */
+  /** Call when a Guest changes. Wakes the migrations that wait for the CRM to bind their guest to the target. */
   poke(): void {
     const { marks, records } = this.#parts;
     for (const mark of marks.all())
       if (isHandoverRecorded(mark, records.guest(mark.move.guest))) this.#recorded.get(mark)?.abort("recorded");
   }
 
-  /** See `Source.send`. */
+  /** Live-migrates a guest to another node. On rejection, the guest is unharmed on this host. */
   send(...asked: Parameters<Source["send"]>): Promise<void> {
     return this.#source.send(...asked);
   }
@@ -129,7 +129,7 @@ export class LiveMigrations {
     return this.#incoming().flatMap(({ move }) => (this.isUnsettled(move.guest) ? [move.guest] : []));
   }
 
-  /** The migration reports for the node's Lease. @param isGuarded whether an armed watchdog guards the guest */
+  /** The state of each migration, to publish in the node's Lease. @param isGuarded whether a watchdog covers a guest */
   reports(isGuarded: (guest: string) => boolean): MoveReports {
     const reportable = this.#incoming().filter(
       (mark) => mark.phase === "Resumed" || !this.#parts.marks.stuck.has(mark),

@@ -9,7 +9,7 @@ export interface MigrationMark {
   readonly guestUid: string;
   /** The source stores `Sending` and `HandedOver`; the target stores the other phases. */
   readonly phase: "Sending" | "HandedOver" | "Incoming" | "Complete" | "Resumed";
-  /** The target's addresses, so that the handover needs no API server. Absent in files of earlier releases. */
+  /** The target's addresses, so that the migration can finish without the API server. Earlier releases omit them. */
   readonly addresses?: readonly string[];
   /** Set from phase `Complete` on: the target's disks contain all writes up to this time. */
   readonly dataTime?: string;
@@ -44,7 +44,10 @@ export class MigrationMarks {
   readonly #marks = new Map<string, MigrationMark>();
   /** Guests whose state file could not be written. The write may have reached the disk regardless. */
   readonly #failedWrites = new Set<string>();
-  /** Migrations with no process left here, but a disk error. They must not block the guest's start elsewhere. */
+  /**
+   * Incoming migrations whose QEMU has exited, but whose disks a storage error keeps from being finalized or rolled
+   * back. They must not block the guest's start on another node.
+   */
   readonly stuck = new WeakSet<MigrationMark>();
 
   constructor(host: MarkHost, namespace: string) {
@@ -52,7 +55,7 @@ export class MigrationMarks {
     this.#namespace = namespace;
   }
 
-  /** @param onChange called with each stored mark, and without an argument after a removal */
+  /** Calls `onChange` whenever a migration's state is saved, and without an argument when one is removed. */
   subscribe(onChange: (mark?: MigrationMark) => void): void {
     this.#listeners.push(onChange);
   }
@@ -62,13 +65,13 @@ export class MigrationMarks {
     return this.#marks.has(guest);
   }
 
-  /** Whether a migration keeps the guest from counting as running here, whatever the state of its process. */
+  /** Whether the guest is arriving, or was given up to the target, so a local QEMU does not mean that it runs here. */
   isUnsettled(guest: string): boolean {
     const mark = this.#marks.get(guest);
     return mark !== undefined && mark.phase !== "Sending" && !this.stuck.has(mark);
   }
 
-  /** Throws if a state file is unreadable: without it, a guest that was handed over could run twice. */
+  /** Reads the saved migrations. Throws on an unreadable file: ignoring it could let a guest run on both hosts. */
   async load(): Promise<void> {
     for (const mark of await MARK.readAll(this.#host, PATHS.migrations, this.#namespace)) this.#keep(mark);
   }
@@ -89,7 +92,7 @@ export class MigrationMarks {
     this.#keep(mark);
   }
 
-  /** Rewrites `mark` if a later write failed, because that write may have reached the disk. */
+  /** Ensures that `mark` is the migration state on disk. A failed write of the next phase may have replaced it. */
   async confirm(mark: MigrationMark): Promise<void> {
     if (this.#failedWrites.has(mark.move.guest)) await this.set(mark);
   }

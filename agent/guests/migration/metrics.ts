@@ -12,7 +12,7 @@ const remaining = gauge(
   ["namespace", "guest"],
 );
 
-/** @param figures without a rate, the guest's series are removed */
+/** Sets the rate and remaining-time gauges of a guest's migration. Without `bytesPerSecond`, removes them. */
 export function setRateMetrics(
   namespace: string,
   guest: string,

@@ -13,16 +13,16 @@ export interface Records {
   refresh(): Promise<void>;
   /** Whether the guest had a process at the last poll. True if unknown. */
   hasProcess(guest: string): boolean;
-  /** See `GuestWatch.prepareArrival`. */
+  /** Refreshes this host's saved list of the guest's volumes, which overrides Guest.status once it runs here. */
   prepareArrival(guest: Guest): Promise<void>;
   /** Reads the Guest from the API server with a quorum read, bypassing the cache. */
   readGuest(name: string): Promise<Guest | undefined>;
-  /** Sets `status.reservedRun`. Fails if the Guest has changed since it was read. */
+  /** Reserves the run number for the target in `status.reservedRun`. Fails if the Guest changed since it was read. */
   reserve(guest: Guest, run: number): Promise<void>;
   /** Reads a node's Lease with a quorum read. `isHeld` means that the node's own agent holds it. */
   readLease(node: string): Promise<{ readonly isHeld: boolean; readonly moves: MoveReports | undefined }>;
   limits(migrationUid: string | undefined): Promise<Limits>;
-  /** Renews this node's Lease with the present reports. Throws unless this agent holds it, and is quorate. */
+  /** Publishes the migrations' phases by renewing this node's Lease. Throws without the Lease or without quorum. */
   announce(signal: AbortSignal): Promise<void>;
   /** Returns the current Guest if this node may receive it, and throws otherwise. */
   admit(move: Move): Promise<Guest>;
@@ -32,7 +32,7 @@ export interface MoveParts extends Pick<NodeContext, "node" | "namespace" | "clo
   readonly marks: MigrationMarks;
   readonly mechanics: Mechanics;
   readonly records: Records;
-  /** Called when a migration report for the Lease has changed. */
+  /** Called when the migration state that this node publishes in its Lease has changed. */
   readonly onChange: () => void;
 }
 
@@ -40,7 +40,7 @@ export function runOf(guest: Guest | undefined): number {
   return guest?.status?.run?.number ?? 0;
 }
 
-/** Whether the CRM has recorded the handover, or never will because the Guest was deleted, moved or restarted. */
+/** Whether the CRM has bound the guest to the target, or never will because it was deleted, moved or restarted. */
 export function isHandoverRecorded({ move, guestUid }: MigrationMark, guest: Guest | undefined): boolean {
   return guest?.metadata.uid !== guestUid || guest.status?.nodeName !== move.source || runOf(guest) >= move.run;
 }

@@ -19,9 +19,9 @@ const TIMEOUT_MS: Readonly<Record<Request["op"], number>> = {
   handOver: IN_PAUSE_MS,
   abort: IN_PAUSE_MS,
 };
-/** The figures of a finished migration are reported for this long. */
+/** How long a finished migration's byte counts and downtime stay in the node's Lease. */
 const ENDED_MS = 30_000;
-/** The rate is measured over at least this time, and figures are reported no more often. */
+/** The minimum interval for measuring a migration's transfer rate and updating its progress. */
 const RATE_MS = 900;
 
 /** The in-memory state of an outgoing migration. It is lost when the agent restarts. */
@@ -47,8 +47,8 @@ export class Source {
   }
 
   /**
-   * Migrates a guest that has no unfinished migration here. Resolves after the handover. On rejection, the guest is
-   * unharmed on this host.
+   * Live-migrates a guest that has no unfinished migration here. Resolves once this node has given it up to the target
+   * for good. On rejection, the guest is unharmed on this host.
    * @throws QuorateError LiveUnavailable if it cannot move live
    */
   async send(
@@ -77,7 +77,7 @@ export class Source {
       await this.#transfer(guest, attempt, limits, AbortSignal.any([signal, transfer.signal]));
     } finally {
       attempt.transfer = undefined;
-      // End the downtime at once, by handover or local resume. Failures are retried while the mark exists.
+      // End the guest's pause at once, by resuming it on the target or here. A failure is retried in the background.
       const mark = marks.get(name);
       if (mark !== undefined) await this.settle(mark).catch(() => undefined);
       setRateMetrics(this.#parts.namespace, name, {});
@@ -89,7 +89,7 @@ export class Source {
     const { move, guestUid } = attempt;
     const mark: MigrationMark = { move, guestUid, phase: "Sending", addresses: mechanics.addressesOf(move.target) };
     await marks.set(mark);
-    // Report before reserving: a target that sees the reservation without the report infers an abort.
+    // Publish the migration in the Lease first: a target that sees `status.reservedRun` without it infers an abort.
     await records.announce(signal);
     await records.reserve(guest, move.run);
     const { snapshotAt, pausedAt } = await mechanics.send(move, guest, {
@@ -104,7 +104,7 @@ export class Source {
     await marks.set({ ...mark, phase: "HandedOver" });
   }
 
-  /** Completes the handover or resumes the guest here, as the stored phase requires. Removes the mark last. */
+  /** Ends a migration: has the target resume the guest if the saved phase is `HandedOver`, or else resumes it here. */
   settle(mark: MigrationMark): Promise<void> {
     const { marks, records } = this.#parts;
     const { move, guestUid } = mark;
@@ -114,7 +114,7 @@ export class Source {
       this.#attempts.set(move.guest, attempt);
       if (attempt.transfer === undefined)
         return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#resumeHere(mark);
-      // The handover of a deleted Guest could not be recorded.
+      // Abort the transfer if the Guest was deleted: the CRM could not bind it to the target.
       const { uid, deletionTimestamp } = records.guest(move.guest)?.metadata ?? {};
       if (uid !== guestUid || deletionTimestamp !== undefined)
         attempt.transfer.abort(new QuorateError("GuestNotFound", `Guest "${move.guest}" was deleted while it moved`));
@@ -146,7 +146,7 @@ export class Source {
     await marks.remove(mark.move.guest);
   }
 
-  /** Whether the guest is still paused on the target, which depends on this agent if it has lost the API server. */
+  /** Whether the target has yet to resume the guest. If it has lost the API server, only this agent can tell it to. */
   async #isAwaited(move: Move, guest: Guest | undefined): Promise<boolean> {
     if (guest?.status?.nodeName !== move.target || runOf(guest) !== move.run) return false;
     const { isHeld, moves } = await this.#parts.records.readLease(move.target);
@@ -154,7 +154,7 @@ export class Source {
     return isHeld && isSameMove(move, report) && report?.phase !== "Resumed";
   }
 
-  /** Notifies the target of the handover. If that fails, the target learns of it from this node's Lease. */
+  /** Tells the target to resume the guest. If that fails, the target reads the decision from this node's Lease. */
   async #notifyTarget({ addresses }: MigrationMark, attempt: Attempt): Promise<void> {
     const { clock, log, onChange } = this.#parts;
     const { move, pausedAt } = attempt;
@@ -199,11 +199,11 @@ export class Source {
     if (rate) attempt.sample = { at, bytes };
     attempt.phase = phase;
     attempt.figures = { ...attempt.figures, bytes: whole(bytes), total: whole(total), ...rate };
-    // The last bytes of a failed transfer may be counted after its end.
+    // Progress may arrive after a failed transfer has ended, and must not bring its removed metrics back.
     if (attempt.transfer !== undefined) setRateMetrics(this.#parts.namespace, attempt.move.guest, attempt.figures);
   }
 
-  /** The Lease reports of all unfinished outgoing migrations, and of recently ended ones. */
+  /** The phase and progress of unfinished and recently ended outgoing migrations, to publish in the node's Lease. */
   reports(): [string, MoveReport][] {
     const { node, clock, marks } = this.#parts;
     const reportOf = (
@@ -224,7 +224,7 @@ export class Source {
   }
 }
 
-/** Rounds to a non-negative integer. Any other number would make the whole Lease report unparsable. */
+/** Rounds to a non-negative integer. Any other number would make the Lease's migration annotation unparsable. */
 function whole(figure: number): number {
   return Number.isFinite(figure) ? Math.max(0, Math.round(figure)) : 0;
 }

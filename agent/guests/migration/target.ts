@@ -1,6 +1,6 @@
 /**
- * The target of a live migration. It may abort on its own until it has confirmed `Complete`. From then on it must wait
- * until the source hands over, aborts or is fenced.
+ * The target of a live migration. It may abort on its own until it has confirmed that it has all data (`Complete`).
+ * From then on it must wait until the source gives the guest up, aborts or is fenced.
  */
 import { isSameMove } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -11,17 +11,17 @@ import type { MigrationMark } from "./marks.ts";
 import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
 import type { Move, Needs, Request } from "./types.ts";
 
-/** The source's decision. `Unknown`: none will arrive, and the source may have handed the guest over. */
+/** Whether the source gave the guest up to the target, or kept it. `Unknown`: the target can never find out. */
 type Verdict = "HandedOver" | "Aborted" | "Unknown";
 
 export class Target {
   readonly #parts: MoveParts;
   readonly #mutex = new KeyedMutex();
-  /** `Incoming` migrations whose machine this agent process started. Others failed, or predate its restart. */
+  /** Incoming migrations whose receiving QEMU was started since the agent's start. Only they may complete. */
   readonly #receiving = new WeakSet<MigrationMark>();
-  /** `Resumed` migrations whose disks this agent process has taken over. */
+  /** Migrations for which this agent process has already resumed the guest and made the received disks its own. */
   readonly #taken = new WeakSet<MigrationMark>();
-  /** `Incoming` migrations that await `receive` or `complete`. Removing an entry flags it as interrupted. */
+  /** Incoming migrations that wait for QEMU to start or for the memory. Removing an entry makes that wait fail. */
   readonly #waiting = new WeakSet<MigrationMark>();
 
   constructor(parts: MoveParts) {
@@ -61,7 +61,8 @@ export class Target {
     const addresses = mechanics.addressesOf(move.target);
     const mark: MigrationMark = { move, guestUid: metadata.uid ?? "", phase: "Incoming", addresses };
     await marks.set(mark);
-    // Announce, then read: whoever starts the guest later sees this node's Lease.
+    // Publish the migration in the Lease, then recheck the Guest. So a concurrent start elsewhere either sees the
+    // Lease, or is seen here.
     await records.announce(new AbortController().signal);
     const admitted = await records.admit(move);
     await records.prepareArrival(admitted);
@@ -79,7 +80,7 @@ export class Target {
     await marks.set({ ...mark, phase: "Complete", dataTime: rfc3339(clock.wallMs()), seconds });
   }
 
-  /** @throws if the work was interrupted, even if it has succeeded: its disks are being discarded */
+  /** Awaits `work`. Throws if the migration was aborted meanwhile, because its disks are then being discarded. */
   async #waitFor(mark: MigrationMark, work: Promise<void>): Promise<void> {
     this.#waiting.add(mark);
     const [result] = await Promise.allSettled([work]);
@@ -87,11 +88,11 @@ export class Target {
     if (result.status === "rejected") throw result.reason;
   }
 
-  /** Cancels a wait for an image or for a dead source's memory, which would block the guest's start elsewhere. */
+  /** Aborts a migration that waits for a CD image or a dead source. It would block the guest's start elsewhere. */
   #interrupt(mark: MigrationMark | undefined): void {
     if (mark === undefined || !this.#waiting.delete(mark)) return;
     this.#receiving.delete(mark);
-    // `#carryOut` discards again, and reports a failure.
+    // A failure can be ignored: `#carryOut` repeats this cleanup, and reports its error.
     this.#parts.mechanics.discard(mark.move).catch(() => undefined);
   }
 
@@ -99,7 +100,10 @@ export class Target {
     return this.#mutex.run(move.guest, () => this.#carryOut(move, verdict, onRunning));
   }
 
-  /** Resumes, salvages or discards the guest. @param onRunning set if the source waits for the guest to run */
+  /**
+   * Acts on the source's decision: resumes the guest, discards what was received or, if the decision is unknown, keeps
+   * only the disks. `onRunning` is set if the source waits for the guest to run.
+   */
   async #carryOut(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     let mark = this.#markOf(move);
@@ -111,7 +115,7 @@ export class Target {
     if (mark === undefined || this.#taken.has(mark)) return;
     try {
       if (mark.phase === "Resumed") await mechanics.resume(move, onRunning);
-      // Complete disks may be the only ones with the guest's last writes.
+      // If the source's decision is unknown, keep fully received disks: they alone may have the guest's last writes.
       else if (mark.dataTime !== undefined && verdict === "Unknown")
         await mechanics.salvage(move, mark.dataTime, mark.seconds);
       else await mechanics.discard(move);
@@ -126,14 +130,14 @@ export class Target {
     else await marks.remove(move.guest);
   }
 
-  /** Advances a migration when no request arrives from the source. Removes the mark last. */
+  /** Finishes or aborts an incoming migration without a request from its source, by reading the Lease and the Guest. */
   async settle(mark: MigrationMark): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     const { move, phase, addresses = [] } = mark;
     const isWaiting = this.#waiting.has(mark);
     if (phase === "Resumed") return this.#arrive(mark);
     if (this.#mutex.isTaken(move.guest) && !isWaiting) return;
-    // The source's decision arrives as a request or through its Lease. Neither path may block the other.
+    // Listen for the source's commit or abort, but do not wait: the decision may also show up in its Lease.
     if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
     const isOrphan = !isWaiting && !this.#receiving.has(mark);
     const givesUp = phase === "Incoming" && (isOrphan || records.whyCannotReceive(move) !== undefined);
@@ -147,8 +151,8 @@ export class Target {
   }
 
   /**
-   * Infers the source's decision from the API server. Reads the Lease before the Guest, because the source removes its
-   * report only after an abort, or once the Guest records the handover.
+   * Infers from the API server whether the source gave the guest up or aborted. Reads the source's Lease first: a
+   * migration vanishes from it only after an abort, or once the Guest is bound to the target.
    */
   async #verdict({ move, guestUid }: MigrationMark): Promise<Verdict | undefined> {
     const { node, records } = this.#parts;
@@ -166,7 +170,10 @@ export class Target {
     return isReported ? "HandedOver" : "Aborted";
   }
 
-  /** Reports `Resumed` until the handover is recorded, or the source's report, which the CRM also needs, is gone. */
+  /**
+   * Resumes an arrived guest. The migration stays in this node's Lease until the CRM has bound the guest here, or
+   * cannot do so because the source's Lease has dropped it.
+   */
   async #arrive(mark: MigrationMark): Promise<void> {
     const { marks, records } = this.#parts;
     const { move } = mark;

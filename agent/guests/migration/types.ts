@@ -32,7 +32,7 @@ export interface Needs {
   readonly volumes: readonly { readonly name: string; readonly storageName: string; readonly bytes: number }[];
 }
 
-/** What a host can give to one guest. */
+/** The capabilities and free resources of a migration's target, to compare with what the guest needs. */
 export interface Offer {
   readonly machineTypes: readonly string[];
   readonly qemuVersion: string;
@@ -74,7 +74,7 @@ export interface Progress {
 /** From the source to the target. Plain JSON, which the target's protocol validates. */
 export type Request =
   | { readonly op: "check"; readonly move: Move; readonly needs: Needs }
-  /** `setup` is what `SendOptions.prepare` was given. */
+  /** Asks the target to start a receiving QEMU. `setup` describes the machine, and is opaque to the protocol. */
   | { readonly op: "prepare"; readonly move: Move; readonly setup: unknown }
   /** `seconds` is the time from the last snapshot until the guest paused. Earlier releases omit it. */
   | { readonly op: "complete"; readonly move: Move; readonly seconds?: number | undefined }
@@ -86,7 +86,7 @@ export interface SendOptions {
   readonly signal: AbortSignal;
   /** Call it at each change of phase, and about once a second. */
   readonly onProgress: (progress: Progress) => void;
-  /** Call once, after replication. The target admits the guest, and calls `Mechanics.receive` with `setup`. */
+  /** Has the target start a receiving QEMU from `setup`. Call it once, after the disks are replicated. */
   readonly prepare: (setup: unknown) => Promise<void>;
 }
 
@@ -99,11 +99,14 @@ export interface Sent {
   readonly pausedAt: number;
 }
 
-/** All methods but `send` and `receive` are idempotent, and work after a restart or reboot without the API server. */
+/**
+ * Moves a live migration's data and processes. All methods but `send` and `receive` are idempotent, and work after an
+ * agent restart or a reboot without the API server.
+ */
 export interface Mechanics {
   /** Registers the handler for requests from source nodes. Called once, before any other method. */
   serve(answer: Answer): void;
-  /** @throws QuorateError LiveUnavailable with the cause, if this guest cannot move live at all */
+  /** What the running guest requires of a target. @throws QuorateError LiveUnavailable if it cannot migrate live */
   needs(guest: Guest): Promise<Needs>;
   offer(guest: Guest): Promise<Offer>;
 
@@ -119,25 +122,25 @@ export interface Mechanics {
    * `resumeOnSource` or `leave`, so no snapshot resumes the guest meanwhile.
    */
   send(move: Move, guest: Guest, options: SendOptions): Promise<Sent>;
-  /** Source, before `HandedOver`: ends the transfer and resumes the guest's process. Nothing else resumes it. */
+  /** Aborts the transfer and resumes the guest on the source. Allowed only until it is given up to the target. */
   resumeOnSource(move: Move): Promise<void>;
-  /** Source, after `HandedOver`: ends the process. The disks keep all writes until a newer copy replaces them. */
+  /** Ends the source's QEMU once the guest is the target's. Its disks keep all writes until a newer copy arrives. */
   leave(move: Move): Promise<void>;
 
   /**
-   * Target: starts a paused process that waits for the memory. Until `resume` or `salvage`, each copy is treated as
-   * containing only its last snapshot.
+   * On the target, starts a paused QEMU that waits for the memory. Until the migration ends, each copy that it writes
+   * to counts as containing only its last snapshot.
    */
   receive(move: Move, guest: Guest, setup: unknown): Promise<void>;
   /** Target, during the downtime: resolves when the memory has arrived and the disks are durable and idle. */
   complete(move: Move): Promise<void>;
-  /** Target, after `Resumed`: resumes the process, if any, then takes over the disks as data of `move.run`. */
+  /** Resumes the guest on the target, if its QEMU exists, then stamps the received disks with run `move.run`. */
   resume(move: Move, onRunning?: () => void): Promise<void>;
   /** Target, after an abort: ends the process, cancels `receive` or `complete`, and rolls the copies back. */
   discard(move: Move): Promise<void>;
   /**
-   * Target, after `complete`, if the source is lost before its decision is known: ends the process and keeps the disks.
-   * They are stamped as non-final data of the source's run, with all writes up to `dataTime`.
+   * For a target that has all data but has lost the source before its commit or abort: ends QEMU and keeps the disks.
+   * Their stamp says that they have the source's writes up to `dataTime`, which may not be its last.
    */
   salvage(move: Move, dataTime: string, seconds?: number): Promise<void>;
 }

@@ -2,8 +2,8 @@ import { type Guest, volumesOf } from "../../../crds/index.ts";
 import type { StorageDriver } from "../../storage/drivers/index.ts";
 
 /**
- * After an adoption, writes the Guest's uid to the local disks and copies that carry a uid from `status.adoptedFrom`.
- * Disks with any other uid are left alone, and a start refuses them.
+ * Labels the local disks and copies of a recreated Guest with its new uid, if they carry one of its earlier uids
+ * (`status.adoptedFrom`). Disks with any other uid are left alone, and a start refuses them.
  * @returns the names of the reassigned volumes
  */
 export async function reassignAdoptedDisks(
@@ -22,8 +22,8 @@ export async function reassignAdoptedDisks(
 }
 
 /**
- * Changes when `reassignAdoptedDisks` may have new work. An outdated manifest may lack a volume, or name a former
- * storage.
+ * A value that changes when a recreated Guest may have more disks to label with its new uid. It covers the volumes,
+ * because the Guest may come from an outdated manifest that is corrected later.
  */
 export function adoptionFingerprint(guest: Guest): string {
   const places = volumesOf(guest).map(({ name, storageName }) => [name, storageName]);

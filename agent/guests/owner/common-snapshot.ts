@@ -13,7 +13,7 @@ import {
 
 type Parts = Pick<NodeContext, "clock" | "log">;
 
-/** Rolls back the copies that are newer than the common snapshot. Their newer data become recovery points. */
+/** Rolls the copies in `set.ahead` back to the snapshot that all volumes have. Newer data become recovery points. */
 export async function rollBackCopies(
   set: { readonly name: string; readonly ahead: readonly VolumeState[] },
   job: JobId,
@@ -25,7 +25,7 @@ export async function rollBackCopies(
     const replication = storageOf(state)?.replication;
     if (snapshot === undefined || replication === undefined) continue;
     if (seemsDuplicated(state, snapshot) && (await discardDuplicates(replication, state, job, snapshot))) continue;
-    // The disk is kept: it may hold the newest remaining data of this volume.
+    // Keep the rolled-back writes as a recovery point: they may be the newest surviving data of this volume.
     const kept = await replication.rollBackWithRecoveryPoint(state.id, job, snapshot, clock.wallMs());
     log.warn(
       { guest, volume: state.id.volume, kept },
@@ -53,7 +53,7 @@ export async function alignChosenCopies(
   );
   const { vmid, uid, replicaOf: job } = disks[0] ?? {};
   if (vmid === undefined || job === undefined) return false;
-  // Mirror copies are excluded, because the mirror chooses the data from which its standby starts.
+  // Leave copies from a peer cluster alone: their mirror chooses the snapshot from which the standby starts.
   const isCopy = ({ replicaOf }: FoundDisk) => replicaOf !== undefined && replicaOf !== ownerId(vmid, "mirror");
   if (!disks.every((disk) => disk.vmid === vmid && disk.uid === uid && isCopy(disk))) return false;
   // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.

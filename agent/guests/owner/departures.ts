@@ -2,14 +2,14 @@ import type { HAResource } from "../../../crds/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { GuestLock, LockRequest, TransferSlots } from "../../runtime/index.ts";
 
-/** Longest wait for a transfer slot. Other transfers may hold theirs for hours, which must not block a drain. */
+/** How long a migration queues under `maxParallelRuns`. Other transfers may take hours, and must not block a drain. */
 const SLOT_WITHIN_MS = 30_000;
-/** How long a cutover blocks replication. Most migrations end sooner, so other copies need no rollback. */
+/** How long a migration's last phase blocks replication. Most end sooner, so that other copies need no rollback. */
 const RUNS_WAIT_MS = 10_000;
-/** A live migration's first transfer counts as its final sync if it ends within this time. */
+/** If a live migration's first replication run ends within this time, it needs no second one. */
 const ONLY_RUN_WITHIN_MS = 3_000;
 
-/** The tracking of a machine's writes, which must begin before the snapshot of its final sync. */
+/** QEMU's tracking of a machine's disk writes. It must begin before a live migration takes its last snapshot. */
 interface WriteTracking {
   readonly start: () => Promise<unknown>;
   readonly stop: () => Promise<void>;
@@ -17,14 +17,14 @@ interface WriteTracking {
 
 export interface DeparturesOptions extends Pick<NodeContext, "node" | "clock" | "locks"> {
   readonly slots: TransferSlots;
-  /** The CRM's record of a guest. */
+  /** The CRM's state and command for a guest. */
   readonly record: (guest: string) => HAResource["status"];
 }
 
-/** The locks of migrations from this node, live or with a restart. */
+/** Locks guests that migrate away from this node, live or with a restart, against replication and snapshots. */
 export class Departures {
   readonly #options: DeparturesOptions;
-  /** By guest: the uid of the move command whose final sync is complete, before the CRM's record shows it. */
+  /** By guest: the uid of the migration command whose data are all sent. The CRM's status shows that only later. */
   readonly #completed = new Map<string, string | undefined>();
 
   constructor(context: ContextOf<DeparturesOptions>, collaborators: Collaborators<DeparturesOptions>) {
@@ -34,7 +34,7 @@ export class Departures {
     locks.addState((guest) => {
       const { nodeName = node, targetNodeName = node, command, result } = record(guest) ?? {};
       if (nodeName !== node) return { operation: "Departure", name: `to ${nodeName}` };
-      // A snapshot that is taken after the final sync would be left behind.
+      // Keep the guest locked once the target has all its data: a snapshot taken here afterwards would be left behind.
       const isComplete = command !== undefined && [result?.uid, this.#completed.get(guest)].includes(command.uid);
       return targetNodeName !== node && isComplete
         ? { operation: "Departure", name: `to ${targetNodeName}` }
@@ -43,10 +43,10 @@ export class Departures {
   }
 
   /**
-   * Sends the bulk of a guest's data while its jobs and mirror keep running, and then stops those.
-   * @param bulk undefined if nothing can be sent before the final sync
-   * @param tracking of a live migration. If it was started and not stopped, `bulk` was the final sync already
-   * @returns the exclusive lock for the final sync. It also holds the transfer slot
+   * Sends most of a migrating guest's data while its regular replication continues, and then locks that out.
+   * @param bulk sends the data; undefined if nothing can be sent while the guest runs
+   * @param tracking QEMU's write tracking in a live migration. If it is left running, no further snapshot is needed
+   * @returns the exclusive lock for sending the rest. It also counts against `maxParallelRuns`
    */
   async begin(
     guest: string,
@@ -57,7 +57,7 @@ export class Departures {
   ): Promise<GuestLock> {
     const { locks } = this.#options;
     const name = `to ${target}`;
-    // Take the slot before the lock, so that the job with the same target keeps running during the wait.
+    // Queue under `maxParallelRuns` before locking the guest, so that replication to the target continues meanwhile.
     using held = new DisposableStack();
     held.use(bulk && (await this.#takeSlot(signal)));
     using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target }, signal);
@@ -72,7 +72,7 @@ export class Departures {
     return { ...cutover, release, [Symbol.dispose]: release };
   }
 
-  /** Tries the first transfer as the final sync. @returns the lock, or undefined if a slow transfer released it */
+  /** Sends the disks under the exclusive lock, hoping to need one run only. Returns the lock, or frees it if slow. */
   async #tryAsFinal(
     cutover: GuestLock,
     tracking: WriteTracking,
@@ -86,7 +86,7 @@ export class Departures {
       this.#options.clock.sleep(ONLY_RUN_WITHIN_MS, timer.signal),
     ]).finally(() => timer.abort());
     if (isQuick) return cutover;
-    // The next start, or the end of the migration, removes what a failure leaves.
+    // If stopping fails, QEMU's write tracking is cleaned up when it restarts, or when the migration ends.
     await tracking.stop().catch(() => {});
     cutover.release();
     await sent;
@@ -94,14 +94,14 @@ export class Departures {
   }
 
   /**
-   * Lets jobs to other nodes and the mirror run while a live migration copies memory, if that takes long.
-   * @returns to be called when the guest is paused. It aborts their runs, and resolves when those have ended
+   * Lets replication to nodes other than `target`, and to a peer cluster, resume if copying the memory takes long.
+   * @returns a function to call when the guest is paused. It aborts those runs, and resolves when they have ended
    */
   shareDuringMemory(cutover: GuestLock, target: string): () => Promise<void> {
     return this.#shareIfSlow(cutover, { operation: "MigrationMemory", name: `to ${target}`, target });
   }
 
-  /** Lets all jobs and the mirror run while a guest is slow to shut down. Their runs have ended when it resolves. */
+  /** Runs `shutdown`, and lets replication resume if it is slow. Resolves once replication is locked out again. */
   async shareDuringShutdown(cutover: GuestLock, target: string, shutdown: () => Promise<void>): Promise<void> {
     const endRuns = this.#shareIfSlow(cutover, { operation: "MigrationShutdown", name: `to ${target}` });
     await shutdown().finally(endRuns);
@@ -129,7 +129,7 @@ export class Departures {
     );
   }
 
-  /** Records that the target has all data. Call it before releasing the cutover lock. */
+  /** Notes that the target has all data, which blocks further snapshots here. Call it before unlocking the guest. */
   complete(guest: string): void {
     this.#completed.set(guest, this.#options.record(guest)?.command?.uid);
   }

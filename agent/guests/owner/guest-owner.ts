@@ -30,7 +30,7 @@ import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-
 import { withoutUnusedGaps } from "./unused-volumes.ts";
 import { dataHere, type LocalInventory } from "./wrong-data.ts";
 
-/** Backoff for writing an adopted Guest's new uid to its disks. Short, because copies refuse transfers until then. */
+/** Backoff for writing a recreated Guest's new uid to its disks. Short, as copies refuse replication until then. */
 const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
 
 export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
@@ -53,7 +53,7 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
 export class GuestOwner {
   readonly #options: GuestOwnerOptions;
   readonly #adoptions: TaskRunner;
-  /** The result of `adoptionFingerprint` for each revision of a Guest. */
+  /** Caches each recreated Guest's uids and volumes as a string. When it changes, the disks' uids are rewritten. */
   readonly #fingerprints = new WeakMap<Guest, string>();
 
   constructor(context: ContextOf<GuestOwnerOptions>, collaborators: Collaborators<GuestOwnerOptions>) {
@@ -103,7 +103,7 @@ export class GuestOwner {
     await reassignAdoptedDisks(known, storage);
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
     await this.#options.sync.promote(name).catch(async (error: unknown) => {
-      // A storage that is full or has failed refuses the start, and the guest is placed again.
+      // If the storage is too full to activate the synchronous copy, WrongData makes the CRM choose a node again.
       if (data && classify(error).reason === "NoSpace") throw new QuorateError("WrongData", classify(error).message);
       await data?.verify();
       throw error;
@@ -114,13 +114,13 @@ export class GuestOwner {
     let lastRead = guest;
     const recordStart = async (hardware?: GuestHardware, assumed?: Guest) => {
       const now = await permit.confirm(name, command, guest, assumed);
-      // A volume that was added to the spec meanwhile has no disk yet.
+      // Record the start with the spec that it began with: a volume that was added meanwhile has no disk yet.
       return permit.recordStart({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
     };
     // The driver calls this after its own preparations. If one of those fails, no start is recorded, and the previous
     // node's disks still count as the newest.
     const beforeLaunch = async (hardware?: GuestHardware) => {
-      // The write is a compare-and-swap, so the Guest is read again only if it has changed.
+      // Record the start by compare-and-swap on the Guest as last read. Read it again only after a conflict.
       const run = await recordStart(hardware, lastRead).catch((error: unknown) => {
         if (error instanceof StartRefused && error.cause instanceof ConflictError) return recordStart(hardware);
         throw error;
@@ -139,7 +139,7 @@ export class GuestOwner {
     await removeTakeOver(host, namespace, name);
   }
 
-  /** Resolves when the guest has verifiably stopped and the final sync to its reachable copies has ended. */
+  /** Stops the guest, then replicates its last writes to all reachable copies. */
   async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
     await this.#end(name, options, signal);
     const { node, guest: guestOf, replication } = this.#options;
@@ -175,7 +175,7 @@ export class GuestOwner {
     beforeStop?: () => Promise<void>,
   ): Promise<void> {
     const { node, namespace, departures, drivers, replication, locks } = this.#options;
-    // Wait for a restore or promotion to end: its lock would make `#settle` fail.
+    // Wait for a restore or promotion to end: its lock on the guest would make the next call fail.
     if (locks.isHeld(name, "Restore", "Promotion"))
       (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
     await this.#settle(this.#owned(name));
@@ -205,10 +205,7 @@ export class GuestOwner {
     departures.complete(name);
   }
 
-  /**
-   * Kills the guest and makes a final sync to the reachable copies, because it is about to start on another node.
-   * Resolves when the guest has verifiably stopped and all transfers have ended.
-   */
+  /** Kills a guest that is about to start on another node, then replicates its last writes to all reachable copies. */
   async handOver(name: string, signal: AbortSignal): Promise<void> {
     await this.stop(name, { timeoutSeconds: 0 }, signal);
   }
@@ -248,7 +245,7 @@ export class GuestOwner {
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
       await this.#options.replication.abortReceives(vmidOf(guest));
       await this.#options.sync.promote(name);
-      // Check again: promoting the synchronous copy has reread its record.
+      // Check again: activating the synchronous copy rereads its state, which may show that it lacks the newest data.
       if (guest.status?.synchronous && (await dataHere(guest, inventory)).is !== "Newest") return;
       const present = await withoutUnusedGaps(guest, this.#options);
       await takeOver(present, this.#options, true);
@@ -272,23 +269,25 @@ export class GuestOwner {
     for (const { storage, volume } of volumes) await this.#options.storages.of(storage)?.deactivate({ vmid, volume });
   }
 
-  /** Removes the takeover markers of guests that may have run on another node since. Called about once a second. */
+  /**
+   * Forgets which disks were prepared for a failover, once their guest may have run elsewhere. Call it every second.
+   */
   async forgetTakeOvers(): Promise<void> {
     const { host, namespace, node } = this.#options;
     for (const name of await takenOver(host, namespace)) {
       const guest = this.#options.guest(name);
       const mark = await readTakeOver(host, namespace, name);
       const counts = guest !== undefined && mark !== undefined && isAfterLastRun(mark, guest);
-      // A guest that is bound to another node need not have run there, so these disks may still be needed. Without a
-      // start time in the status, assume that it has run there.
+      // Disks that were prepared for a failover stay valid until the guest runs elsewhere, not just until it is bound
+      // there. If there is no start time to compare, assume that it has run there.
       if (!counts || (guest.status?.nodeName !== node && mark.startedAt === undefined))
         await removeTakeOver(host, namespace, name);
     }
   }
 
   /**
-   * Stores on the host what is needed to recognise its guests if all objects are lost, and updates the uids on their
-   * disks. Called about once a second, and only while the present Cluster object has this host.
+   * Saves the ids of running guests on the host, so that their disks are found if the Kubernetes objects are lost, and
+   * writes recreated Guests' uids to their disks. Called every second while this host's Cluster object exists.
    * @param here guests that have a process on this host
    */
   async recognise(guests: readonly Guest[], here: readonly string[]): Promise<void> {

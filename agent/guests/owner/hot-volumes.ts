@@ -1,10 +1,10 @@
 /**
- * Adds volumes to running guests, and removes them. Each call takes the steps that are possible, and all state is in
- * the Guest's status and the host's record.
+ * Adds volumes to running guests, and removes them. Each call advances as far as it can. All state is in the Guest's
+ * status and in the host's copy of it.
  *
- * A new volume is first recorded as `unused`. Jobs replicate it then, and a failover creates it where it is missing.
- * The guest gets it only when all copies have it and the status says so. The same holds for a `detached` volume that is
- * added again, but a failover leaves that one behind.
+ * A new volume is first listed as `unused`: it is replicated, and a failover creates it where it is missing. It is
+ * attached only once all copies have it and the status says so. A `detached` volume that returns to the spec waits
+ * likewise, but a failover meanwhile starts the guest without it.
  */
 import {
   type Cluster,
@@ -76,7 +76,7 @@ export class HotVolumes {
     if (shown?.status?.nodeName !== node) return undefined;
     const inSpec = volumesOf(shown).map((volume) => volume.name);
     const known = await memory.complete(shown, true);
-    // Include unused volumes: a live migration may have brought one that cannot be hot-plugged.
+    // Also prepare never-attached volumes that cannot be hot-plugged: a live migration may have brought one here.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
     const kept = (await memory.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
     const wanted = [...inSpec, ...kept];
@@ -90,7 +90,7 @@ export class HotVolumes {
       );
     if (add.length + remove.length === 0 && (known.status?.volumes ?? []).every((each) => place(each) === each))
       return held === undefined ? leftBehind(known) : keptAfterRestore(`volume "${held}"`);
-    // A migration checks the machine and chooses its volumes before it takes the lock.
+    // Change nothing once a migration is commanded: it chooses the volumes to send before it locks the guest.
     if ((caches.record(name)?.targetNodeName ?? node) !== node) return preparing(`${name} is being migrated`);
     const stuck = this.#stuck.get(name);
     const awaited = add.map((volume) => this.#jobWithout(known, volume)?.metadata.name);
@@ -144,7 +144,7 @@ export class HotVolumes {
       : notReleased(`volume "${volume}"`);
   }
 
-  /** @param shown the Guest as cached from the API server, without additions from the host's record */
+  /** Advances the hot-plug of a volume: creates its disk, waits until it is replicated, then attaches it. */
   async #add(shown: Guest, volume: string, { add }: VolumeChanges): Promise<GuestFault | undefined> {
     const { host, namespace, node, drivers, memory, storages } = this.#options;
     let known = await memory.complete(shown, true);
@@ -156,7 +156,7 @@ export class HotVolumes {
       await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? { ...it, unused: false } : it)));
     }
     if (detachedOn(known, volume) === node) {
-      // Snapshots have a lineage only if all their volumes record the same run.
+      // Stamp the returning disk with the current run number: snapshots get a stamp only if all volumes agree on it.
       await this.#stamp(known, volume);
       const job = this.#jobWithout(known, volume);
       if (job !== undefined) return waitsFor(job, volume);
@@ -191,7 +191,7 @@ export class HotVolumes {
     const withEntry = (all: readonly GuestVolumeStatus[]) =>
       all.some(({ name }) => name === volume) ? all : [...all, entry];
     const next = { ...guest, status: { ...guest.status, volumes: [...withEntry(guest.status?.volumes ?? [])] } };
-    // An existing disk is a copy that a live migration brought here.
+    // A disk that already exists for this listed volume is a copy from a live migration, and only needs activating.
     if (isRecorded && state?.exists)
       await activateAll([{ ...ref, guest: guest.metadata.uid ?? "" }], guest, this.#options);
     else await this.#create(next, volume, state?.exists === true);
@@ -206,11 +206,11 @@ export class HotVolumes {
     const definition = guestDefinition(guest, namespace);
     for (const ref of definition.volumes.filter((each) => each.volume === volume)) {
       const storage = storageOf(definition, ref, (name) => storages.of(name));
-      // A sparse disk would fit, and its first write would pause the guest.
+      // Refuse a full storage. A sparse disk could be created there, but its first write would pause the guest.
       const health = (await storage.health?.()) ?? "Available";
       if (health !== "Available")
         throw new QuorateError("NoSpace", `storage "${ref.storage}" is ${health.toLowerCase()} on this node`);
-      // A volume that cannot be replicated would fail every run, also for the other volumes.
+      // A volume on a storage that cannot replicate would fail every replication run of the whole guest.
       if (storage.replication === undefined && this.#jobsFor(guest, volume).length > 0)
         throw new QuorateError(
           "StorageNotReplicable",
@@ -237,12 +237,11 @@ export class HotVolumes {
     }
   }
 
-  /** A job whose copy lacks this volume. */
+  /** A ReplicationJob that should replicate this volume, but has not yet copied it to its target. */
   #jobWithout(guest: Guest, volume: string): ReplicationJob | undefined {
     return this.#jobsFor(guest, volume).find((job) => !copyOnTarget(job)?.volumeNames?.includes(volume));
   }
 
-  /** The jobs that replicate this volume. */
   #jobsFor(guest: Guest, volume: string): ReplicationJob[] {
     const { node, caches, storages } = this.#options;
     if (!storages.replicatedVolumes(guest).some((ref) => ref.volume === volume)) return [];
@@ -264,7 +263,7 @@ function withLastNode(
   { attached, add, remove }: VolumeChanges,
 ): GuestVolumeStatus {
   const { name, lastNodeName } = volume;
-  // An older agent, which ignores `unused`, has started the guest with this volume.
+  // An attached volume is still flagged `unused` if an older agent, which ignores that flag, started the guest.
   if (volume.unused === true && attached.includes(name)) return { ...volume, unused: false };
   if (!inSpec.includes(name)) {
     if (lastNodeName !== undefined || !attached.includes(name)) return volume;
@@ -275,7 +274,7 @@ function withLastNode(
   return volume.detached === true ? volume : { ...volume, detached: true };
 }
 
-/** Marks a volume as moving with its guest. An omitted `detached` would keep another field manager's value. */
+/** The status of a reattached volume. `detached` is set to false: server-side apply might keep an omitted field. */
 function following({ lastNodeName: _, ...volume }: GuestVolumeStatus): GuestVolumeStatus {
   return { ...volume, ...(volume.detached && { detached: false }) };
 }

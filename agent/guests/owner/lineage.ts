@@ -1,4 +1,4 @@
-/** Records on a guest's own disks which run they belong to. */
+/** Stamps a guest's disks with its run number, which shows which node has the newest data. */
 import { currentRun, type DiskReport, type Guest, isNewestOn } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
@@ -30,7 +30,7 @@ export async function stampRun(
   });
 }
 
-/** The guest's current disks that lack its run number, because the start was not counted or the agent crashed. */
+/** The guest's active disks whose stamp lags its run number, after a start outside the agent or an agent crash. */
 export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, storages }: Parts): GuestVolume[] {
   const run = currentRun(guest);
   const behind = disks.filter((disk) => disk.role === "Own" && run !== undefined && (disk.run ?? 0) < run);
@@ -57,7 +57,7 @@ export async function turnIntoCopy(
   const taken = new Set(states.flatMap(({ versions }) => versions.map(({ name }) => name)));
   const name = snapshotName(job, clock.wallMs(), taken);
   const made = nextStamp(states, { atRest: true, wallMs: clock.wallMs() });
-  // The time of the last write is not known.
+  // The time of the disks' last write is unknown, so reuse the data time of their latest stamp.
   const last = states[0]?.versions.at(-1)?.stamp;
   const known = last?.run === made?.run ? last : states[0]?.stamp;
   const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };

@@ -15,17 +15,17 @@ export interface MediaParts {
   readonly events: Pick<EventRecorder, "event">;
 }
 
-/** Sources of the guests that need their seed disk: starting, arriving by live migration, or running. */
+/** Lists the guests that still need their cloud-init seed disk: starting, arriving by live migration, or running. */
 interface SeedUsers {
   readonly owner: { busy(): readonly string[] };
   readonly moves?: { incoming(): readonly string[] } | undefined;
   readonly guests: Pick<GuestWatch, "listed">;
 }
 
-/** The images, CDs and seed disks of this node's guests. */
+/** The images, CDs and cloud-init seed disks of this node's guests. */
 export class GuestMedia {
   readonly #parts: MediaParts;
-  /** Guests that may have a seed disk on this host. Seeds may hold secrets, so they are removed when a guest stops. */
+  /** Guests that may have a cloud-init seed disk here. It may hold secrets, so it is removed when the guest stops. */
   readonly #seeded = new Set<string>();
 
   constructor(context: ContextOf<MediaParts>, collaborators: Collaborators<MediaParts>) {
@@ -41,7 +41,7 @@ export class GuestMedia {
     return this.#parts.images.resolve(name, AbortSignal.timeout(RESOLVE_WITHIN_MS), kind);
   }
 
-  /** Prepares the guest's CDs and seed disk for a start. @throws StartRefused while one is not ready */
+  /** Prepares the guest's CDs and cloud-init disk for a start. @throws StartRefused while one is not ready */
   async of(guest: Guest, signal: AbortSignal): Promise<Media> {
     const cds: Record<string, string> = {};
     for (const drive of guest.spec.machine?.cdDrives ?? []) {
@@ -54,9 +54,9 @@ export class GuestMedia {
     return { cds, seed };
   }
 
-  /** Fetches and removes images, and removes unused seeds. */
+  /** Downloads needed images, and removes unused images and the cloud-init disks of stopped guests. */
   async reconcile({ guests, owner, moves }: SeedUsers, signal: AbortSignal): Promise<void> {
-    // A start ends before the host reports its process. `listed` covers that time.
+    // `listed` includes just-started guests that no poll has seen yet, which must keep their cloud-init disk.
     const active = () => [...owner.busy(), ...(moves?.incoming() ?? []), ...guests.listed().keys()];
     for (const name of active()) this.#seeded.add(name);
     for (const name of [...this.#seeded])

@@ -23,7 +23,7 @@ export interface StartPermit {
    * @returns the current Guest
    */
   confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest>;
-  /** Adds the guest to this node's Lease. */
+  /** Lists the guest as running in this node's Lease, so that other nodes see the start before it happens. */
   announce(guest: string, signal: AbortSignal): Promise<void>;
   /**
    * Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has
@@ -44,7 +44,7 @@ interface StartChecksOptions {
   readonly caches: Pick<NodeContext["caches"], "continues" | "twinsOf">;
   readonly storages: Pick<NodeContext["storages"], "of" | "localVolumes">;
   readonly sources: DiskGuard;
-  /** Undefined only on a simulated host without a second site. */
+  /** Refuses a start if a mirror forbids this site to write. Undefined only on a simulated host with no peer. */
   readonly mirrors: DiskGuard | undefined;
   readonly inventory: LocalInventory;
 }
@@ -79,7 +79,7 @@ export class StartChecks {
     this.#requireOwnVmid(name);
   }
 
-  /** A restored Cluster object adopts the hosts only after an administrator consents. */
+  /** Refuses starts under a recreated Cluster object until an administrator lets it take over the hosts. */
   #requireAdopted(name: string): void {
     if (this.#options.caches.continues()) return;
     throw new StartRefused(

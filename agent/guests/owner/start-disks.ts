@@ -58,8 +58,8 @@ export async function prepareDisks(
 }
 
 /**
- * The Guest with all volumes in its status that have a copy here. A copy proves that there were data, also if the
- * status came from a backup and does not know the volume.
+ * Adds to `status.volumes` each unlisted volume that has a copy here. A status that was restored from a backup may lack
+ * it, and the volume would then be treated as new and empty.
  */
 async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promise<Guest> {
   if (!hadDisks(guest)) return guest;
@@ -96,21 +96,21 @@ async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promis
 }
 
 /**
- * Takes over the volumes that the guest last used on another node. They must be copies with a common snapshot, or they
- * would be mutually inconsistent. A stale disk that the guest left here is used only if `isChosen`.
+ * Prepares a start from the local copies of volumes that the guest last used on another node, by rolling them back to a
+ * common snapshot. A stale disk that the guest left here is used only if the CRM chose it (`isChosen`).
  * @returns whether there are such volumes
  */
 export async function takeOver(guest: Guest, options: StartDisksOptions, isChosen: boolean): Promise<boolean> {
   const { node, host, namespace, clock, log, storages } = options;
   let replicas = await fromElsewhere(guest, options);
   if (replicas.length === 0) return false;
-  // The disks were taken over before, but the start failed. They are this node's own now.
+  // Nothing is left to do if an earlier, failed start has already prepared these copies.
   const { name } = guest.metadata;
   if (isTakenOver(await readTakeOver(host, namespace, name), guest, replicas)) return true;
   const refOf = ({ id }: VolumeState) => storages.localVolumes(guest).filter(({ volume }) => volume === id.volume);
   if (isChosen && replicas.some(({ replicaOf }) => replicaOf === undefined)) {
     const own = replicas.filter(({ replicaOf }) => replicaOf === undefined);
-    // All volumes need a common snapshot, so the copies among them are activated temporarily.
+    // Old disks are mixed with copies. Make the copies writable too, so that one new snapshot can cover all volumes.
     if (own.length < replicas.length) await activateAll(replicas.flatMap(refOf), guest, options);
     const disks = (await fromElsewhere(guest, options)).flatMap((state) =>
       refOf(state).map((ref) => [ref, state] as const),
@@ -147,7 +147,7 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   return true;
 }
 
-/** Makes copies the guest's own disks, each with the lineage of its newest snapshot. */
+/** Turns copies into the guest's writable disks. Each gets the stamp of its newest snapshot. */
 export async function activateAll(
   volumes: readonly GuestVolume[],
   guest: Guest,
@@ -162,7 +162,7 @@ export async function activateAll(
   }
 }
 
-/** The volumes here with which the guest last ran on another node. @throws QuorateError as `volumesHere` */
+/** The local state of the volumes that the guest last used on another node. @throws StorageMissing, DataMissing */
 async function fromElsewhere(guest: Guest, options: StartDisksOptions): Promise<VolumeState[]> {
   const { node } = options;
   return (await volumesHere(guest, options)).filter(({ id }) => !isNewestOn(node, guest, id.volume));

@@ -17,14 +17,14 @@ export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers">
   readonly drivers: Pick<Guests, "states">;
   readonly locks: GuestLocks;
   readonly memory: GuestRecords;
-  /** See `GuestWatch.holds`. */
+  /** Writes to Guest.status that this node has the newest data. Returns the run number, raised if disks will change. */
   readonly holds: (guest: Guest, changes: boolean) => Promise<number | undefined>;
   readonly guest: (name: string) => Guest | undefined;
 }
 
 /** Lock operations that may start the guest or change its disks. */
 export const CHANGING = ["Start", "Lineage", "Restore"] as const;
-/** Timeout for the guest lock. An aborted replication run releases it within seconds. */
+/** How long a restore waits to lock the guest. A replication run that it aborts unlocks within seconds. */
 const LOCK_WITHIN_MS = 60_000;
 const CACHE_MS = 1_000;
 
@@ -61,7 +61,7 @@ export function stoppedGuests(
   };
   const beginRun = async (name: string) => {
     const guest = knownGuest(options, name);
-    // On any other node, a new run number would make stale disks rank as the newest.
+    // Raise the run number only where the guest is bound and last ran. Elsewhere, stale disks would rank as newest.
     if (guest.status?.nodeName !== node || guest.status.lastNodeName !== node) return;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     await stampRun(volumes, await options.holds(guest, true), options);
@@ -69,7 +69,7 @@ export function stoppedGuests(
   return {
     isAtRest: async (guest) => {
       const isChanging = () => locks.isHeld(guest.metadata.name, ...CHANGING);
-      // Check the lock before the query too: a start could finish between the query and the second check.
+      // Check for a start both before and after querying the state: one could finish just after a "Stopped" answer.
       if (isChanging()) return false;
       const [status] = await drivers.states([guestDefinition(guest, namespace)]);
       return status?.state === "Stopped" && !isChanging();
@@ -80,7 +80,7 @@ export function stoppedGuests(
       using _lock = await locks.acquire(name, { ...restore, operation: "Restore", timeoutMs: LOCK_WITHIN_MS }, signal);
       await requireStopped(name);
       signal?.throwIfAborted();
-      // Retry a conflict once: the agent may just have written the lock into the Guest's status.
+      // Retry a conflict once: Guest.status shows the lock that was just taken, and the cache may lack that write.
       await beginRun(name).catch(async (error: unknown) => {
         if (!(error instanceof ConflictError)) throw error;
         await options.clock.sleep(CACHE_MS);

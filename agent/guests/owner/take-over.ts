@@ -4,35 +4,35 @@ import { list, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 import type { VolumeState } from "../../storage/drivers/index.ts";
 
 /**
- * A marker file that a node keeps from taking over a guest's copies until the guest has started. It distinguishes these
- * disks from stale ones that the guest left here, and is valid only for these disks and this failover.
+ * A marker file that exists from when a failover prepares a guest's copies as its disks until the guest has started. It
+ * lets a retried start distinguish these disks from stale ones that the guest left here.
  */
 export interface TakeOver {
   readonly guest: string;
   readonly uid: string;
-  /** The node on which the guest last ran, and the start of that run. Any later run makes this mark void. */
+  /** The node on which the guest ran before this failover. If it runs again anywhere, the prepared disks are stale. */
   readonly lastOn: string;
   readonly startedAt?: string;
-  /** The snapshot from which all volumes continue. */
+  /** The name of the newest snapshot that all the guest's copies have, from which it starts after the failover. */
   readonly set: string;
-  /** Set when writes from before a live migration are recovered into the disks, which changes a zvol's guid. */
+  /** The disks were replaced to recover writes from before a live migration, so their saved guids may not match. */
   readonly isReplaced?: true;
   readonly volumes: readonly {
     readonly volume: string;
     /** The volume's identity, which changes when the copy is sent again in full. */
     readonly guid: string;
-    /** The id of the common snapshot. */
+    /** This volume's id of the snapshot from which the guest starts. */
     readonly snapshot: string;
   }[];
 }
 
-/** Without the record, the disks do not count as taken over, which only makes the checks before a start stricter. */
+/** Lists the copies that a failover has prepared. A damaged file is ignored, which only makes a start check more. */
 const TAKEOVER = new StateFile<TakeOver>(
   record({ guest: text, volumes: list(record({ volume: text, guid: text, snapshot: text })) }),
   { use: undefined },
 );
 
-/** Builds the takeover marker. Volumes without a known identity are omitted, so they never match. */
+/** Describes the copies that a failover has prepared at snapshot `set`. Omits any that it cannot identify. */
 export function takeOverOf(guest: Guest, set: string, volumes: readonly VolumeState[]): TakeOver {
   const { metadata, status } = guest;
   return {
@@ -50,8 +50,8 @@ export function takeOverOf(guest: Guest, set: string, volumes: readonly VolumeSt
 }
 
 /**
- * Whether all these volumes are the ones that were taken over after the guest's last run. Each is already this node's
- * own, or still an unchanged replica.
+ * Whether an earlier attempt of this failover (`mark`) prepared exactly these volumes. Each must be writable already,
+ * or still an unchanged copy.
  */
 export function isTakenOver(mark: TakeOver | undefined, guest: Guest, volumes: readonly VolumeState[]): boolean {
   if (mark === undefined || !isAfterLastRun(mark, guest)) return false;
@@ -65,19 +65,19 @@ export function isTakenOver(mark: TakeOver | undefined, guest: Guest, volumes: r
   });
 }
 
-/** Whether the Guest's status shows no start since the takeover. */
+/** Whether the Guest's status shows no start since this node prepared its copies for a failover. */
 export function isAfterLastRun({ uid, lastOn, startedAt }: TakeOver, { metadata, status }: Guest): boolean {
   return uid === metadata.uid && lastOn === status?.lastNodeName && startedAt === status.startTime;
 }
 
-/** The names of the guests with a takeover marker on this host. */
+/** The guests whose copies this host has prepared for a failover, without having started them yet. */
 export async function takenOver(host: Host, namespace: string): Promise<string[]> {
   const files = await host.folders.list(PATHS.takeovers);
   const prefix = `${namespace}.`;
   return files.filter((file) => file.startsWith(prefix)).map((file) => file.slice(prefix.length));
 }
 
-/** @returns undefined if the marker is missing or unreadable, such as one of an earlier release */
+/** Reads which copies were prepared for the guest's failover. Undefined if the file is missing or unreadable. */
 export async function readTakeOver(host: Host, namespace: string, guest: string): Promise<TakeOver | undefined> {
   const mark = await TAKEOVER.read(host, fileOf(namespace, guest));
   return mark?.guest === guest ? mark : undefined;

@@ -27,6 +27,6 @@ export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }:
       await storages.of(ref.storage)?.replication?.setAside(ref, clock.wallMs());
   }
   const volumes = (guest.status?.volumes ?? []).filter(({ name }) => !gaps.has(name));
-  // The new disk is created where the status had the old one.
+  // Copy each volume's actual storage from the status into the spec, so that a recreated disk lands there too.
   return { ...guest, spec: placedSpec(guest), status: { ...guest.status, volumes } };
 }

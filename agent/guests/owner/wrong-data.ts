@@ -8,7 +8,7 @@ import { StartRefused } from "../drivers/index.ts";
 export type LocalInventory = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
 
 /**
- * Classifies the local data from which the guest would start.
+ * Whether this node has the guest's newest data, older data, or no usable disks.
  * @throws StartRefused while a storage is unavailable but may still recover
  */
 export async function dataHere(guest: Guest, inventory: LocalInventory): Promise<NodeData> {
@@ -21,7 +21,7 @@ export async function dataHere(guest: Guest, inventory: LocalInventory): Promise
   );
 }
 
-/** @throws QuorateError WrongData, after publishing the inventory, if the local data are not `chosen`; StartRefused */
+/** Checks that the local disks have the data that the CRM chose. If not, reports them anew and throws WrongData. */
 export async function requireChosen(
   guest: Guest,
   chosen: ChosenData,

@@ -68,8 +68,8 @@ export async function guestPorts(
 }
 
 /**
- * The physical cards: bridges, bonds and VLANs would count the same bytes again. A host that is a container has veths
- * instead.
+ * The network interfaces whose traffic is the host's total: the physical ones, since bridges, bonds and VLANs would
+ * count the same bytes again. A host without any, such as a container, uses its virtual ones.
  */
 export async function hostCards({ folders }: Files, names: readonly string[]): Promise<string[]> {
   const physical: string[] = [];

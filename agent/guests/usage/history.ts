@@ -59,7 +59,7 @@ class Ring {
   }
 }
 
-/** The last hour and the last day of one host or guest, in 66 KiB. Times are `Clock.elapsedMs`. */
+/** The resource usage of one host or guest over the last hour and day, in 66 KiB. Times are `Clock.elapsedMs`. */
 export class History {
   readonly #rings: Readonly<Record<UsageRange, Ring>> = { Hour: new Ring(10_000, 361), Day: new Ring(300_000, 289) };
 

@@ -18,13 +18,10 @@ import {
 } from "./counters.ts";
 import { History } from "./history.ts";
 
-/** A guest that has left keeps its history here, so that its graphs span a migration. */
+/** How long the usage history of a guest that left this node is kept, so that its graphs span a migration. */
 const KEPT_MS = 24 * 3_600_000;
 const MAX_DEPARTED = 256;
-/**
- * The processes of a guest are read again only when it has used this much CPU time. The counters are totals, so nothing
- * is lost.
- */
+/** A guest's disk I/O counters are reread only after it has used this much CPU. They are totals, so none is lost. */
 const IDLE_CPU_MS = 10;
 
 const LABELS = ["namespace", "guest"] as const;
@@ -49,7 +46,7 @@ interface GuestTotals extends Totals {
 interface DiskTotals {
   readonly cpuMilliseconds: number;
   readonly bytes: Pair;
-  /** The higher of the last two totals. An exited process is missing from the total until its parent reaps it. */
+  /** Disk bytes read and written: the higher of the last two sums, which dip until an exited process is reaped. */
   readonly counted: Pair;
 }
 
@@ -68,7 +65,7 @@ export class NodeHistory {
   readonly #ofGuests = new Map<string, { readonly history: History; readonly atMs: number }>();
   #host: (Totals & { readonly disks: Counters }) | undefined;
   #guests = new Map<string, GuestTotals>();
-  /** The host's interface names. When they change, they are assigned to the host and its guests again. */
+  /** The host's network interface names at the last sample. A change triggers a new lookup of whose each one is. */
   #interfaces = "";
   #cards: readonly string[] = [];
   #isBusy = false;

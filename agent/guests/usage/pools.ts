@@ -11,7 +11,6 @@ const WAIT_MS = 2_000;
 
 export interface PoolsOptions {
   readonly clock: Clock;
-  /** The storages of this node. */
   readonly storages: () => readonly Pick<StorageDriver, "name" | "space">[];
   readonly reports: () => readonly StorageReport[];
 }
@@ -22,10 +21,7 @@ interface Measurement {
   running?: Promise<void>;
 }
 
-/**
- * The space of this node's storages. Measuring starts commands, so it happens only when a user asks, and once for all
- * users.
- */
+/** The space of this node's storages. Measuring runs commands, so it is done on demand and shared by all users. */
 export class Pools {
   readonly #options: PoolsOptions;
   readonly #measurements = new Map<string, Measurement>();

@@ -9,7 +9,7 @@ export interface UsageSources {
   readonly pools: Pick<Pools, "read">;
 }
 
-/** Answers the requests of a Usage session until the tunnel ends, which throws. */
+/** Answers a client's requests for usage history and pool space. Throws when the connection ends. */
 export async function serveUsage(tunnel: Duplex, { history, pools }: UsageSources): Promise<never> {
   for (;;) {
     const request = requestOf((await readFrame(tunnel)).data);

@@ -13,7 +13,7 @@ import { guestId, imageFile, invalid } from "../names.ts";
 import { type Backends, deviceArguments, json, readOnlyNode } from "./device-args.ts";
 import { HELD_MONITOR, MIGRATION_MONITOR, SHARED_MONITOR } from "./monitors.ts";
 
-/** All that a machine is started with beside its definition. */
+/** The host-specific inputs of QEMU's command line, in addition to the machine's definition. */
 export interface Setup extends Backends {
   /** MiB for translated code; TCG only. */
   readonly translationBufferMiB?: number | undefined;
@@ -45,8 +45,8 @@ export function qemuArguments(guest: Machine, setup: Setup): string[] {
     ...["-nodefaults", "-no-user-config", "-display", "none", "-msg", "timestamp=on"],
     ...["-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny"],
     ...boardArguments(guest, setup),
-    // A guest in S3 ignores the power button, and can lose its ACPI registers when it is woken. This changes only what
-    // the next boot sees, so machines migrate between processes with and without it.
+    // Disable suspend-to-RAM: a suspended guest ignores the power button, and can lose its ACPI registers on waking.
+    // The option takes effect at boot, so it need not match between the ends of a live migration.
     ...["-global", "ICH9-LPC.disable_s3=1"],
     ...["-smp", String(guest.cpus), "-m", memory],
     ...(setup.isIncoming ? ["-incoming", "defer", "-S"] : []),

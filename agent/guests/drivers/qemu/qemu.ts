@@ -87,9 +87,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     return running.map(machineProcess);
   }
 
-  /**
-   * Lists running machines, even if their Guest has become another kind, and this node's failed ones, for their fault.
-   */
+  /** Lists running machines, even if their Guest has changed drivers, and failed ones, whose fault must be reported. */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const running = (await this.running()).filter((key) => key.namespace === namespace).map((key) => key.name);
     const known = new Set(guests.map(({ metadata }) => metadata.name));

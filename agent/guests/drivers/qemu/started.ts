@@ -13,12 +13,12 @@ export async function writeStarted(host: Host, guest: Machine): Promise<void> {
   await STARTED.write(host, fileOf(guest), guest);
 }
 
-/** Undefined for a machine that an older release started. */
+/** Reads the definition that a running machine was started with. Older releases did not save one. */
 export async function readStarted(host: Host, key: GuestKey): Promise<Machine | undefined> {
   return STARTED.read(host, fileOf(key));
 }
 
-/** The machines with a record. They may have ended since. */
+/** The machines whose definition was saved at a start on this host. They may have exited since. */
 export async function startedMachines(host: Host): Promise<GuestKey[]> {
   return (await host.folders.list(PATHS.started)).flatMap((file) => {
     const [, namespace, name] = /^([a-z0-9-]+)\.([a-z0-9-]+)\.json$/.exec(file) ?? [];

@@ -15,8 +15,8 @@ interface Failures {
 }
 
 /**
- * Finds units that fail again and again while systemd restarts them. Only failures that were seen count: a unit may
- * also end without one, and be restarted by design.
+ * Detects units that keep failing while systemd restarts them. It counts observed failures instead of restarts, because
+ * a unit may be designed to exit cleanly and be restarted.
  */
 export class CrashLoops {
   readonly #clock: Clock;

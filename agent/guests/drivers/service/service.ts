@@ -35,7 +35,7 @@ export class ServiceDriver implements GuestDriver {
   readonly #units: HostUnits;
   readonly #loops: CrashLoops;
   readonly #ownerOfUnit: (unit: string) => string | undefined;
-  /** The content of the marker files that this agent wrote, by unit. */
+  /** By unit: the guest (`namespace/name`) that is already saved on the host as its owner, to avoid rewrites. */
   readonly #marked = new Map<string, string>();
 
   readonly name = "Service";
@@ -74,7 +74,7 @@ export class ServiceDriver implements GuestDriver {
     return this.#running(await markedServices(this.#host));
   }
 
-  /** The guests whose units still run, according to the marker files. An empty marker gives empty names. */
+  /** The guests of those `units` that may still run. A guest's name is empty if the host has not saved it. */
   async #running(units: readonly string[]): Promise<GuestProcess[]> {
     const statuses = await this.#units.statuses(units);
     const running: GuestProcess[] = [];
@@ -138,10 +138,7 @@ export class ServiceDriver implements GuestDriver {
       throw new QuorateError("StopFailed", `unit ${unit} does not stop; see systemctl status ${unit}`);
   }
 
-  /**
-   * The older Guest that owns this unit, if there is one. Then the state of the unit is that Guest's, and this one
-   * never runs.
-   */
+  /** The older Guest that names the same systemd unit, if any. It controls the unit, and `guest` never runs. */
   #owner(guest: GuestProcess): string | undefined {
     const owner = this.#ownerOfUnit(guest.unit);
     return owner === guest.name ? undefined : owner;
@@ -213,7 +210,6 @@ async function markedServices(host: Host): Promise<string[]> {
   return names.filter((name) => UNIT.test(name)).sort();
 }
 
-/** The message for a Guest whose unit belongs to an older Guest. */
 function unitTaken(unit: string, owner: string, guest: string): string {
   return `unit ${unit} is that of Guest "${owner}", which is older than "${guest}"; two Guests of one unit would start it twice. Delete one of them`;
 }

@@ -4,7 +4,7 @@ import { UNIT } from "./shape.ts";
 
 /** Lists the units that must wait for the agent after a boot. Without this file, none is blocked. */
 const FILE = PATHS.startBar;
-/** A file that unblocks the units. It exists from the agent's return until the host shuts down or resets. */
+/** While this file exists, service guests may start. The agent creates it after a boot; a shutdown removes it. */
 const LIFTED = PATHS.startBarLifted;
 const WRITES_AT_ONCE = 16;
 const DROP_IN_NAME = "quorate-waiting-for-agent";
@@ -15,20 +15,20 @@ AssertPathExists=|!${FILE}
 `;
 
 /**
- * Keeps a person or systemd from starting the units of guests after a reboot, until the agent is back. The drop-ins are
- * in place beforehand, because a host may crash. They need no daemon-reload: systemd reads them at the next boot, and
- * checks the paths at each start.
+ * Keeps a person or systemd from starting service guests after a reboot until the agent is back, since they may have
+ * failed over. The blocking drop-ins are installed in advance, because a host may crash. They need no daemon-reload:
+ * systemd reads them at the next boot, and checks their paths at each start.
  */
 export class StartBar {
   readonly #host: Host;
-  /** The units that `lift` has last written. */
+  /** The units that are already set up to start in this boot, and to wait for the agent after the next. */
   #lifted: readonly string[] | undefined;
 
   constructor(host: Host) {
     this.#host = host;
   }
 
-  /** Blocks the start of these units, and of the ones already listed, with immediate effect. */
+  /** Keeps these service units, and all that were registered earlier, from starting until `lift` is called. */
   async set(units: readonly string[]): Promise<void> {
     this.#lifted = undefined;
     await this.#cover([...(await this.#covered()), ...units]);
@@ -54,10 +54,10 @@ export class StartBar {
     const install = async (unit: string) => {
       const present = (await host.readFile(dropInOf(unit)))?.toString();
       if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
-      // Reload systemd: an earlier release's drop-in blocks the unit for as long as the list exists.
+      // Replace an earlier release's drop-in and reload systemd, or it would block the unit in this boot too.
       else if (present !== DROP_IN) await installDropIn(host, unit, DROP_IN_NAME, DROP_IN);
     };
-    // Write concurrently, because the LRM's round waits for this and each file takes two syncs.
+    // Write the drop-ins concurrently: each takes two fsyncs, and the LRM handles no command meanwhile.
     const added = units.filter((unit) => !inPlace.includes(unit));
     while (added.length > 0) await mapSettled(added.splice(0, WRITES_AT_ONCE), install);
   }

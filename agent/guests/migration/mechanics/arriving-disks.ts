@@ -23,7 +23,7 @@ export class ArrivingDisks {
     this.#file = `${PATHS.arrivingDisks}/${guestId({ namespace: parts.namespace, name })}.json`;
   }
 
-  /** @returns all disks of the machine, and which of its volumes are not shared */
+  /** Makes the disks writable for an incoming migration. `local` lists the volumes that are not on shared storage. */
   async open(guest: Guest, { machine, versions }: Setup): Promise<{ disks: Disk[]; local: VolumeRef[] }> {
     const parts = this.#parts;
     const { uid, volumes } = machine.definition;
@@ -67,7 +67,7 @@ export class ArrivingDisks {
     });
   }
 
-  /** Removes the list without touching the disks, for example when the guest already runs on them. */
+  /** Deletes the file that lists the incoming migration's disks, and leaves the disks as they are. */
   forget(): Promise<void> {
     return this.#parts.host.removeFile(this.#file);
   }

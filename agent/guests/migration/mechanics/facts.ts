@@ -5,7 +5,7 @@ import { type Host, memoryUse } from "../../../host/index.ts";
 import type { Needs, Offer } from "../types.ts";
 import { type LiveParts, localVolumesOf, requireNamedNetworks, storageOf } from "./parts.ts";
 
-/** A named CPU model is required by name, not by features: the target's QEMU knows whether it can run it. */
+/** What a running guest requires of a migration target. A named CPU model is required by name, not by features. */
 export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
   const { host, namespace, drivers, machines, media } = parts;
   const { name } = guest.metadata;
@@ -22,7 +22,7 @@ export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
     storageName: ref.storage,
     bytes: (await storageOf(parts, ref).incoming?.usedBytes(ref)) ?? 0,
   }));
-  // Under KVM, even a named model has the vendor of its host.
+  // Under KVM, a guest sees its host's CPU vendor even with a named CPU model, so the target's must match.
   const isBoundToVendor =
     machine.accelerator === "KVM" && guest.metadata.annotations?.[CROSS_VENDOR_ANNOTATION] !== "true";
   return {

@@ -14,19 +14,19 @@ import { Sender, transportOf } from "./sender.ts";
 interface Sending {
   readonly sender: Sender;
   readonly settled: Promise<unknown>;
-  /** Kept open between requests, so that no handshake adds to the downtime. */
+  /** The control connection to the target, kept open between requests so that no handshake adds to the downtime. */
   idle?: Channel | undefined;
-  /** The volumes that become copies as soon as the process has ended. */
+  /** The source's volumes to turn into copies as soon as its QEMU has exited. */
   unwanted?: readonly VolumeRef[];
 }
 
-/** Implements `Mechanics`, which documents each method, on a real host. */
+/** Moves a live migration's disks and memory on a real host, as opposed to a simulated one. */
 export class HostMechanics implements Mechanics {
   readonly #options: LiveParts;
-  /** This map and the following ones are keyed by guest name. */
+  /** The outgoing migrations. This map and the following ones are keyed by guest name. */
   readonly #sending = new Map<string, Sending>();
   readonly #receivers = new Map<string, Receiver>();
-  /** The source node of each arriving guest. Its handover or abort is accepted without the API server. */
+  /** The source node of each arriving guest. It may connect to commit or abort even while the API server is down. */
   readonly #awaited = new Map<string, string>();
   readonly #mutex = new KeyedMutex();
 
@@ -114,12 +114,12 @@ export class HostMechanics implements Mechanics {
   }
 
   /**
-   * Called on the source once the target runs the guest. The local disks contain all earlier writes, and can serve a
-   * failover until the first reverse replication run.
+   * Called on the source once the target runs the guest. Prepares replication back to this node. Until its first run,
+   * the local disks, which have all writes from before the migration, can serve a failover.
    */
   #arrived(move: Move, sending: Sending): void {
     const { guest, copied: volumes, versions } = sending.sender;
-    // After this migration has ended here, a local process belongs to a later start and must be left alone.
+    // Ends the source's QEMU, unless this migration is already over: a process would then belong to a later start.
     const left = async () => (this.#sending.get(move.guest) === sending ? this.leave(move) : undefined);
     const behind = { target: move.target, run: move.run, volumes, versions, left };
     sending.unwanted = this.#options.replication.prepareReverseRun(guest, behind) ? [] : volumes;
@@ -155,7 +155,7 @@ export class HostMechanics implements Mechanics {
     await receiver.complete();
   }
 
-  /** @param onRunning called when the downtime ends, before the disks are taken over */
+  /** Resumes the guest on the target, calls `onRunning`, and then makes the received copies its own disks. */
   resume(move: Move, onRunning?: () => void): Promise<void> {
     const { drivers, clock, replication } = this.#options;
     return this.#mutex.run(move.guest, async () => {
@@ -184,7 +184,7 @@ export class HostMechanics implements Mechanics {
     });
   }
 
-  /** @returns false if the guest runs here */
+  /** Kills the QEMU of an aborted incoming migration, and rolls back its disks. False if the guest runs here. */
   async #discard(move: Move): Promise<boolean> {
     const { drivers, media } = this.#options;
     if (!(await drivers.live.discard(this.#key(move)))) {

@@ -36,13 +36,13 @@ export interface LiveParts extends Pick<NodeContext, "node" | "namespace" | "hos
 /** What the target needs to build the machine. */
 export interface Setup {
   readonly machine: RunningMachine;
-  /** By volume, the id of the snapshot from which QEMU's mirror continues. Other local volumes are sent in full. */
+  /** By volume, the snapshot that the target has; QEMU sends only later writes. Other local volumes go in full. */
   readonly versions: Readonly<Record<string, string>>;
   /** The seed disk of cloud-init: gzip, base64. */
   readonly seed?: string | undefined;
 }
 
-/** @throws QuorateError LiveUnavailable */
+/** Splits the unshared volumes into replicated ones and those that QEMU sends in full. @throws LiveUnavailable */
 export function localVolumesOf({ storages }: LiveParts, guest: Guest, { definition }: RunningMachine): LocalVolumes {
   const local = definition.volumes.filter(({ storage }) => storages.of(storage)?.shared !== true);
   const whole = local.filter((ref) => beginsEmpty(guest, ref));
@@ -87,7 +87,7 @@ export function storageOf({ storages, node }: LiveParts, { storage, volume }: Vo
   throw new QuorateError("StorageMissing", `storage "${storage}" of volume "${volume}" is not on node "${node}"`);
 }
 
-/** @throws QuorateError StorageMissing, StorageNotReplicable */
+/** The storage's operations for receiving a volume by live migration. @throws StorageMissing, StorageNotReplicable */
 export function incomingOf(parts: LiveParts, ref: VolumeRef): IncomingCopies {
   const { incoming, type } = storageOf(parts, ref);
   if (incoming !== undefined) return incoming;

@@ -16,7 +16,7 @@ import { ArrivingDisks } from "./arriving-disks.ts";
 import { keepFlushed, type LiveParts, requireNamedNetworks, type Setup } from "./parts.ts";
 
 const SEED_BYTES = 4 * 1024 * 1024;
-/** Waits are bounded, because they block all other work on the guest on this node. */
+/** How long an incoming migration waits for a CD image. The wait blocks all other work on the guest on this node. */
 const IMAGE_WITHIN_MS = 120_000;
 const COMPLETE_WITHIN_MS = 10_000;
 
@@ -51,7 +51,8 @@ export class Receiver {
     });
     this.#target = await drivers.live.receive(machine, local, { disks, media, signal });
     if (signal.aborted) this.close();
-    // The source sends no flushes. The kernel reports a failed flush only once, so the result is kept.
+    // Flush the received disks in the background, since the source sends no flushes. Keep the promise for `complete`:
+    // the kernel reports a failed flush only once.
     this.#paths = disks.filter(({ volume }) => local.some((ref) => ref.volume === volume)).map(({ path }) => path);
     this.#flushed = keepFlushed(this.#parts, this.#paths, this.#flushing.signal);
     this.#flushed.catch(() => {});
@@ -74,7 +75,7 @@ export class Receiver {
     return (channel) => channel.carry(socket);
   }
 
-  /** Transfers ownership of the connection to the waiting machine to the caller. */
+  /** Gives the caller the QMP connection to the receiving QEMU. The caller must close it. */
   takeTarget(): MigrationTarget | undefined {
     const target = this.#target;
     this.#target = undefined;
@@ -92,7 +93,7 @@ export class Receiver {
     throw new QuorateError("Aborted", `no machine waits for migration ${this.move.uid} on ${this.#parts.node}`);
   }
 
-  /** Validates the source's description, and replaces its unit, user and vmid with the admitted Guest's. */
+  /** Validates the machine that the source describes. Takes its unit, uid and vmid from the Guest object instead. */
   #ofThisGuest(machine: RunningMachine): RunningMachine {
     const guest = this.#guest;
     const numbers = [machine.memoryBytes, ...Object.values(machine.sizes), ...Object.values(machine.mtus)];
@@ -103,7 +104,7 @@ export class Receiver {
     const vmid = vmidOf(guest);
     const volumes = machine.definition.volumes.map((volume) => ({ ...volume, vmid }));
     const process = guestProcess(guest, this.#parts.namespace);
-    // A libvirt XML file can grant access to this host's devices.
+    // Accept only the libvirt XML file that the Guest names: another could grant access to this host's devices.
     if (process === undefined || machine.definition.spec.xml !== guest.spec.machine?.xml)
       throw new QuorateError("LiveUnavailable", "it runs with another machine.xml than its spec has; restart it first");
     return { ...machine, definition: { ...machine.definition, ...process, uid, vmid, volumes } };

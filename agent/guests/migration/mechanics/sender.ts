@@ -20,7 +20,7 @@ export class Sender {
   copied: readonly VolumeRef[] = [];
   /** The snapshot ids of the migration's latest replication run, by volume. */
   versions: Setup["versions"] = {};
-  /** Resolves when no job or mirror uses the disks. */
+  /** Resolves when the replication and mirror runs that were aborted at the guest's pause have ended. */
   runsEnded: Promise<void> | undefined;
   readonly #parts: LiveParts;
   readonly #move: Move;
@@ -42,7 +42,7 @@ export class Sender {
     this.#options = options;
   }
 
-  /** See `Mechanics.send`. */
+  /** Sends the guest's disks and memory to the target, and resolves with the guest paused. */
   async send(): Promise<Sent> {
     const { signal: outer } = this.#options;
     const cancel = () => this.#ended.abort(outer.reason);
@@ -66,7 +66,7 @@ export class Sender {
     this.#ended.abort(new QuorateError("Aborted", "the live migration was cancelled"));
   }
 
-  /** Releases the cutover lock, so that replication can resume. Call it after `send` has settled. */
+  /** Releases the migration's lock on the guest, so that replication can resume. Call it after `send` has settled. */
   release(): void {
     this.#cutover?.release();
   }
@@ -93,7 +93,7 @@ export class Sender {
     const seed = machine.sizes.seed === undefined ? undefined : await media.seeds.read(key.name);
     const setup: Setup = { machine, versions: this.versions, seed: seed && gzipSync(seed).toString("base64") };
     const [cached] = await Promise.all([this.#cachedDisks(machine), this.#options.prepare(setup)]);
-    // Errors are ignored here: QEMU flushes the disks too, and gets the same errors.
+    // Flush ahead of the guest's pause, to shorten it. Errors are ignored: QEMU's own flush gets the same ones.
     keepFlushed(this.#parts, cached, AbortSignal.any([signal, this.#paused.signal])).catch(() => {});
     reached("prepared");
     const longestPauseMs = downtimeMs + PAUSE_MARGIN_MS;
@@ -119,7 +119,7 @@ export class Sender {
     reached("sent");
   }
 
-  /** Replicates until the target has a snapshot that was taken under the cutover lock, with write tracking on. */
+  /** Locks out other replication, and gives the target a snapshot after which QEMU has tracked every write. */
   async #syncDisks(signal: AbortSignal, onLocked: () => void) {
     const { namespace, departures, drivers } = this.#parts;
     const key = { namespace, name: this.#move.guest };
@@ -146,7 +146,7 @@ export class Sender {
     return { source, cutover };
   }
 
-  /** Replicates repeatedly until a run is short, because jobs and mirrors must wait during the final sync. */
+  /** Replicates a few times, until a run is short. That shortens the final run, which blocks all other replication. */
   async #sendBulk(machine: RunningMachine, signal: AbortSignal): Promise<void> {
     const { clock } = this.#parts;
     for (let run = 1; run <= MOST_RUNS; run++) {
@@ -166,7 +166,7 @@ export class Sender {
     };
     const before = await newest();
     let expected = this.#bytes.run;
-    // The size estimate does not delay the run. Its errors are ignored, since the run reports a failing target.
+    // Estimate the size for the progress display in the background. The transfer itself reports a failing target.
     this.#bytesWithoutCopy().then(
       (lacking) => (expected += lacking),
       () => {},
@@ -182,7 +182,7 @@ export class Sender {
     const after = await newest();
     const snapshots = this.copied.map(({ volume }, i) => {
       const id = after[i];
-      // The snapshot must be new: QEMU mirrors only the writes since tracking began.
+      // Require a new snapshot: writes between an older one and the start of QEMU's write tracking would be lost.
       if (id !== undefined && id !== before[i]) return [volume, id] as const;
       throw new QuorateError("SnapshotGone", `volume "${volume}" got no snapshot for the migration; try again`);
     });
@@ -202,7 +202,7 @@ export class Sender {
   }
 
   async #cachedDisks({ definition: { volumes } }: RunningMachine): Promise<string[]> {
-    // After an adoption, the definition has the uid of the earlier object.
+    // Use the Guest's current uid. If the object was recreated, the running machine's definition has the old one.
     const { uid } = this.guest.metadata;
     const disks = volumes.filter(({ isState }) => !isState);
     const active = await Promise.all(disks.map((ref) => storageOf(this.#parts, ref).activate(ref, uid)));
