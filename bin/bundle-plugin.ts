@@ -1,4 +1,4 @@
-/** Fills the cache from which plugin.cjs runs the plugin. */
+/** Bundles the kubectl plugin's sources into one cached file, which plugin.cjs runs for a faster start. */
 import { hash } from "node:crypto";
 import { accessSync, constants, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -7,7 +7,7 @@ import { build, type Plugin } from "esbuild";
 import { CONFIG_MODULE, standInFor } from "../lib/kube/index.ts";
 
 const root = dirname(import.meta.dirname);
-/** The libraries that most commands load. Others would only make the bundle slower to read. */
+/** The libraries to bundle: those that most plugin commands load. Others would only slow down every start. */
 const BUNDLED = /^(@kubernetes\/client-node|commander|js-yaml|picocolors|pino|prom-client|string-width)(\/|$)/;
 
 interface Cache {
@@ -51,13 +51,16 @@ export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<v
     if (/\.(js|bin)$/.test(name) && !name.startsWith(id)) rmSync(join(folder, name), { force: true });
 }
 
-/** A replacement for lib/kube/kubeconfig.ts without its module resolution hook, whose work `inPlace` does at build time. */
+/**
+ * The source that replaces lib/kube/kubeconfig.ts in the bundle. It omits the run-time hook that redirects imports of
+ * the Kubernetes client library to stubs, because the bundler has already redirected them.
+ */
 const KUBECONFIG = `import { createRequire } from "node:module";
 import { loadWith } from "./kubeconfig-stand-ins.ts";
 loadWith(createRequire(${JSON.stringify(import.meta.resolve(CONFIG_MODULE.slice(1)))}));
 export { KubeConfig } from "${CONFIG_MODULE.slice(1)}";`;
 
-/** Lets the bundled modules find the same files and libraries as their sources do. */
+/** An esbuild plugin that makes imports and `import.meta` resolve in the bundle as they do in the source files. */
 const inPlace: Plugin = {
   name: "in-place",
   setup({ onResolve, onLoad }) {

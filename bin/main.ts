@@ -1,7 +1,4 @@
-/**
- * The entry point of all parts. Each part is loaded only when needed, so that the keeper never loads a Kubernetes
- * client.
- */
+/** The `quorate` executable. Subcommands are imported lazily, so that the keeper never loads a Kubernetes client. */
 type Part = { summary: string; run: (args: string[]) => Promise<void> };
 
 const parts: Record<string, Part> = {

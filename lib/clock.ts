@@ -17,8 +17,8 @@ import { openSync, readFileSync, readSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 
 /**
- * The host's clock. `/proc/uptime` follows CLOCK_BOOTTIME with a resolution of 10 ms, which `performance.now()`
- * does not: it stops while the machine is suspended.
+ * The host's clock. Elapsed time comes from `/proc/uptime` (CLOCK_BOOTTIME, 10 ms resolution), because
+ * `performance.now()` stops while the machine is suspended.
  */
 export const systemClock: Clock = {
   elapsedMs: () => Math.round(Number.parseFloat(uptime()) * 1000),
@@ -37,9 +37,9 @@ function uptime(): string {
     const text = answer.toString("latin1", 0, readSync(file, answer, 0, answer.length, 0));
     if (/^\d+\.\d\d \d+\.\d\d\n$/.test(text)) return text;
   } catch {
-    // The fallback below throws if the error persists.
+    // /proc/uptime is read again below, which throws if the error persists.
   }
-  // Reopen next time: if lxcfs provides this file and was restarted, the descriptor is permanently broken.
+  // Reopen /proc/uptime next time: if lxcfs provides it and was restarted, the old descriptor never works again.
   file = undefined;
   return readFileSync(UPTIME, "utf8");
 }

@@ -8,7 +8,7 @@
  */
 export type ErrorClass = "user" | "environment" | "transient" | "bug";
 
-/** All reasons of Quorate's errors, by class. Conditions and events show them, so they never change. */
+/** Every error reason, grouped by who must act on it. Never rename one: conditions and events expose them. */
 const REASONS = {
   user: [
     "BackupNotFound",
@@ -307,5 +307,5 @@ export function classify(error: unknown): QuorateError {
   return new QuorateError("InternalError", message, { cause: error });
 }
 
-/** How programs report a full file system, pool or quota. They have no exit code for it. */
+/** Matches a command's error output about a full file system, pool or quota, which has no distinct exit code. */
 export const NO_SPACE = /no space left|out of space|quota exceeded/i;

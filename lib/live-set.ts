@@ -1,6 +1,6 @@
 /**
- * An iterable set that does not keep its members alive. For process-wide registries: the simulator drops processes
- * without stopping their parts.
+ * An iterable set of weak references, for global registries of caches and queues. The simulator discards those without
+ * stopping them, so an ordinary Set would leak memory.
  */
 export class LiveSet<T extends object> implements Iterable<T> {
   readonly #refs = new Set<WeakRef<T>>();

@@ -12,7 +12,7 @@ export function isInNetwork(address: string, network: string): boolean {
   return list.check(address, familyOf(address));
 }
 
-/** Docker, Kubernetes, libvirt and LXC create these bridges for themselves. They do not reach the other hosts. */
+/** Whether the name is that of a private bridge of Docker, Kubernetes, libvirt or LXC, which reaches no other host. */
 export function isHostLocalBridge(name: string): boolean {
   return /^(docker|cni|virbr|lxcbr|br-[0-9a-f]{12}$)/.test(name);
 }

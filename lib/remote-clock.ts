@@ -1,8 +1,8 @@
 import { type Clock, systemClock } from "./clock.ts";
 
-/** Remote times have whole seconds. */
+/** The resolution of the timestamps in a remote machine's replies, such as the HTTP Date header. */
 const RESOLUTION_MS = 1_000;
-/** A smaller error is not corrected, so a synchronized host keeps its own time. */
+/** A smaller offset from the remote clock is not corrected, so a host that NTP synchronizes keeps its own time. */
 const TOLERATED_MS = 2_000;
 const TRUSTED_MS = 600_000;
 
@@ -12,15 +12,15 @@ const TRUSTED_MS = 600_000;
  */
 export class RemoteClock implements Clock {
   readonly local: Clock;
-  /** The remote time at which `elapsedMs` was 0. */
+  /** The estimated wall time of the remote machine at the moment when the local monotonic clock was 0. */
   #originMs: number | undefined;
   #aheadMs = 0;
   readonly #trustedMs: number;
   #trustedUntil = -Infinity;
 
   /**
-   * @param trustedMs how long the local clock, once a reply has confirmed it, outvotes replies that differ. Otherwise
-   * one wrong server behind a load balancer would move the time back and forth.
+   * @param trustedMs after a server's reply has agreed with the local clock, replies that disagree are ignored for this
+   * long. Otherwise one wrong server behind a load balancer would move the time back and forth.
    */
   constructor(local: Clock, trustedMs: number = TRUSTED_MS) {
     this.local = local;
@@ -28,9 +28,9 @@ export class RemoteClock implements Clock {
   }
 
   /**
-   * A reply only bounds the remote time, and the estimate moves no further than into those bounds. So a slow reply
-   * adds no error.
-   * @param time in a reply that has just arrived. An invalid one is ignored.
+   * Updates the estimate of the remote clock from a reply, which was stamped at some moment between the request and
+   * now. The estimate moves only as far as needed to fit that interval, so a slow reply adds no error.
+   * @param time the reply's timestamp; ignored if invalid
    * @param askedAt `elapsedMs` before the request was sent
    */
   observe(time: string | undefined, askedAt: number): void {
@@ -68,17 +68,21 @@ export class RemoteClock implements Clock {
 }
 
 /**
- * The API server's time, once a `KubeClient` has this clock. Agents, controllers and the plugin all use it, so a time
- * that one of them records means the same to the others.
+ * A clock that follows the API server's Date headers, once it is passed to a `KubeClient`. Agents, controllers and the
+ * plugin all use it, so their timestamps are comparable even if their hosts' clocks differ.
  */
 export const clusterClock: Clock = new RemoteClock(systemClock);
 
-/** The uncorrected clock, for times that the host's own software reports or checks, as TLS does. */
+/**
+ * The host's own clock, not adjusted to the API server's. For times that host software reports or checks, as in TLS.
+ */
 export function hostClock(clock: Clock): Clock {
   return clock instanceof RemoteClock ? clock.local : clock;
 }
 
-/** The time by which data expires: the earlier of both clocks, so that one that is ahead deletes nothing. */
+/**
+ * "Now" for expiring data: the earlier of the host's and API server's time, so one fast clock deletes nothing early.
+ */
 export function expiryTimeMs(clock: Clock): number {
   return Math.min(clock.wallMs(), hostClock(clock).wallMs());
 }

@@ -1,4 +1,4 @@
-/** The fingerprints of a peer's trust roots, and their revocation. */
+/** Fingerprints and revocation of trust roots: the CA certificates that authenticate a peer cluster. */
 import { X509Certificate } from "node:crypto";
 
 /** SHA-256 in hexadecimal, of each certificate in the texts. Invalid certificates are skipped. */
@@ -20,14 +20,14 @@ export function shortFingerprint(fingerprint: string): string {
 }
 
 /**
- * The key of the Cluster annotation that revokes a CA. It is not on the ClusterPeer, which a manifest can recreate.
- * crds/admission/revocations.yaml protects it.
+ * The key of the Cluster annotation that revokes a peer's CA certificate. On the ClusterPeer, the revocation would be
+ * lost when an old manifest recreates that object. crds/admission/revocations.yaml protects the annotation.
  */
 export function revocationOf(fingerprint: string): string {
   return `revoked.quorate.dev/${shortFingerprint(fingerprint)}`;
 }
 
-/** Filters out the trust roots that the Cluster's annotations revoke. */
+/** Filters out the CA certificates of a peer that the Cluster's annotations revoke. */
 export function withoutRevoked(roots: readonly string[], annotations: Readonly<Record<string, string>> = {}): string[] {
   return roots.filter((root) => !fingerprintsOf([root]).some((each) => revocationOf(each) in annotations));
 }

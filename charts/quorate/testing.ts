@@ -9,7 +9,7 @@ import { until } from "../../lib/kube/testing/until.ts";
 
 /** The namespace in which tests install the chart. */
 export const RELEASE_NAMESPACE = "quorate-system";
-/** The roles are applied once per API server: that takes a second, and a test may create many clients. */
+/** The test API servers that have the chart's RBAC roles. Applying them takes a second, so it is done only once. */
 const applied = new WeakMap<ControlPlane, Promise<void>>();
 
 /** A client with the controllers' service account. Applies the chart's roles first. */
@@ -32,7 +32,7 @@ function applyRoles(controlPlane: ControlPlane): Promise<void> {
   return roles;
 }
 
-/** Everything in the chart that controls access: kinds, roles, accounts and admission policies. */
+/** Installs the chart's CRDs, roles, service accounts and admission policies, and waits until they are enforced. */
 export async function applyAccess(controlPlane: ControlPlane): Promise<void> {
   await applyFromChart(controlPlane, ["CustomResourceDefinition"]);
   await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
@@ -41,7 +41,7 @@ export async function applyAccess(controlPlane: ControlPlane): Promise<void> {
   await untilPoliciesAreEnforced(controlPlane);
 }
 
-/** Waits until a new probe policy is enforced. Policies load in order, so all earlier ones are then enforced too. */
+/** Waits for all admission policies. They load in order, so it adds a temporary one, and waits for its refusal. */
 async function untilPoliciesAreEnforced(controlPlane: ControlPlane): Promise<void> {
   const name = "policy-probe";
   const common = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name } };
@@ -67,7 +67,7 @@ async function untilPoliciesAreEnforced(controlPlane: ControlPlane): Promise<voi
   await controlPlane.kubectl(["delete", "-f", "-"], { input });
 }
 
-/** An API server after `applyAccess`. The caller stops it. */
+/** Provides a test API server with the chart's CRDs, RBAC and admission policies. The caller stops it. */
 export async function startApiWithAccess(): Promise<ControlPlane> {
   const controlPlane = await borrowControlPlane("access", applyAccess);
   applied.set(controlPlane, Promise.resolve());

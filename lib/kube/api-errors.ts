@@ -30,7 +30,7 @@ export class ConflictError extends ApiError {
 /** 400, 422: the server rejects the request's content. */
 export class InvalidError extends ApiError {}
 
-/** 401, 403: credentials or RBAC. */
+/** HTTP 401 or 403: the credentials are invalid, or do not permit the request. */
 export class ForbiddenError extends ApiError {}
 
 /** 403: the namespace is being deleted, and takes no new objects. */
@@ -51,6 +51,7 @@ interface Status {
 }
 
 /**
+ * Converts an error response of the API server to the matching ApiError subclass.
  * @param doing the operation and object, for the message: `apply Guest prod/db1`
  * @param body the parsed JSON of the response, or its text
  */

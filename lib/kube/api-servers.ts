@@ -27,17 +27,17 @@ export interface EndpointSlice {
 export const API_SERVERS_PATH = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
 const DISCOVER_EVERY_MS = 60_000;
 /**
- * How long an unlisted server stays a candidate. Kubernetes lists only running servers, but one that has come back
- * since the last discovery may be the only one left.
+ * How long an API server is still tried after it has left the `kubernetes` EndpointSlice. It may have restarted since
+ * the slice was last read, and be the only one alive.
  */
 const KEEP_UNLISTED_MS = 3_600_000;
 const PROBES = { baseMs: 1_000, maxMs: 16_000 };
-/** If the current server takes longer than this, the others are probed too. The first to respond is used. */
+/** If the current API server's readiness probe takes longer than this, the others are probed too. */
 const PATIENCE_MS = 1_000;
 const PROBE_TIMEOUT_MS = 3_000;
 /**
- * Switching servers breaks all requests and watches, which adds load when every server is slow. So each recent switch
- * doubles the probe's timeouts, except the first two, which are normal for a startup and a lost host.
+ * Damps switching between API servers, which breaks all watches and so adds load when every server is slow. Each switch
+ * within `recentMs` doubles the probe timeouts, except the first `free` ones (a startup and one lost host).
  */
 const SWITCHES = { recentMs: 60_000, free: 2, maxFactor: 8 };
 
@@ -53,7 +53,7 @@ export class ApiServers {
     this.#options = options;
   }
 
-  /** Runs until the signal aborts. Never throws. */
+  /** Keeps discovering API servers and switching to a ready one, until the signal aborts. Never throws. */
   async follow(signal: AbortSignal): Promise<void> {
     const remembered = await this.#options.memory.read().catch(() => undefined);
     this.#origins = remembered?.filter((origin) => URL.parse(origin)?.protocol === "https:") ?? [];
@@ -83,7 +83,7 @@ export class ApiServers {
   async #supervise(signal: AbortSignal): Promise<void> {
     const { transport, clock, log } = this.#options;
     let switchedAt: number[] = [];
-    // A firewall may allow only the configured address, so attempts to connect directly back off.
+    // Back off while no discovered API server answers: a firewall may allow only the kubeconfig's address.
     for (let attempts = 0; ; await clock.sleep(backoffMs(attempts + 1, PROBES), signal)) {
       if (this.#origins.length < 2 && transport.server === undefined) continue;
       switchedAt = switchedAt.filter((at) => clock.elapsedMs() - at < SWITCHES.recentMs);

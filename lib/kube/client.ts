@@ -62,10 +62,8 @@ export type KubeApi = Omit<KubeClient, "followServers" | "kubeconfigCluster" | "
 const PAGE_SIZE = 500;
 
 /**
- * The API server. All writes of the project go through here, so content types, time-outs and errors are decided once.
- *
- * Every method throws an ApiError (a QuorateError): NotFoundError, ConflictError, InvalidError, ForbiddenError,
- * GoneError, UnreachableError; or the abort reason of the caller's signal.
+ * The client of the Kubernetes API. All of Quorate's writes use it, so timeouts and errors are handled uniformly. Every
+ * method throws a subclass of ApiError, or the abort reason of the caller's signal.
  */
 export class KubeClient {
   readonly #credentials: Credentials;
@@ -96,7 +94,7 @@ export class KubeClient {
   /** Fails over between API servers until the signal aborts, for long-running programs. See `ApiServers`. */
   async followServers(memory: ServerMemory, signal: AbortSignal): Promise<void> {
     const { server = "", proxyUrl, skipTLSVerify } = this.#credentials.cluster ?? {};
-    // Never send credentials to an unverified server, and never bypass a proxy.
+    // Stay on the configured address if switching would bypass a proxy, or send credentials to an unverified server.
     if (!server.startsWith("https:") || proxyUrl || skipTLSVerify) return;
     await new ApiServers({ transport: this.#transport, memory, clock: this.#clock, log: this.#log }).follow(signal);
   }
@@ -116,7 +114,7 @@ export class KubeClient {
     return this.#credentials.certificate;
   }
 
-  /** When the last response of any kind began, in `Clock.elapsedMs` time. Undefined before the first. */
+  /** When the API server last began a response, in `Clock.elapsedMs` time. Undefined before the first. */
   get answeredAtMs(): number | undefined {
     return this.#transport.answeredAtMs;
   }
@@ -252,7 +250,7 @@ export class KubeClient {
     }
   }
 
-  /** Server-side apply; creates the object when it does not exist. @throws ConflictError with `fields` */
+  /** Server-side apply; creates a missing object. @throws ConflictError if another manager owns an applied field */
   async apply<T extends KubeObject>(type: ResourceType<T>, object: Applied<T>, options: ApplyOptions): Promise<T> {
     return this.#apply(type, object, options, undefined);
   }
@@ -412,8 +410,8 @@ function bodyOf(type: ResourceType, object: object): string {
 }
 
 /**
- * Removes empty nested objects. If one that had fields is applied empty, the API server turns it into `null`, which
- * fails validation. Omitting it removes its fields too.
+ * Removes empty nested objects before a server-side apply. If `{}` is applied over an object that had fields, the API
+ * server turns it into `null`, which fails validation. Omitting the object clears those fields without an error.
  */
 function withoutEmptyObjects<T extends object>(object: T): T {
   const isObject = (value: unknown): value is object =>

@@ -20,9 +20,9 @@ export interface ConfigMap extends KubeObject {
 
 export interface Secret extends KubeObject {
   type?: string;
-  /** Base64. */
+  /** The Secret's values, in base64. */
   data?: Record<string, string>;
-  /** Write only. */
+  /** Plain-text values for writing a Secret. The API server merges them into `data`, and never returns this field. */
   stringData?: Record<string, string>;
   immutable?: boolean;
 }
@@ -100,7 +100,7 @@ export interface Node extends KubeObject {
 
 export interface CertificateSigningRequest extends KubeObject {
   spec: {
-    /** Base64 of the PEM. */
+    /** The certificate signing request in PEM format, encoded as base64. */
     request: string;
     signerName: string;
     usages?: string[];

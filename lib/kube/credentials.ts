@@ -14,7 +14,7 @@ import http from "./node-http.ts";
 export interface Target {
   base: URL;
   agent: Agent;
-  /** The name that the server's certificate must have, if that is not the host of `base`. */
+  /** The name to verify in the API server's certificate, if it differs from the host in the URL. */
   servername?: string;
   /** Authorization and impersonation headers. Never log them. */
   headers: Record<string, string | string[]>;
@@ -43,8 +43,8 @@ const REFRESH_MS = 10_000;
 const SERVICE_ACCOUNT_TOKEN = "/var/run/secrets/kubernetes.io/serviceaccount/token";
 
 /**
- * Credentials from a kubeconfig or the pod's service account. client-node handles exec plugins and token reloads. This
- * class manages the connections, because client-node never reloads a client certificate.
+ * Credentials from a kubeconfig or the pod's service account. The library @kubernetes/client-node handles exec plugins
+ * and token reloads. It never reloads a client certificate, so this class manages the connections.
  */
 export class Credentials {
   readonly #load: () => Selection;
@@ -66,7 +66,7 @@ export class Credentials {
     this.#stamp = stampOf(files);
   }
 
-  /** The namespace of the context, if it names one. */
+  /** The namespace of the kubeconfig's context, if it names one. */
   get namespace(): string | undefined {
     const { config } = this.#selection;
     return config.getContextObject(config.getCurrentContext())?.namespace;
@@ -82,7 +82,7 @@ export class Credentials {
     return this.#certificate;
   }
 
-  /** @param refused the server has just returned 401, so reload the credentials */
+  /** The address and credentials for a request. @param refused reload them, because the server just returned 401 */
   async target(refused = false): Promise<Target> {
     const age = this.#clock.elapsedMs() - this.#preparedAtMs;
     if (this.#target !== undefined && age < (refused ? 1_000 : REFRESH_MS)) return this.#target;
@@ -99,7 +99,7 @@ export class Credentials {
         this.#selection = this.#load();
         this.#stamp = stamp;
       } catch (error) {
-        // The file may be half written. Keep the working credentials until the next refresh.
+        // The kubeconfig may be half written. If earlier credentials exist, keep them until the next refresh.
         if (this.#target === undefined) throw error;
       }
     }
@@ -131,7 +131,7 @@ export class Credentials {
     };
     const material = JSON.stringify([server, tls]);
     if (this.#target !== undefined && material === this.#material) return this.#target.agent;
-    // Without a shared context, each connection parses the keys, and each request builds its pool name from them.
+    // Build one TLS context for all connections, so that Node does not process the keys again for each request.
     const { ca, cert, key, passphrase, ...checks } = tls;
     const secureContext = server.startsWith("http:") ? undefined : createSecureContext({ ca, cert, key, passphrase });
     if (this.#target !== undefined) dropIdle(this.#target.agent);

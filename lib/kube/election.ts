@@ -28,7 +28,7 @@ export interface LeaderElectionOptions {
   log?: Logger;
   /** The source of jitter, in [0, 1). */
   random?: () => number;
-  /** Called with the identity of the leader while this process waits, once for each leader. */
+  /** Called while another process leads, once for each new leader, with its identity. */
   onFollow?: (leader: string) => void;
 }
 
@@ -63,7 +63,7 @@ export class LeaderElection {
   readonly #held: HeldLease;
   #term: AbortController | undefined;
   #finished: Promise<void> | undefined;
-  /** The leader that `onFollow` was last called with. */
+  /** The other leader that was last announced to the `onFollow` callback, so that each is announced once. */
   #followed = "";
 
   /** @throws QuorateError ElectionTimings if a leader could not stop before its Lease expires */
@@ -95,7 +95,7 @@ export class LeaderElection {
     leading.set({ lease: options.name }, 0);
   }
 
-  /** Whether this process leads at this instant. Ends the term if the renew deadline has passed. */
+  /** Whether this process leads at this instant. It steps down if the Lease's renew deadline has passed. */
   isLeading(): boolean {
     if (this.#term === undefined || this.#term.signal.aborted) return false;
     if (this.#clock.elapsedMs() < this.#endMs()) return true;
@@ -103,7 +103,7 @@ export class LeaderElection {
     return false;
   }
 
-  /** The epoch of the present term. It grows whenever another process has led in between. */
+  /** The Lease's count of holder changes (`leaseTransitions`); undefined unless this process holds the Lease. */
   get epoch(): number | undefined {
     return this.#held.epoch;
   }
@@ -170,7 +170,7 @@ export class LeaderElection {
     const onStop = () => wake.resolve();
     stop.addEventListener("abort", onStop, { once: true });
     try {
-      // Do not wait for the first list, which may hang for 30 s: `#take` reads the Lease itself.
+      // Wait only briefly for the watch cache, whose first list may hang for 30 s. A direct read precedes any takeover.
       await this.#sleepOr(this.#deadlineMs / 3, Promise.race([cache.start().catch(() => {}), wake.promise]));
       while (!stop.aborted) {
         wake = Promise.withResolvers<void>();
@@ -178,7 +178,7 @@ export class LeaderElection {
         if (leftMs > 0) {
           this.#follow(rival.holder);
           await this.#sleepOr(Math.min(leftMs, this.#renewMs), wake.promise);
-          // A watch reports every renewal of the leader. A silent watch may hang, so the Lease is then read directly.
+          // The leader's next renewal is overdue. The watch may be hanging, so read the Lease directly.
           if (rival.observedAgeMs() > this.#renewMs * 1.5) await this.#observe(rival);
         } else if (await this.#take(rival)) return true;
         else await this.#clock.sleep(jittered(this.#renewMs, random), stop).catch(() => {});
@@ -213,7 +213,7 @@ export class LeaderElection {
     try {
       const lease = await client.get(LEASES, { namespace, name }, call);
       rival.read(lease);
-      // The Lease may differ from the observed one: the watch lags, another process was faster, or etcd was restored.
+      // The Lease just read may still be valid: the watch lagged, another candidate won, or etcd was restored.
       if (rival.leftMs() > 0) return false;
       const seen = lease === undefined ? {} : { seen: lease };
       const mayTake = () => lease !== undefined;
@@ -253,7 +253,7 @@ export class LeaderElection {
     return (this.#held.renewedMs ?? Number.NEGATIVE_INFINITY) + this.#deadlineMs;
   }
 
-  /** Renews the Lease until the term ends, and ends the term if the Lease is lost or expires. */
+  /** Renews the Lease while this process leads, and aborts `term` if the Lease is lost or expires. */
   async #keepRenewing(term: AbortController): Promise<void> {
     const watching = this.#watchDeadline(term);
     while (!term.signal.aborted) {
@@ -270,7 +270,7 @@ export class LeaderElection {
     await watching;
   }
 
-  /** Ends the term at the renew deadline. It polls the clock, because timers do not count time in suspend. */
+  /** Steps down as leader at the renew deadline. It polls the clock, because timers do not count time in suspend. */
   async #watchDeadline(term: AbortController): Promise<void> {
     while (!term.signal.aborted && this.isLeading()) {
       const leftMs = this.#endMs() - this.#clock.elapsedMs();

@@ -47,7 +47,7 @@ const dropped = counter("quorate_events_dropped_total", "Kubernetes events that 
 const NOTE_LIMIT = 1024;
 const QUEUE_LIMIT = 500;
 const SERIES_LIMIT = 2_000;
-/** After this long without a repetition, the next one is a new event. */
+/** After this long without a repetition, an identical event creates a new Event instead of raising the count. */
 const SERIES_ENDS_MS = 600_000;
 const TRIES = 8;
 const RETRY = { baseMs: 500, maxMs: 30_000 };
@@ -59,7 +59,7 @@ interface Series {
   count: number;
   lastMs: number;
   lastTime: string;
-  /** The last count on the server, and when it was written. */
+  /** The repetition count that was last written to the Event on the API server. */
   writtenCount: number;
   writtenMs: number;
   queued: boolean;
@@ -165,7 +165,7 @@ export class EventRecorder {
       apiVersion: EVENTS.apiVersion,
       kind: EVENTS.kind,
       metadata: {
-        // Lists are sorted by name, and `kubectl describe` keeps that order. So the name begins with the time.
+        // `kubectl describe` shows events in name order, so a timestamp follows the object's name.
         name: `${name}.${Date.parse(time).toString(16)}${time.slice(-4, -1)}${randomBytes(4).toString("hex")}`,
         namespace: regarding.namespace ?? "default",
       },
@@ -206,7 +206,7 @@ export class EventRecorder {
     });
   }
 
-  /** Periodically queues the events whose count has grown, until none are left. */
+  /** Periodically queues an update of each Event that has repeated since its last write, until all are current. */
   async #flush(): Promise<void> {
     const { seriesMs = 10_000 } = this.#options;
     try {

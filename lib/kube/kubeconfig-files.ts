@@ -1,14 +1,14 @@
-/** Reads and merges kubeconfig files by kubectl's rules, which client-node's loader does not follow. */
+/** Reads and merges kubeconfig files by kubectl's rules, which @kubernetes/client-node does not follow. */
 import { readFileSync } from "node:fs";
 import { dirname, resolve, sep } from "node:path";
 import { loadAll, YAML11_SCHEMA, YAMLException } from "js-yaml";
 import { QuorateError } from "../errors.ts";
 import { KubeConfig } from "./kubeconfig.ts";
 
-/** One context, with its cluster and user. */
+/** The selected kubeconfig context, with its cluster and user. */
 export interface Selection {
   readonly config: KubeConfig;
-  /** The impersonation headers that client-node does not send. */
+  /** The kubeconfig user's impersonation headers (uid, groups, extra), which the client library does not send. */
   readonly headers: Record<string, string[]>;
 }
 
@@ -42,7 +42,7 @@ export function mergeFiles(files: readonly string[]): Merged {
       addFile(merged, file);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") continue;
-      // The message of a YAMLException quotes the file, which holds credentials.
+      // Report only the line number: a YAMLException's message quotes the kubeconfig, and could leak credentials.
       const cause =
         error instanceof YAMLException ? `line ${(error.mark?.line ?? 0) + 1} is not YAML` : (error as Error).message;
       throw new QuorateError("KubeconfigInvalid", `kubeconfig ${file} cannot be read (${cause}): correct it`);
@@ -88,7 +88,7 @@ function withAbsolutePaths(entry: Mapping, folder: string): Mapping {
   const result = Object.fromEntries(Object.entries(entry).filter(([, value]) => value !== "" && value !== null));
   for (const key of PATHS) if (key in result) result[key] = resolve(folder, String(result[key]));
   const { exec } = result as Entries["user"];
-  // A bare command is searched in $PATH.
+  // Resolve a credential plugin's command only if it is a path. A bare name is looked up in $PATH.
   if (exec?.command?.includes(sep)) result.exec = { ...exec, command: resolve(folder, exec.command) };
   return result;
 }
@@ -113,7 +113,7 @@ export function selectContext(files: readonly string[], wanted: string | undefin
   const cluster = merged.cluster.get(context.cluster ?? "");
   if (!/^https?:\/\//i.test(cluster?.server ?? ""))
     throw invalid(`has no cluster with a server URL for context "${name}": correct that context, or choose another`);
-  // client-node ignores the cluster's CA unless there is a user.
+  // Default to an empty user, because @kubernetes/client-node ignores the cluster's CA without one.
   const user = merged.user.get(context.user ?? "") ?? {};
   const { tokenFile } = user;
   const fromFile = tokenFile && { token: undefined, "auth-provider": { name: "tokenFile", config: { tokenFile } } };

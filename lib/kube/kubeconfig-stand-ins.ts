@@ -1,11 +1,11 @@
-/** Stubs for the imports of client-node's config.js that Quorate omits or loads lazily. See kubeconfig.ts. */
+/** Stubs that omit or defer the heavy imports of @kubernetes/client-node, to save startup time and memory. */
 
 /** The path of client-node's kubeconfig module within node_modules. */
 export const CONFIG_MODULE = "/@kubernetes/client-node/dist/config.js";
 const LEFT_OUT = ["undici", "socks", "./gen/index.js"];
 const ON_DEMAND = ["socks-proxy-agent", "./azure_auth.js", "./gcp_auth.js", "./oidc_auth.js"];
 
-/** The file of this folder that replaces an import, if any does. */
+/** The stub file that replaces a slow import of @kubernetes/client-node; undefined to load the real module. */
 export function standInFor(specifier: string, importer: string): string | undefined {
   if (!importer.endsWith(CONFIG_MODULE)) return undefined;
   if (specifier === "node:http") return "node-http.ts";
@@ -14,7 +14,7 @@ export function standInFor(specifier: string, importer: string): string | undefi
 
 let load: NodeJS.Require;
 
-/** Sets the loader for lazy imports. @param require must resolve paths relative to client-node's config.js */
+/** Sets the `require` with which the stubs load real modules. It must resolve from the client library's config.js. */
 export function loadWith(require: NodeJS.Require): void {
   load = require;
 }

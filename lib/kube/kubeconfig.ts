@@ -1,6 +1,6 @@
 /**
- * Loads only the kubeconfig and authentication code of client-node. Its API clients and their HTTP library are a
- * thousand modules, which would double a command's startup time and cost each agent about 30 MB.
+ * Loads only the kubeconfig and authentication code of @kubernetes/client-node. Its API clients and their HTTP library
+ * are a thousand modules, which would double a command's startup time and cost each agent about 30 MB.
  */
 import { createRequire, registerHooks } from "node:module";
 import { loadWith, standInFor } from "./kubeconfig-stand-ins.ts";

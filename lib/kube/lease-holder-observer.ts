@@ -19,7 +19,7 @@ export class LeaseHolderObserver {
   /** Until this time, a leader whose Lease was lost in a restore of etcd may still be leading. */
   #othersUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** @param gapMs a longer gap between two observations restarts the wait */
+  /** @param gapMs if the Lease goes unobserved for longer than this, the wait for its expiry starts over */
   constructor(clock: Clock, self: string, leaseMs: number, gapMs: number) {
     this.#clock = clock;
     this.#self = self;
@@ -64,7 +64,7 @@ export class LeaseHolderObserver {
     return this.#clock.elapsedMs() - this.#observedMs;
   }
 
-  /** How long to wait before the Lease may be taken: our own duration, or the one in the Lease, whichever is longer. */
+  /** The time until the Lease expires and may be taken. The longer of our and the holder's lease duration applies. */
   leftMs(): number {
     const isOurs = this.#holder === "" || this.#holder === this.#self;
     const untilMs = isOurs ? this.#othersUntilMs : Math.max(this.#othersUntilMs, this.#sinceMs + this.#longestMs());

@@ -18,7 +18,7 @@ export function leaseEpoch(lease: Lease): number {
   return lease.spec?.leaseTransitions ?? 0;
 }
 
-/** The holder and epoch as one string. In a node's Lease, it identifies one boot of the host. */
+/** Identifies one tenure of a Lease, as `holder@leaseTransitions`. For a node's Lease, that is one boot of the host. */
 export function leaseTerm(lease: Lease): string {
   return `${leaseHolder(lease)}@${leaseEpoch(lease)}`;
 }
@@ -35,7 +35,7 @@ export interface LeaseClaim {
 }
 
 /**
- * @param claim `epoch` defaults to 1. If the Lease may have existed before, it must exceed every known epoch
+ * @param claim `epoch` sets `leaseTransitions`, default 1. For a recreated Lease, it must exceed all earlier values
  * @throws ConflictError (AlreadyExists) if another process created the Lease first
  */
 export async function createLease(
@@ -79,9 +79,9 @@ export async function renewLease(
 }
 
 /**
- * Passes the Lease to another holder and begins a new epoch, if `lease` is still the current revision. The caller
- * decides whether that is allowed: a node's Lease may be taken only under the fencing rules.
- * @param claim `epoch` is a lower bound, for callers that know of later epochs than a restored etcd shows
+ * Passes the Lease to another holder and raises `leaseTransitions`, if `lease` is still the current revision. The
+ * caller decides whether that is allowed: a node's Lease may be taken only under the fencing rules.
+ * @param claim `epoch` is a minimum for `leaseTransitions`, which a restore of etcd may have lowered
  * @throws ConflictError if the Lease has changed; the caller must decide again
  */
 export async function takeLease(
@@ -102,7 +102,7 @@ export async function takeLease(
   return client.replace(LEASES, { ...withAnnotations(lease, claim.annotations), spec }, options);
 }
 
-/** Clears the Lease's holder, and keeps its epoch. @throws ConflictError if the Lease has changed */
+/** Clears the Lease's holder, and keeps `leaseTransitions`. @throws ConflictError if the Lease has changed */
 export async function releaseLease(
   client: LeaseApi,
   lease: Lease,
@@ -114,7 +114,7 @@ export async function releaseLease(
   return client.replace(LEASES, { ...withAnnotations(lease, annotations), spec }, options);
 }
 
-/** The Lease was deleted, or its holder or epoch has changed. All work that relies on it must stop. */
+/** A Lease that this process held was deleted, or has changed hands. All work that relies on it must stop. */
 export class LeaseLostError extends QuorateError {
   readonly holder: string;
   readonly epoch: number;
@@ -166,8 +166,8 @@ export class HeldLease {
   }
 
   /**
-   * `elapsedMs` just before the last successful request was sent. Others can only see that renewal later. So a process
-   * that waits a time `t` after it saw the renewal does not act before `renewedMs + t`.
+   * When the last successful renewal of the Lease was sent, in `Clock.elapsedMs` time. Other processes see the renewal
+   * later, so an expiry counted from this time never comes after theirs.
    */
   get renewedMs(): number | undefined {
     return this.#renewedMs;

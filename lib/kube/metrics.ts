@@ -1,16 +1,15 @@
 import type { Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-// The package's index loads a hundred modules, which would delay each call of the plugin.
+// Import single files: prom-client's index loads a hundred modules, which would slow every `kubectl quorate` call.
 import Counter from "prom-client/lib/counter.js";
 import Gauge from "prom-client/lib/gauge.js";
 import Histogram from "prom-client/lib/histogram.js";
 import Registry from "prom-client/lib/registry.js";
 import http from "./node-http.ts";
 
-/** The one registry of a process. Names begin with `quorate_`; durations are in seconds. */
+/** The process's Prometheus registry. Metric names begin with `quorate_`; durations are in seconds. */
 export const registry = new Registry();
 
-/** Creates a counter in the process's registry. */
 export function counter<L extends string = never>(
   name: string,
   help: string,
@@ -62,7 +61,7 @@ export interface HealthServer {
 export interface HealthServerOptions {
   /** 0 takes any free port. */
   port: number;
-  /** Default: all addresses. */
+  /** The address on which metrics and health checks are served. Default: all addresses. */
   host?: string;
   /** Liveness checks. A failure makes the kubelet restart the process. */
   health?: Record<string, HealthCheck>;

@@ -1,11 +1,9 @@
-/**
- * A MicroTime of Kubernetes: six digits after the second. The API server refuses a plain ISO string, which has three.
- */
+/** Formats a Kubernetes MicroTime, with six fractional digits. The API server refuses an ISO string's three. */
 export function microTime(wallMs: number): string {
   return new Date(wallMs).toISOString().replace("Z", "000Z");
 }
 
-/** A Time of Kubernetes, as conditions and statuses hold it: whole seconds. */
+/** Formats Unix milliseconds as a Kubernetes timestamp, which has whole seconds. */
 export function rfc3339(wallMs: number): string {
   return new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z");
 }

@@ -2,7 +2,7 @@ import { type KubeObject, keyOf } from "./resource.ts";
 
 export interface StoredObject<T> {
   readonly object: T;
-  /** When this resourceVersion was first seen here. */
+  /** When the cache first saw the object's current resourceVersion, in `Clock.elapsedMs` time. */
   readonly changedAtMs: number;
 }
 

@@ -1,2 +1,2 @@
-/** Loaded on demand: it imports OpenTelemetry, which would delay each call of the plugin. */
+/** Node's process metrics. Import this file lazily: it loads OpenTelemetry, which would slow `kubectl quorate`. */
 export { default as collectDefaultMetrics } from "prom-client/lib/defaultMetrics.js";

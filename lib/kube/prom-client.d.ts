@@ -1,4 +1,4 @@
-/** prom-client has types only for its index. */
+/** Types for the prom-client files that Quorate imports directly. The package has types only for its index. */
 declare module "prom-client/lib/counter.js" {
   export { Counter as default } from "prom-client";
 }

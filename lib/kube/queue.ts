@@ -22,7 +22,7 @@ export interface WorkQueueOptions {
   reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult | undefined | void>;
   /** How many keys are reconciled at once; default 4. */
   concurrency?: number;
-  /** Reconciles may take hours, so the queue is left out of the metric that alerts on stuck work. */
+  /** Set for a queue of data transfers, which may take hours. It is left out of the metric for stuck reconciles. */
   transfersData?: boolean;
   /** Overrides the retry backoff for individual error classes. */
   retry?: Partial<Record<ErrorClass, BackoffLimits>>;
@@ -77,9 +77,9 @@ export class WorkQueue {
   readonly #tasks: TaskRunner;
   /** Keys that were added while being reconciled. */
   readonly #again = new Set<string>();
-  /** Due times asked for by `addAfter`. */
+  /** When each key that was delayed with `addAfter` is due, in `Clock.elapsedMs` time. */
   readonly #asked = new Map<string, number>();
-  /** Due times of retries and `requeueAfterMs`. Each run of a key cancels its old one. */
+  /** When each key is due again after a failure or `requeueAfterMs`. An earlier reconcile removes the entry. */
   readonly #retry = new Map<string, number>();
   #fingerprints: ReadonlyMap<string, string> = new Map();
   #alarm: { atMs: number; cancel: AbortController } | undefined;
@@ -99,7 +99,7 @@ export class WorkQueue {
     queues.add(this);
   }
 
-  /** Never throws; does nothing after `stop()`. */
+  /** Queues the key for a reconcile. Never throws; does nothing after `stop()`. */
   add(key: string): void {
     if (this.#isStopped) return;
     adds.inc({ queue: this.name });
@@ -121,8 +121,9 @@ export class WorkQueue {
   }
 
   /**
-   * Adds the keys whose fingerprint is new, has changed or has disappeared since the last call.
-   * @param cancels whether the key's running reconcile is to be aborted first
+   * Queues each key that was added to, changed in or removed from `fingerprints` since the last call.
+   * @param fingerprints for each key, a string that changes whenever the key needs a reconcile
+   * @param cancels whether to abort the key's running reconcile first
    */
   sync(fingerprints: ReadonlyMap<string, string>, cancels?: (key: string) => boolean): void {
     const before = this.#fingerprints;
@@ -134,7 +135,7 @@ export class WorkQueue {
     }
   }
 
-  /** Aborts the key's reconcile, and drops its pending runs and its backoff. Resolves when the reconcile has ended. */
+  /** Aborts the key's reconcile, unqueues the key, and resets its backoff. Resolves when the reconcile has ended. */
   cancel(key: string): Promise<void> {
     for (const pending of [this.#ready, this.#again, this.#asked, this.#retry]) pending.delete(key);
     return this.#tasks.cancel(key);
@@ -190,7 +191,7 @@ export class WorkQueue {
   }
 
   #ended(key: string, { abort, error, failures, retryAt }: Task): void {
-    // The task runner needs to remember only failed keys, for their backoff.
+    // Drop the finished task's entry. Only failed keys need to be remembered, for their backoff.
     if (error === undefined) void this.#tasks.cancel(key);
     else if (!abort.signal.aborted) this.#failed(key, error, failures, retryAt - this.#clock.elapsedMs());
     if (this.#again.delete(key)) this.#enqueue(key);
@@ -224,7 +225,7 @@ export class WorkQueue {
     }
     const alarm = { atMs, cancel: new AbortController() };
     this.#alarm = alarm;
-    // The clock has a resolution of 10 ms, so a timer may fire before the clock reaches the due time.
+    // Sleep at least 1 ms: the clock ticks every 10 ms, so a timer may fire early and have to be set again.
     const ms = Math.max(1, atMs - this.#clock.elapsedMs());
     this.#clock.sleep(ms, alarm.cancel.signal).then(
       () => this.#ring(alarm),

@@ -5,9 +5,7 @@ export type Query = Record<string, string | number | undefined>;
 /** A subresource such as `status` or `approval`. */
 export type Subresource = string;
 
-/**
- * The path of an object on the API server, or of all objects without `name`. Names are escaped, whatever they contain.
- */
+/** The escaped URL path of an object on the API server, or of its collection if `name` is omitted. */
 export function pathOf(
   type: ResourceType,
   namespace: string | undefined,

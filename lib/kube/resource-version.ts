@@ -1,7 +1,4 @@
-/**
- * Compares two resourceVersions of one store. They are numbers that only grow, unless the store is restored from a
- * backup.
- */
+/** Compares two resourceVersions of one etcd. They are numbers that only grow, unless etcd is restored. */
 export function isEarlierVersion(resourceVersion: string | undefined, than: string | undefined): boolean {
   const isNumber = /^\d+$/;
   if (resourceVersion === undefined || than === undefined) return false;

@@ -1,6 +1,4 @@
-/**
- * What every Kubernetes object has, and how a kind is addressed.
- */
+/** The types of Kubernetes object metadata, and the identifiers of kinds and objects. */
 export interface OwnerReference {
   apiVersion: string;
   kind: string;
@@ -34,7 +32,7 @@ export interface KubeObject {
 export interface ResourceType<T extends KubeObject = KubeObject> {
   readonly apiVersion: string;
   readonly kind: string;
-  /** As in the URL: `leases`. */
+  /** The resource name in API paths, such as `leases`. */
   readonly plural: string;
   readonly namespaced: boolean;
   readonly phantom?: T;
@@ -47,9 +45,8 @@ export interface ObjectKey {
 }
 
 /**
- * Names exactly this object, by its uid. An apply with it never creates an object, and fails when a newer object has
- * the same name. This does not hold for an apply of the status: there the API server does not compare the uid, as the
- * conformance suite shows (`simulator/api/testing/api-conformance.ts`).
+ * The name, namespace and uid for a server-side apply. With the uid, the apply fails if the object was deleted or
+ * recreated. A status apply lacks this protection, because the API server ignores its uid.
  */
 export function identityOf({ metadata: { name, namespace, uid } }: { metadata: ObjectMeta }): {
   name: string;

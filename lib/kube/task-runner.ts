@@ -4,7 +4,7 @@ import { classify, type QuorateError } from "../errors.ts";
 import { counter, histogram } from "./metrics.ts";
 
 export interface TaskRunnerOptions {
-  /** The label `queue` of the metrics. */
+  /** The runner's name, used as the `queue` label of its Prometheus metrics. */
   readonly name: string;
   readonly clock: Clock;
   /** The retry backoff for an error; by default from one second to one minute. */
@@ -13,9 +13,9 @@ export interface TaskRunnerOptions {
   readonly onEnd?: (key: string, task: Task) => void;
 }
 
-/** The current or last attempt for a key. Times are in `Clock.elapsedMs` time. */
+/** The running or most recent task of one key. Times are in `Clock.elapsedMs` time. */
 export interface Task {
-  /** Identifies the input of the work. */
+  /** A string that identifies the task's input. With a different input, the key is due again without backoff. */
   readonly fingerprint: string;
   readonly abort: AbortController;
   readonly startedAt: number;
@@ -23,7 +23,7 @@ export interface Task {
   /** Resolves when the task has ended. Never rejects. */
   done: Promise<void>;
   error?: QuorateError;
-  /** Consecutive failures with this fingerprint. */
+  /** How many times in a row the task has failed with the same input. */
   failures: number;
   /** When a retry is due. Infinity unless the task has failed. */
   retryAt: number;
@@ -63,7 +63,7 @@ export class TaskRunner {
     return this.#tasks.get(key)?.isRunning === true;
   }
 
-  /** Nothing runs for the key, and the fingerprint is new or the backoff after its failure has passed. */
+  /** Whether to start the key's task: none is running, and its input (`fingerprint`) is new or a retry is due. */
   isDue(key: string, fingerprint: string): boolean {
     const task = this.#tasks.get(key);
     return !task?.isRunning && (task?.fingerprint !== fingerprint || this.#options.clock.elapsedMs() >= task.retryAt);

@@ -29,7 +29,7 @@ export interface ApiRequest {
 const requests = counter("quorate_kube_requests_total", "Requests to the API server.", ["method", "code"]);
 const durations = histogram("quorate_kube_request_duration_seconds", "Time until the answer began.", ["method"]);
 
-/** Every API server's certificate has this name, but not always the server's own address. */
+/** The name to verify when connecting to an API server by IP address, which its certificate may not list. */
 const SERVICE_NAME = "kubernetes.default.svc";
 
 /** The size limit of a response. A list page of 500 objects is far smaller. */
@@ -55,7 +55,7 @@ export class Transport {
     this.#log = log;
   }
 
-  /** When the last response of any kind began, in `Clock.elapsedMs` time. Undefined before the first. */
+  /** When the API server last began a response, in `Clock.elapsedMs` time. Undefined before the first. */
   get answeredAtMs(): number | undefined {
     return this.#answeredAtMs;
   }
@@ -105,7 +105,8 @@ export class Transport {
         measured();
         requests.inc({ method: exchange.method, code: String(status) });
         if (status >= 200 && status < 300) {
-          // An error may come from a proxy, which has another clock.
+          // Learn the API server's time only from successful responses: an error may come from a proxy with another
+          // clock.
           if (this.#clock instanceof RemoteClock) this.#clock.observe(answer.headers.date, askedAt);
           return await attempt.guard(read(answer));
         }

@@ -59,7 +59,9 @@ gauge("quorate_watch_objects", "Objects held.", ["cache"], (g) => {
     );
 });
 
-/** The milliseconds since the last list, event or bookmark, by cache name. The oldest counts if names repeat. */
+/**
+ * Each watch cache's staleness: milliseconds since its last list, event or bookmark. Equal names report the maximum.
+ */
 export function cacheAges(): Map<string, number> {
   return new Map(
     [...runningByName()].map(([cache, all]) => [cache, Math.max(...all.map((one) => one.lastSeenAgeMs()))]),
@@ -89,7 +91,7 @@ export class WatchCache<T extends KubeObject> {
   #loop: Promise<void> | undefined;
   /** The resourceVersion from which the next watch starts. Undefined forces a list first. */
   #resourceVersion: string | undefined;
-  /** The newest resourceVersion that was seen, even if no watch can resume from it. */
+  /** The newest resourceVersion seen. If the API server later reports an older one, etcd was restored. */
   #place: string | undefined;
   #relistAtMs = 0;
   /** When the server last sent this cache anything, even just headers. It proves liveness, but not freshness. */
@@ -98,7 +100,7 @@ export class WatchCache<T extends KubeObject> {
   #lastSeenMs: number;
   /** Callers of `relist`, each waiting for a list that starts after its call. */
   #waiting: PromiseWithResolvers<void>[] = [];
-  /** The last stream ended without an event or a bookmark. */
+  /** The last watch ended without an event or bookmark, so a full list must confirm that the cache is current. */
   #endedWithoutEvent = false;
   #stream: AbortController | undefined;
   #pause: AbortController | undefined;
@@ -200,7 +202,7 @@ export class WatchCache<T extends KubeObject> {
       let relist =
         this.#resourceVersion === undefined || this.#clock.elapsedMs() >= this.#relistAtMs || this.#endedWithoutEvent;
       try {
-        // etcd may have been restored while the server was unreachable.
+        // After a connection failure, relist if the resourceVersion went backwards: etcd was restored meanwhile.
         relist ||= failures > 0 && (await this.#isAtEarlierPlace(stop));
         if (relist) await this.#relist(stop);
         this.#endedWithoutEvent = false;
@@ -213,7 +215,7 @@ export class WatchCache<T extends KubeObject> {
         if (stop.aborted) return;
         const { reason } = classify(error);
         if (reason === "ListAgain") continue;
-        // A server that does not end a stream in time may also have stopped sending changes on it.
+        // Relist after a watch that outlasted its timeout, because the server may also have stopped sending changes.
         this.#endedWithoutEvent ||= reason === "WatchOverdue";
         failures = this.#worked() ? 1 : failures + 1;
         this.#note(error, failures);
@@ -273,7 +275,7 @@ export class WatchCache<T extends KubeObject> {
     this.#place = resourceVersion;
     if (wentBack) this.#notifyOthers(resourceVersion);
     const relistMs = this.#options.relistMs ?? 600_000;
-    // Callers that asked while this list was under way wait for the next one.
+    // Resolve only the `relist()` calls made before this list began. Later ones need a newer list.
     const answered = this.#waiting.splice(0, asked);
     this.#relistAtMs =
       this.#waiting.length > 0
@@ -302,7 +304,8 @@ export class WatchCache<T extends KubeObject> {
     const { client, type, namespace, labelSelector, fieldSelector } = this.#options;
     if (this.#waiting.length > 0) return;
     const { watchSeconds = 30 } = this.#options;
-    // Shorten the watch by the cache's current age, or an idle cache could stay unconfirmed for two whole watches.
+    // Subtract the time since the last event from the watch's timeout. A silent watch is followed by a full list, which
+    // must not come much later than `watchSeconds` after that event.
     const limitSeconds = Math.max(
       Math.min(watchSeconds, SHORTEST_WATCH_SECONDS),
       watchSeconds - this.lastSeenAgeMs() / 1000,
@@ -323,7 +326,7 @@ export class WatchCache<T extends KubeObject> {
         signal: stream.signal,
         onBytes: () => {
           this.#lastDataMs = this.#clock.elapsedMs();
-          // The first call only signals that the watch was accepted.
+          // The first `onBytes` call means only that the watch was accepted, not that the cache is current.
           if (this.#openedMs === undefined) this.#openedMs = this.#lastDataMs;
           else this.#seen();
         },

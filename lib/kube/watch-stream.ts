@@ -21,7 +21,7 @@ export async function* linesOf(answer: IncomingMessage, onBytes?: () => void): A
   }
 }
 
-/** @throws the ApiError that an ERROR event stands for */
+/** Parses one line of a watch response. @throws ApiError if it is an ERROR event */
 export function eventOf<T extends KubeObject>(type: ResourceType<T>, line: string, doing: string): WatchEvent<T> {
   const event = JSON.parse(line) as { type: string; object: T & { code?: number } };
   switch (event.type) {

@@ -7,7 +7,7 @@ import { parseOrText } from "./transport.ts";
 
 const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
 
-/** See `KubeClient.webSocket`. */
+/** Opens a WebSocket to the API server. It starts paused, so that no message is lost before the caller listens. */
 export function openWebSocket(
   { base, agent, headers }: Target,
   path: string,

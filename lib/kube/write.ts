@@ -18,10 +18,7 @@ export interface PatchWrite {
   readonly verb: "patch";
   readonly type: ResourceType;
   readonly key: ObjectKey;
-  /**
-   * `null` removes a field, a list is replaced as a whole. With a uid or resourceVersion in it, the patch only applies
-   * to that object or revision.
-   */
+  /** The JSON merge patch. If it includes a uid or resourceVersion, it applies only to that object or revision. */
   readonly change: object;
   /** Other writers' fields that the patch repeats unchanged, because a merge patch replaces a whole list. */
   readonly repeats?: readonly string[];

@@ -17,7 +17,7 @@ export interface Schedule {
   readonly hours: readonly number[];
   readonly minutes: readonly number[];
   readonly seconds: readonly number[];
-  /** The text ends in `UTC`: evaluated in UTC whatever the time zone of the job. */
+  /** The schedule's text ends in `UTC`, which overrides any configured time zone. */
   readonly utc: boolean;
   /** Messages about parts of the schedule that are valid, but probably unintended. */
   readonly warnings: readonly string[];
@@ -158,7 +158,7 @@ function parseTime(word: Word, refuse: Refuse, warnings: string[]): TimeFields {
   };
 }
 
-/** The limits of a numeric field. `largestStep` is the length of its cycle, so that step fires once per cycle. */
+/** The limits of a numeric schedule field, such as the hour. `largestStep` is the largest n in a repetition `a/n`. */
 interface FieldRange {
   name: string;
   min: number;

@@ -10,9 +10,11 @@ import type { Schedule } from "./calendar-grammar.ts";
 
 const DAY = 86_400;
 const WEEK = 7 * DAY;
-/** 29 February falls on a given weekday every 28 years, 40 where a century without leap day is between. */
+/**
+ * How far ahead to search for a schedule's next match. The rarest, 29 February on a given weekday, can take 40 years.
+ */
 const YEARS_TO_SEARCH = 41;
-/** The last second that a JavaScript date can hold, minus a margin for the search. */
+/** The latest Unix time from which a schedule's next match can be searched without overflowing a JavaScript Date. */
 const LAST_SECOND = 8_640_000_000_000 - 45 * 366 * DAY;
 
 /**
@@ -38,7 +40,7 @@ export function nextRun(schedule: Schedule, after: number, timeZone: string): nu
     const wall = nextWallTime(schedule, unseen);
     const end = nextChange(t, t + DAY, offsetAt);
     if (wall !== undefined && wall - offset < end) return wall - offset;
-    // Skip ahead to near the next match, with a margin: an offset change moves the clock by at most a day.
+    // Skip to shortly before the schedule's next match. The margin covers a UTC offset change, which is at most a day.
     const ahead = nextWallTime(schedule, end + offset - DAY);
     if (ahead === undefined) return undefined;
     t = Math.max(end, ahead - offset - 2 * DAY);
@@ -69,8 +71,8 @@ export function jobScheduleProblem(schedule: Schedule, after: number, timeZone: 
 }
 
 /**
- * The longest gap between two runs in a week, in seconds. It ignores date restrictions and daylight saving changes, so
- * the real gap can be longer.
+ * The longest gap between two firings of a schedule within a week, in seconds. It ignores date restrictions and
+ * daylight saving changes, so the real gap can be longer.
  */
 export function longestPause({ weekdays, hours, minutes }: Schedule): number {
   const times = hours.flatMap((hour) => minutes.map((minute) => hour * 3600 + minute * 60));
@@ -79,7 +81,7 @@ export function longestPause({ weekdays, hours, minutes }: Schedule): number {
   return runs.reduce((longest, run, index) => Math.max(longest, (runs[index + 1] ?? first + WEEK) - run), 0);
 }
 
-/** The first wall-clock time at or after `from` that the schedule names, both in seconds as if the clock showed UTC. */
+/** The schedule's first match at or after `from`. Both are local times, expressed as Unix seconds plus UTC offset. */
 function nextWallTime(schedule: Schedule, from: number): number | undefined {
   let day = Math.floor(from / DAY);
   if (dateMatches(schedule, day)) {
@@ -127,7 +129,7 @@ function nextTimeOfDay(schedule: Schedule, from: number): number | undefined {
 
 type OffsetAt = (second: number) => number;
 
-/** The first second after `from` with another offset, or `to`. Two changes within a day do not happen. */
+/** The first second after `from` at which the UTC offset changes, or else `to`. Assumes at most one change between. */
 function nextChange(from: number, to: number, offsetAt: OffsetAt): number {
   const offset = offsetAt(from);
   if (offsetAt(to) === offset) return to;
@@ -140,7 +142,10 @@ function nextChange(from: number, to: number, offsetAt: OffsetAt): number {
   return other;
 }
 
-/** If the clock was set back within the last day, the local time that it had reached before. Otherwise -Infinity. */
+/**
+ * If clocks were set back in the day before `t`, the local time just before that change; otherwise -Infinity. It keeps
+ * a schedule from firing twice in the repeated hour.
+ */
 function wallTimeReached(t: number, offsetAt: OffsetAt): number {
   const dayBefore = offsetAt(t - DAY);
   if (dayBefore <= offsetAt(t)) return Number.NEGATIVE_INFINITY;

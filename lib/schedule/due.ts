@@ -1,4 +1,4 @@
-/** Schedules of snapshots, backups and drills, which may be rarer than weekly. Pure. */
+/** Computes when the next scheduled snapshot, backup or FailoverTest is due. Pure. */
 import { classify } from "../errors.ts";
 import { nextRun } from "./calendar.ts";
 import { parseSchedule } from "./calendar-grammar.ts";

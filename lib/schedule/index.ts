@@ -1,4 +1,4 @@
-/** Calendar events: their grammar, and when they fire. Pure. */
+/** Parses schedules in a subset of systemd's calendar event syntax, and computes when they fire. Pure. */
 
 export { jobScheduleProblem, longestPause, nextRun } from "./calendar.ts";
 export { parseSchedule, type Schedule } from "./calendar-grammar.ts";

@@ -3,11 +3,11 @@
 export interface Span {
   readonly from: number;
   readonly to: number;
-  /** The state during this span. It is printed inside the bar if it fits. */
+  /** The state of a host or guest during one segment of its timeline bar. It is printed in the bar if it fits. */
   readonly state: string;
 }
 
-/** The colour category of a mark. */
+/** The colour category of an event marker on the timeline. */
 export type Accent = "plain" | "good" | "moved" | "bad";
 
 export interface Mark {
@@ -18,9 +18,9 @@ export interface Mark {
 
 export interface Lane {
   readonly name: string;
-  /** The segments of the lane's main bar. */
+  /** The segments of the main bar in a host's or guest's timeline row, one for each state. */
   readonly spans: readonly Span[];
-  /** The segments of the thin bar below the main one. */
+  /** The segments of a second, thin bar, drawn below the main bar of a timeline row. */
   readonly below: readonly Span[];
   readonly marks: readonly Mark[];
 }
@@ -46,9 +46,9 @@ export interface Picture {
   readonly width: number;
   readonly from: number;
   readonly to: number;
-  /** Whether each mark's label is followed by its time. */
+  /** Whether the label of each event on the timeline is followed by its time. */
   readonly hasTimes: boolean;
-  /** Vertical lines across all lanes, with their labels above. */
+  /** Events that are drawn as vertical lines across the whole timeline, with their labels above. */
   readonly lines: readonly Mark[];
   readonly groups: readonly { readonly heading: string; readonly lanes: readonly Lane[]; readonly more?: string }[];
   readonly toneOf: (state: string) => Tone;

@@ -47,7 +47,7 @@ const SURFACES: readonly (readonly [selector: string, property: string, light: s
   [".gap", "stroke", "#c1241b", "#ff8178"],
 ];
 
-/** The style element of a picture with these tones. */
+/** The SVG's `<style>` element, with rules for the given colour categories. */
 export function styleOf(tones: Iterable<Tone>): string {
   const bars = [...new Set(tones)].map((tone) => [tone, coloursOf(tone)] as const);
   const rules = (isDark: boolean) => [

@@ -92,7 +92,7 @@ function drawGroups({ groups }: Picture, from: number, sheet: Sheet): Block {
   return { svg: parts.join("\n"), height: y - from };
 }
 
-/** Draws one lane: the main bar, the thin bar below it, and the labels of its marks underneath. */
+/** Draws the timeline row of one host or guest: its state bar, a thin second bar, and its event labels. */
 function drawLane({ name, spans, below, marks }: Lane, y: number, sheet: Sheet): Block {
   const under = BAR + (below.length === 0 ? 0 : BELOW);
   const labels = placedBelow(marks, sheet);
@@ -128,7 +128,7 @@ interface Placed {
   readonly line: number;
 }
 
-/** Lays out the labels above the lanes, each beside its time on the first row where it overlaps no other. */
+/** Lays out the event labels above the timeline, each on the first row where it overlaps no other. */
 function placed(marks: readonly Mark[], sheet: Sheet): Placed[] {
   const ends: number[] = [];
   return marks.map((mark) => {
@@ -140,7 +140,7 @@ function placed(marks: readonly Mark[], sheet: Sheet): Placed[] {
   });
 }
 
-/** Lays out the labels below a lane, the latest first, so that its stem crosses no earlier label. */
+/** Lays out the event labels below a bar, the latest first, so that no label's pointer line crosses another label. */
 function placedBelow(marks: readonly Mark[], sheet: Sheet): Placed[] {
   const starts: number[] = [];
   return marks
@@ -155,7 +155,7 @@ function placedBelow(marks: readonly Mark[], sheet: Sheet): Placed[] {
     .toReversed();
 }
 
-/** A label's x coordinate: right of its mark, or left of it if it would run off the page. */
+/** The x coordinate of an event's label: right of the event, or left of it if it would run off the page. */
 function labelAt(mark: Mark, { x, width }: Sheet): number {
   const at = x(mark.t);
   const needed = widthOf(mark);

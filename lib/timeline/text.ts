@@ -70,7 +70,7 @@ function scale({ from, to }: Picture, columns: number, column: (t: number) => nu
   return text;
 }
 
-/** All marks in chronological order. A lane's marks are prefixed with its name. */
+/** All events of the timeline in chronological order. A host's or guest's events are prefixed with its name. */
 function momentsOf({ lines }: Picture, lanes: readonly Lane[]): Mark[] {
   const ofLanes = lanes.flatMap(({ name, marks }) =>
     marks.map((mark) => ({ ...mark, label: `${name} ${mark.label}` })),

@@ -1,4 +1,4 @@
-/** Converts the settings of corosync.conf to cmap keys, like corosync 3.1's own parser (`exec/coroparse.c`). */
+/** Builds corosync's key-value store (cmap) from corosync.conf, like corosync 3.1's `exec/coroparse.c`. */
 import { CONTENT, type Kind, kindOf, own, problemOfNumber, type Range } from "./content.ts";
 
 /** The numeric settings of an `interface` section. Corosync stores them by link number, not by section order. */
@@ -18,7 +18,7 @@ const TEXTS_OF_LINK = ["bindnetaddr", "mcastaddr", "broadcast", "knet_transport"
 interface Open {
   readonly kind: Kind;
   readonly path: string;
-  /** Settings that are stored when the section ends. */
+  /** Settings buffered until the section ends, because their cmap keys contain its link number or logger name. */
   readonly own: Map<string, string>;
   readonly members: string[];
 }
@@ -52,7 +52,7 @@ export class Cmap {
         return undefined;
       case "logger_subsys":
       case "logging_daemon":
-        // For a repeated key the first value wins, except for the keys that name the section, where the last does.
+        // If a logger section repeats a key, corosync keeps the first value, but the last `subsys` or daemon `name`.
         if (!own.has(key) || key === "subsys" || (key === "name" && kind === "logging_daemon")) own.set(key, value);
         return undefined;
       case "uidgid":
@@ -109,7 +109,7 @@ export class Cmap {
   #endLink({ own, members }: Open): string | undefined {
     const link = `totem.interface.${own.get("linknumber") ?? "0"}`;
     for (const [key, value] of own) {
-      // Corosync stores these settings as signed integers, and drops values that overflow.
+      // Corosync stores a link's 32-bit settings as signed integers, and drops values that overflow.
       const isForgotten = OF_LINK[key] === "u32" && Number(value) >= 2 ** 31;
       if (key !== "linknumber" && !isForgotten) this.#store(`${link}.${key}`, value);
     }

@@ -33,7 +33,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   "resources.process.memory_used": "resources.system",
 };
 
-/** @returns undefined for a section that corosync does not know */
+/** The kind of the corosync.conf section at a path such as `totem.interface`; undefined for an unknown section. */
 export function kindOf(path: string): Kind | undefined {
   return own(KINDS, path);
 }

@@ -10,7 +10,7 @@ export interface ConfDescription {
   readonly linkMode: string;
   readonly crypto: ConfCrypto;
   readonly tokenMilliseconds: number;
-  /** Added to the token for each node beyond two. */
+  /** Added to corosync's token timeout for each node beyond two. */
   readonly tokenCoefficientMilliseconds: number;
   /** Corosync runs with real-time scheduling. */
   readonly realtime: boolean;
@@ -30,9 +30,9 @@ export interface ConfCrypto {
   /** `none`: everything is sent in the clear, and any host of the network can join. */
   readonly cipher: string;
   readonly hash: string;
-  /** Where the key is, if not in /etc/corosync/authkey. */
+  /** The path of corosync's authentication key, if it is not /etc/corosync/authkey. */
   readonly keyFile?: string;
-  /** The key is embedded in the configuration (`totem.key`). Its value is omitted from this description. */
+  /** Corosync's authentication key is embedded in corosync.conf, as `totem.key`. The key itself is not exposed. */
   readonly keyInConf?: true;
 }
 
@@ -53,7 +53,7 @@ export interface ConfNode {
   readonly name?: string;
   readonly nodeId?: number;
   readonly votes: number;
-  /** An address may be a host name. */
+  /** The node's IP address or host name on each corosync link. */
   readonly addresses: readonly { readonly link: number; readonly address: string }[];
 }
 
@@ -139,7 +139,7 @@ class Reading {
 
   readonly number = (path: string): number | undefined => {
     const value = this.#settings.get(path);
-    // The parser does not validate every numeric setting. A non-numeric value is reported as unknown.
+    // Corosync's parser lets some non-numeric values through. They are left for `ConfDescription.unknown`.
     if (value === undefined || !/^\d+$/.test(value)) return undefined;
     this.#left.delete(path);
     return Number(value);

@@ -51,7 +51,7 @@ interface Open {
   readonly entries: Entry[];
 }
 
-/** Parses one line. @returns why corosync would reject it, or undefined */
+/** Parses one corosync.conf line into the open sections and `cmap`. @returns why corosync would reject it, if so */
 function take(raw: string, isCutOff: boolean, open: Open[], cmap: Cmap): string | undefined {
   const line = wholeLine(raw, isCutOff);
   if (line === undefined) return `the line is longer than ${LONGEST_LINE} bytes`;
@@ -82,7 +82,7 @@ function take(raw: string, isCutOff: boolean, open: Open[], cmap: Cmap): string 
   return cmap.end();
 }
 
-/** Strips a line's trailing whitespace. Undefined if corosync would not read the line in one piece. */
+/** Strips a line's trailing whitespace. Undefined if corosync rejects the line for its length or a NUL byte. */
 function wholeLine(raw: string, isCutOff: boolean): string | undefined {
   // A file damaged by a power cut may be full of NUL bytes, which corosync treats as empty lines.
   if (/^\0+$/.test(raw)) return "";
@@ -92,8 +92,8 @@ function wholeLine(raw: string, isCutOff: boolean): string | undefined {
 }
 
 /**
- * Splits a line at `mark` as corosync does. The second part starts after the blanks that follow the mark, and the first
- * ends one character earlier. So the first may still contain the mark, which is trimmed unless it stands alone.
+ * Splits `key: value` or `name {` at the separator `mark`, and trims the blanks around it. It copies a quirk of
+ * corosync's parser: in `: value`, the key is the colon itself.
  */
 function partAt(line: string, mark: string): [string, string] {
   const after = line.slice(line.indexOf(mark) + 1).replace(/^[ \t]+/, "");

@@ -37,7 +37,7 @@ export const TUNABLE = {
   },
 } as const;
 
-/** Extracts the valid tunable settings. Omits `tuning` if there are none. */
+/** Picks the corosync settings that an imported cluster may keep (see `TUNABLE`). Returns `{}` if there are none. */
 export function tuningOf(settings: ReadonlyMap<string, string>): { tuning?: Tuning } {
   const found = Object.entries(TUNABLE).flatMap(([section, checks]) =>
     Object.entries(checks).flatMap(([key, fits]) => {

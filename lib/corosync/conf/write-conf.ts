@@ -24,7 +24,7 @@ function linesOf(entries: readonly Entry[], indent: string): string[] {
       ];
     }
     const { key, value } = entry;
-    // A blank after a lone colon makes the colon the key.
+    // Corosync parses `:value` as having an empty key, and `: value` as having the key ":".
     if (key === "" || key === ":") return [inFull(`:${key === "" ? "" : " "}${value}`)];
     return [inFull(fitting(`${indent}${key}: ${value}`.replace(/ $/, ""), `${key}:${value}`))];
   });

@@ -13,7 +13,7 @@ export function makeRecipient(): Recipient {
   return { publicKey: Buffer.from(x, "base64url").toString("base64"), privateKey };
 }
 
-/** SHA-256 in hex. The key is random and long enough that this reveals nothing of it. */
+/** The SHA-256 of a corosync key, in hex. It is safe to publish, because the key is long and random. */
 export function fingerprintOf(key: Uint8Array): string {
   return createHash("sha256").update(key).digest("hex");
 }
