@@ -6,7 +6,7 @@
 export interface FormerName {
   /** Where the field was. `[]` after a list stands for each of its entries; a path has at most one. */
   readonly path: string;
-  /** The sibling field that replaces it. If absent, the field is dropped. */
+  /** The field's new name, under the same parent. Absent if the field was dropped. */
   readonly now?: string;
   /** For a former boolean: the values that `false` and `true` become. */
   readonly values?: readonly [string, string];
@@ -27,7 +27,7 @@ function unreported(path: string, type: "integer" | "string" | "object"): Former
 const FAILBACK: FormerName = { path: "spec.failback", now: "failback", values: ["Never", "Automatic"] };
 const ENFORCEMENT = { now: "enforcement", values: ["Preferred", "Required"] } as const;
 
-/** By kind, in the order of their translation: a field comes before a renamed field that contains it. */
+/** Renamed and dropped fields, by kind. They are converted in order, so a field precedes its renamed parent. */
 export const FORMER_NAMES: Readonly<Record<string, readonly FormerName[]>> = {
   Cluster: [
     ...renamed("spec.quorumOverride", { expiresAt: "expirationTime" }),
@@ -93,7 +93,7 @@ export const FORMER_NAMES: Readonly<Record<string, readonly FormerName[]>> = {
   ],
 };
 
-/** Short names for kubectl that are served beside the present ones. */
+/** Kind -> its earlier kubectl short name, which the CRD still accepts. */
 export const FORMER_SHORT_NAMES: Readonly<Record<string, string>> = {
   HAGroup: "hag",
   HAResource: "har",
@@ -117,7 +117,7 @@ export function keepsName(former: FormerName): boolean {
   return placeOf(former).was === former.now;
 }
 
-/** What to write instead, as the end of a sentence about the field. */
+/** The advice that ends a field's deprecation message, such as "write nodeName". */
 export function remedyOf({ now, values, unit, dropped }: FormerName): string {
   if (dropped !== undefined) return `remove it: ${dropped.because}`;
   if (values !== undefined) return `write ${now}: ${values[1]} for true, and ${now}: ${values[0]} for false`;

@@ -3,7 +3,7 @@
  * cluster's namespace does not expose them (docs/internals/design-notes.md).
  */
 
-/** The Secret with each cluster's corosync key, keyed by namespace, and its `qdeviceEntries`. Agents can read it. */
+/** The Secret with each cluster's corosync key (keyed by namespace) and QDevice credentials. Agents can read it. */
 export const COROSYNC_KEYS = "quorate-corosync-keys";
 
 /**
@@ -45,11 +45,11 @@ export const WANTED_KEY = "key";
 export interface WantedKey {
   /** The fingerprint of the key for /etc/corosync/authkey. */
   readonly fingerprint: string;
-  /** Incremented when the fingerprint changes. Agents report the revision that they have applied. */
+  /** Incremented when the corosync key changes. Agents report the revision that they have applied. */
   readonly revision: number;
   /** During a rotation: the fingerprint of the old key, which hosts replace without restarting corosync. */
   readonly replaces?: string;
-  /** The configuration version with which members loaded the key. On an older one, corosync may use another key. */
+  /** The corosync.conf version with which hosts loaded the key. A corosync on an older version may use another key. */
   readonly configVersion?: number;
 }
 

@@ -13,7 +13,7 @@ export interface ValidationRule {
   optionalOldSelf?: boolean;
 }
 
-/** The part of a structural schema that the definitions use. */
+/** The subset of the OpenAPI schema that Quorate's CRDs use. */
 export interface Schema {
   title?: string;
   type?: string;

@@ -9,13 +9,10 @@ export const PROVISIONED_ANNOTATION = "quorate.dev/provisioned";
 /** Annotation of a Guest, with the value `true`: the machine may migrate live between CPUs of different vendors. */
 export const CROSS_VENDOR_ANNOTATION = "quorate.dev/cross-vendor-migration";
 
-/** Annotation of a Cluster, and of the ConfigMap that outlives it: every vmid that a guest of it ever had. */
+/** Annotation of a Cluster: every vmid ever used. A ConfigMap has it too, to survive the Cluster's deletion. */
 export const USED_VMIDS_ANNOTATION = "quorate.dev/used-vmids";
 
-/**
- * Annotation of a Cluster: the SHA-256 fingerprint, in hexadecimal, of a certificate authority that is replaced if the
- * cluster has it.
- */
+/** Annotation of a Cluster: requests a new certificate authority if the current one has this SHA-256 (in hex). */
 export const RETIRE_AUTHORITY_ANNOTATION = "quorate.dev/retire-authority";
 
 /** Annotation of a Cluster: the most recently allocated vmids, by Guest UID: `uid=100,uid=101`. */
@@ -25,14 +22,14 @@ export const RESERVED_VMIDS_ANNOTATION = "quorate.dev/reserved-vmids";
 export const COROSYNC_CONFIG = "quorate-corosync";
 
 /**
- * Annotation of a ClusterNode: a person confirms that its host is off and stays off. The value is `<holder>@<epoch>` of
- * the node's Lease, so that it counts only for that boot of the host.
+ * Annotation of a ClusterNode: a user confirms that its host is off and stays off. The value is `<holder>@<number of
+ * holder changes>` of the node's Lease, so that it counts only for that boot of the host.
  */
 export const HOST_OFF_ANNOTATION = "quorate.dev/host-off";
 
 /**
- * Annotation of an HAResource: a person accepts that its guest is recovered from older data than `maxDataAgeSeconds`
- * allows. The value is the uid of its command in the state Recovery, so that it counts only for that recovery.
+ * Annotation of an HAResource: a user allows a failover to a copy older than `maxDataAgeSeconds`. The value is
+ * `status.command.uid` in the state Recovery, so that it counts only for that failover.
  */
 export const DATA_LOSS_ANNOTATION = "quorate.dev/data-loss-accepted";
 
@@ -51,12 +48,12 @@ export const POLICY_SETTINGS_ANNOTATION = "quorate.dev/policy-settings";
 /** Annotation of a ReplicationJob of a policy: since when no policy selects its guest, RFC 3339. */
 export const UNSELECTED_ANNOTATION = "quorate.dev/unselected-since";
 
-/** The signer of agents' certificates for transfers. */
+/** The `signerName` of the CertificateSigningRequests for the TLS certificates that agents use with each other. */
 export const AGENT_SIGNER = "quorate.dev/agent";
 
-/** Condition of a Cluster: whether guests under HA are guarded. */
+/** Condition of a Cluster: whether the hosts' watchdogs are in use. Without them, no guest fails over. */
 export const ARMED = "Armed";
-/** Reasons of `Armed`: the CRM has agreed to disarm, and all agents have done so. */
+/** Reasons of the condition Armed: the CRM lets agents stop their watchdogs; and (`DISARMED`) all have done so. */
 export const DISARM_AGREED = "DisarmAgreed";
 export const DISARMED = "Disarmed";
 
@@ -77,10 +74,10 @@ export function agentManager(node: string): string {
   return `quorate-agent-${node}`;
 }
 
-/** Reason of the condition Ready of a ReplicationJob whose last run began in the future. */
+/** Reason of a ReplicationJob's condition Ready: its last run has a future timestamp, from a wrong host clock. */
 export const CLOCK_AHEAD = "ClockAhead";
 
-/** How often the status of a ReplicationJob with an interval is written, while its runs succeed. */
+/** A ReplicationJob with `intervalSeconds` updates its status only this often while its runs succeed. */
 export const SHOWN_EVERY_SECONDS = 60;
 
 /** On a Cluster: each new value, `<id>` or `<id>/<receiver>`, sends a sample notification. */

@@ -1,19 +1,18 @@
-/** Checks a write against the table of writers. */
+/** Checks that a controller or agent writes only the fields that `WRITERS` allows it. */
 
 import { AGENT, MANAGERS, WRITERS, type Writer } from "./writers.ts";
 
 /**
- * The fields in a write that the manager must not write.
- * @param kind of the API of Quorate
+ * The fields in a write that `WRITERS` does not allow this field manager to write.
  * @param written an applied object, or a patch. Fields that only identify the object do not count.
- * @param isApplied the manager becomes the owner of what it writes, and of nothing else
+ * @param isApplied true for server-side apply, which takes ownership and so must not include shared fields
  */
 export function undeclaredFields(kind: string, manager: string, written: object, isApplied: boolean): string[] {
   const { may, others } = declaredFor(kind, manager, isApplied);
   return fieldsOf(written).filter((field) => {
     const declared = may.filter((one) => isWithin(field, one));
     if (declared.length === 0) return true;
-    // A bare `status` excludes the fields that other writers own.
+    // Permission to write all of `status` excludes the status fields that other field managers own.
     return (
       declared.every((one) => one === "status") && others.some((other) => other !== "status" && isWithin(field, other))
     );
@@ -27,7 +26,7 @@ interface Declared {
   readonly others: readonly string[];
 }
 
-/** Caches `declaredFor`, which every write calls. */
+/** Caches the allowed fields by kind and field manager, because every API write is checked against them. */
 const declared = new Map<string, Declared>();
 
 function declaredFor(kind: string, manager: string, isApplied: boolean): Declared {

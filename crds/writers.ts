@@ -51,20 +51,20 @@ export const MANAGERS = {
   drain: "quorate-drain",
   mirrors: "quorate-mirrors",
   ha: "quorate-ha",
-  /** Owns only the rarely written condition StoreWentBack. */
+  /** The CRM's field manager for the Cluster's condition StoreWentBack, which reports an etcd restore. */
   haStore: "quorate-ha-store",
   /** Writes a Guest's condition VmidUnique, and its state and Ready while no agent reports them. */
   haGuests: "quorate-ha-guests",
-  /** Owns the CRM's record of a guest without an HAResource. */
+  /** The CRM's field manager for `Guest.status.lifecycle`, the state of a guest without an HAResource. */
   haLifecycle: "quorate-ha-lifecycle",
-  /** Owns a fence's progress messages. They are written in the background, and must not revert the node's state. */
+  /** Owns a ClusterNode's fence progress messages. It is separate so that a late write cannot revert `status.state`. */
   haProof: "quorate-ha-proof",
-  /** Owns the orders for fence devices, whose updates must not revert the node's state. */
+  /** Owns a ClusterNode's power-off order for fence devices. It is separate so that it cannot revert `status.state`. */
   haFence: "quorate-ha-fence",
   assignment: "quorate-agent-assignment",
 } as const;
 
-/** All agents. Their field managers end in the name of the node. */
+/** The prefix of every agent's field manager, `quorate-agent-<node>`. */
 export const AGENT = "quorate-agent";
 
 export interface Writer {

@@ -2,7 +2,10 @@
 import { FORMER_NAMES, FORMER_SHORT_NAMES, type FormerName, keepsName, placeOf, remedyOf } from "../former-names.ts";
 import { type CrdManifest, type Schema, schemaOf, type ValidationRule } from "../manifests.ts";
 
-/** @throws Error when the table names a field that does not exist, or a former name is in use again. */
+/**
+ * Copies a CRD, adding the old names of its renamed fields as deprecated fields.
+ * @throws Error if `FORMER_NAMES` names a missing field, or an old name is in use again
+ */
 export function withFormerNames(manifest: CrdManifest): CrdManifest {
   const served = structuredClone(manifest);
   const { kind, shortNames } = served.spec.names;
@@ -15,7 +18,7 @@ export function withFormerNames(manifest: CrdManifest): CrdManifest {
   return served;
 }
 
-/** The schema of the object that holds the field. */
+/** The schema of the object that contains a renamed field. */
 export function parentOf(root: Schema, former: FormerName): Schema | undefined {
   return schemaAt(root, placeOf(former).parent);
 }
@@ -33,7 +36,8 @@ function addField(root: Schema, former: FormerName, kind: string): void {
   if (parent?.properties === undefined || (former.now !== undefined && successor === undefined))
     throw new Error(`former-names.ts: ${kind} has no successor of ${former.path}`);
   if (keepsName(former)) {
-    // Server-side apply checks types before admission. The enum still holds after it.
+    // Drop the type, or server-side apply would reject the old boolean before an admission policy converts it to a
+    // string. The enum is still validated afterwards.
     const { type: _type, ...untyped } = successor ?? {};
     parent.properties[was] = { ...untyped, "x-kubernetes-preserve-unknown-fields": true };
     return;
@@ -42,7 +46,7 @@ function addField(root: Schema, former: FormerName, kind: string): void {
   parent.properties[was] = {
     ...formerShape(former, successor ?? {}),
     description: `Deprecated; ${remedyOf(former)}.`,
-    // Validation follows admission, so this is reached only where nothing has translated the field.
+    // Admission policies rename the field before validation, so this rule fires only if they did not run.
     "x-kubernetes-validations": [
       {
         ...onlyIfStored(root, former),
@@ -53,7 +57,7 @@ function addField(root: Schema, former: FormerName, kind: string): void {
   allowConversion(root, former);
 }
 
-/** Exempts unconverted objects from enclosing transition rules (`oldSelf`), which would reject their conversion. */
+/** Exempts objects stored with an old field name from CEL transition rules, which would reject the renaming. */
 function allowConversion(root: Schema, former: FormerName): void {
   const { parent, was } = placeOf(former);
   for (let depth = parent.length; depth > parent.indexOf("[]") && depth > 0; depth--) {
@@ -64,7 +68,10 @@ function allowConversion(root: Schema, former: FormerName): void {
   }
 }
 
-/** Refuses the field, unless the stored object has it. Entries of an atomic list have no stored counterpart. */
+/**
+ * A CEL rule that allows an old field name only if the stored object already has it. Inside an atomic list, where
+ * `oldSelf` is unavailable, the old name is always refused.
+ */
 function onlyIfStored(root: Schema, former: FormerName): ValidationRule {
   const list = former.path.includes("[]") ? parentOf(root, { path: former.path.replace("[]", "") }) : undefined;
   const isAtomic = list !== undefined && list["x-kubernetes-list-type"] !== "map";
@@ -78,7 +85,7 @@ function formerShape({ values, unit, dropped }: FormerName, successor: Schema): 
   return unit === undefined ? shapeOf(successor) : { type: "integer" };
 }
 
-/** Copies a schema without its rules and defaults, which apply only to the renamed field. */
+/** Copies a field's schema for its deprecated name, without the validation rules and defaults. */
 function shapeOf(schema: Schema): Schema {
   const {
     title,
@@ -98,8 +105,8 @@ function shapeOf(schema: Schema): Schema {
 }
 
 /**
- * The conversion of a stored job writes its status first, while its spec lacks the fields that the rule reads. The
- * name, guest and target of a job never change, so a check at creation is as strict.
+ * Checks only at creation that a ReplicationJob is named after its guest and target, which are immutable. On update,
+ * the rule would fail `kubectl quorate upgrade`, which writes the status while the spec still has old field names.
  */
 function checkNameOnCreateOnly(root: Schema): void {
   for (const validation of root["x-kubernetes-validations"] ?? []) {

@@ -32,7 +32,7 @@ export function renderTranslation(manifests: readonly CrdManifest[]): string {
   });
 }
 
-/** Renders the ValidatingAdmissionPolicies that warn of former names and protect unconverted objects. */
+/** Renders the ValidatingAdmissionPolicies that warn of old field names, and freeze objects stored with them. */
 export function renderChecks(manifests: readonly CrdManifest[]): string {
   return render(manifests, (manifest, formers) => [...warning(manifest, formers), ...guard(manifest, formers)]);
 }
@@ -53,8 +53,8 @@ function warning({ spec: { names } }: CrdManifest, formers: readonly FormerName[
 }
 
 /**
- * A policy that rejects updates of unconverted objects. Otherwise controllers and agents would treat an unconverted
- * guest as new, and start it.
+ * A policy that lets only `kubectl quorate upgrade` update an object stored with old field names. Controllers and
+ * agents cannot read those fields, so they would treat an existing guest as new, and start it.
  */
 function guard({ spec: { names } }: CrdManifest, formers: readonly FormerName[]): object[] {
   const isHalfDone = `${managersOf(OLD)}.exists(m, m.?manager.orValue('') == '${UPGRADE_MANAGER}')`;
@@ -106,7 +106,7 @@ function isIn(object: string, former: FormerName): string {
     : `${select(object, field)}.hasValue()`;
 }
 
-/** A CEL patch that moves a former field's value to its successor, replacing the default. */
+/** A CEL patch that moves a value from a field's old name to its new name, overwriting any default there. */
 function move(former: FormerName): string {
   const { list, field } = split(former);
   const base = list === undefined ? "'" : `'${pointer(list)}/' + string(i) + '`;
@@ -133,7 +133,7 @@ function owned(steps: readonly string[]): string[] {
   return steps.map((step) => `f:${step}`);
 }
 
-/** Whether the entry `m` of managedFields names the field. */
+/** A CEL test for whether the managedFields entry in the CEL variable `m` owns the field under its old name. */
 function owns(former: FormerName): string {
   const { list, field } = split(former);
   if (list === undefined) return `${select("m", ["fieldsV1", ...owned(field)])}.hasValue()`;
@@ -141,8 +141,8 @@ function owns(former: FormerName): string {
 }
 
 /**
- * CEL patches that make a former field's server-side applier own its successor too, so that removing the field from the
- * manifest removes the successor.
+ * CEL patches that make the server-side apply manager of an old field name own the new name too. Otherwise, deleting
+ * the old field from a manifest would leave the new field set.
  */
 function ownership(former: FormerName): string[] {
   if (former.now === undefined || keepsName(former)) return [];
@@ -166,7 +166,10 @@ function lastApplied(object: string): string {
   return `${select(object, ["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"])}.orValue('')`;
 }
 
-/** Whether removal by client-side apply must be translated. Lists are replaced whole, and required fields stay. */
+/**
+ * Whether the new field must be removed when a client-side apply drops its old name from the manifest. Not so for
+ * required fields, or inside lists, which are replaced whole.
+ */
 function isRemovable(manifest: CrdManifest, former: FormerName): boolean {
   if (former.now === undefined || keepsName(former) || split(former).list !== undefined) return false;
   const parent = parentOf(schemaOf(manifest), former);
@@ -198,7 +201,7 @@ function wasWritten(former: FormerName): string {
   const { was } = placeOf(former);
   const isClientSide = `${REQUESTER} == 'kubectl-client-side-apply'`;
   if (keepsName(former)) return `${isClientSide} && ${lastApplied(NEW)}.matches('"${was}":(true|false)')`;
-  // Only server-side apply releases ownership of a field that it no longer writes.
+  // Other writers stay in managedFields after they stop using the old name, so only trust server-side apply's entry.
   const isFresh = `m.operation == 'Apply' || (${isClientSide} && ${lastApplied(NEW)}.contains('"${was}":'))`;
   return `${managersOf(NEW)}.exists(m, ${owns(former)} && (oldObject == null || (m.manager == ${REQUESTER} && (${isFresh}))))`;
 }

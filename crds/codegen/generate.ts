@@ -19,7 +19,7 @@ export async function generatedFiles(): Promise<Map<string, string>> {
 }
 
 if (import.meta.main) {
-  // Write the template schemas first, because the other files are generated from them.
+  // Update the GuestTemplate schemas in the YAML files first, because the types and docs are generated from them.
   for (const [path, text] of templateSchemaFiles()) writeFileSync(join(root, path), text);
   for (const [path, text] of await generatedFiles()) {
     const target = join(root, path);

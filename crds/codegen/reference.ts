@@ -4,7 +4,7 @@ import { type CrdManifest, type Schema, schemaOf } from "../manifests.ts";
 
 const generated = "<!-- Generated from crds/*.yaml by `node crds/codegen/generate.ts`. Do not edit. -->";
 
-/** The pages by file name. */
+/** File name -> Markdown text of each page of the API reference. */
 export function renderReference(manifests: CrdManifest[]): Map<string, string> {
   const pages = new Map([["README.md", overview(manifests)]]);
   for (const manifest of manifests) pages.set(fileName(manifest), page(manifest));

@@ -36,13 +36,14 @@ export function templateSchemaFiles(): Map<string, string> {
 }
 
 /**
- * Copies a field's schema without defaults, which would act as overrides, or cross-field rules, which the Guest has.
+ * Copies a GuestSpec field's schema for a GuestTemplate or a Guest's template overrides. Omits defaults, which would
+ * look like values set by the user, and cross-field rules, which are checked on the resulting Guest.
  */
 function copyOf(schema: Schema, path: string, isOverride: boolean): Schema {
   const { title, default: _default, "x-kubernetes-validations": rules, required, properties, items, ...rest } = schema;
   const leftOut = isOverride ? OF_NONE : [...OF_NONE, ...OF_ONE_GUEST];
   const below = Object.entries(properties ?? {}).filter(([name]) => !leftOut.includes(`${path}.${name}`));
-  // A reference to a Secret or ConfigMap is overridden as a whole.
+  // Overrides are partial, so only `name` stays required, except in Secret and ConfigMap references (with a `key`).
   const needed =
     isOverride && required?.includes("key") !== true ? required?.filter((name) => name === "name") : required;
   const prefix = isOverride ? "Override" : "Template";

@@ -58,7 +58,7 @@ function collect(schema: Schema, named: Map<string, Schema>): void {
   if (schema.items !== undefined) collect(schema.items, named);
 }
 
-/** Two uses of a type may have different descriptions, but the type itself must be the same. */
+/** Serializes a schema without its description and default, which may differ between two uses of one type. */
 function fingerprint(schema: Schema): string {
   const { description: _description, default: _default, ...shape } = schema;
   return JSON.stringify(shape);

@@ -2,19 +2,19 @@
 import type { ReplicationJob } from "../types.ts";
 
 /**
- * Whether the controllers marked the job as a duplicate, which neither runs nor counts as a copy. Duplicates are
- * possible because a job can be named <guest>.<node> or <guest>-<node>.
+ * Whether the controllers marked the job as a second one for the same guest and target, which never runs. Such
+ * duplicates are possible because a job can be named <guest>.<node> or <guest>-<node>.
  */
 export function isDuplicateJob({ status }: ReplicationJob): boolean {
   return status?.conditions?.some(({ type, reason }) => type === "Ready" && reason === "DuplicateJob") ?? false;
 }
 
-/** The job keeps its copy up to date. */
+/** Whether the job replicates: it is not suspended, being deleted, or a duplicate of another job. */
 export function isActiveJob(job: ReplicationJob): boolean {
   return !job.spec.suspend && keepsCopy(job);
 }
 
-/** Whether the job counts as one of its guest's copies, even while it is suspended. */
+/** Whether the job's copy counts toward its guest's redundancy. That includes suspended jobs. */
 export function keepsCopy(job: ReplicationJob): boolean {
   return job.metadata.deletionTimestamp === undefined && !isDuplicateJob(job);
 }

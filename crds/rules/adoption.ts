@@ -1,21 +1,21 @@
-/** Annotations and checks with which recreated or restored objects adopt existing hosts and guests. */
+/** Adoption: a recreated or restored Cluster or Guest takes over existing hosts or disks, once a user confirms it. */
 import type { Cluster, ClusterNode, Guest } from "../types.ts";
 
 /**
- * Annotation of a Cluster, Guest or ClusterNode. Set to the object's UID, it confirms the adoption that the Cluster's
- * condition Adopted or the Guest's Ready proposes. A ClusterNode uses it only with `startAsNew`.
+ * Set to the object's UID, this annotation confirms that a recreated Cluster or Guest may take over the existing hosts
+ * or disks. On a ClusterNode, the only valid value is that of `startAsNew`.
  */
 export const ADOPT_ANNOTATION = "quorate.dev/adopt";
 
 /** Condition of a Cluster: whether this object has taken control of its hosts. */
 export const ADOPTED = "Adopted";
 
-/** The limit of `Guest.status.adoptedFrom`. */
+/** The maximum length of `Guest.status.adoptedFrom`, the UIDs of earlier Guests whose disks it took over. */
 export const MAX_UIDS = 16;
 
 /**
- * Whether controllers and agents may act on this Cluster. One with neither the condition nor a published configuration
- * may have been restored, and its guests may be running on unknown nodes.
+ * Whether controllers and agents may act on this Cluster. With neither the condition Adopted nor a corosync
+ * configuration in its status, it may have been restored from a backup while its guests run on unknown nodes.
  */
 export function isAdopted({ status }: Cluster): boolean {
   const condition = status?.conditions?.find(({ type }) => type === ADOPTED);
@@ -35,27 +35,28 @@ export function decidedOf({
   return annotation === startAsNew(uid) ? "StartAsNew" : undefined;
 }
 
-/** The value of the annotation for a Guest that continues with the data on this node. */
+/** The `ADOPT_ANNOTATION` value that makes a recreated Guest take over the existing disks on `node`. */
 export function adoptOn(uid: string, node: string): string {
   return `${uid}@${node}`;
 }
 
-/** The node that the user chose in the adopt annotation, if that names this object's UID. */
+/** The node whose existing disks the user chose for a recreated Guest, from the annotation value `<uid>@<node>`. */
 export function chosenNodeOf({ metadata: { uid, annotations } }: Pick<Guest, "metadata">): string | undefined {
   const [named, node] = annotations?.[ADOPT_ANNOTATION]?.split("@") ?? [];
   return named === uid ? node : undefined;
 }
 
-/**
- * Annotation of an exported Guest: its uid at that time. It identifies the disks on hosts where the guest never ran.
- */
+/** Annotation of an exported Guest: its UID then, which identifies its copies on hosts where it never ran. */
 export const EXPORTED_UID_ANNOTATION = "quorate.dev/exported-uid";
 
 export function exportedUidOf({ metadata }: Pick<Guest, "metadata">): string | undefined {
   return metadata.annotations?.[EXPORTED_UID_ANNOTATION];
 }
 
-/** The adopt annotation's value that makes a Guest ignore earlier disks, or a host leave an unmanaged cluster. */
+/**
+ * The `ADOPT_ANNOTATION` value that makes a Guest ignore the disks of an earlier Guest, or a ClusterNode's host leave a
+ * corosync cluster that Quorate does not manage.
+ */
 export function startAsNew(uid: string): string {
   return `new/${uid}`;
 }

@@ -5,8 +5,8 @@ import { decidedOf } from "./adoption.ts";
 import { newVolumes, volumesOf } from "./guest-disks.ts";
 
 /**
- * "true" on a Backup that is under way, or whose snapshot is the base of the next one, and "false" afterwards. Agents
- * watch only these, and keep only their snapshots.
+ * Label of a Backup: "true" while it runs, or its disk snapshot is the base of the next incremental backup. Agents
+ * watch only Backups with "true", and keep only their snapshots.
  */
 export const BACKUP_IN_USE_LABEL = "quorate.dev/in-use";
 /** On a Guest: the UID of the Restore that created it. On a Restore: marks it as begun, even if its status is lost. */
@@ -19,12 +19,12 @@ export const VERIFY_ANNOTATION = "quorate.dev/verify";
 export const ORIGINAL_UID_ANNOTATION = "quorate.dev/original-uid";
 /** On a BackupStore that was applied from an export: the id of its repository. No other is used or created. */
 export const REPOSITORY_ID_ANNOTATION = "quorate.dev/repository-id";
-/** On a BackupStore that was applied from an export: why its retention was paused, StoreDamaged or PruneFailed. */
+/** On a BackupStore applied from an export: why deleting old backups was paused, StoreDamaged or PruneFailed. */
 export const VERIFICATION_ANNOTATION = "quorate.dev/verification";
 
 /** The UID that identifies a Cluster or Guest in backups. It survives a recovery from an export. */
 export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
-  // A guest restarted with empty disks gets a new identity, so that its backups do not expire the old ones.
+  // A Guest recreated with empty disks uses its new UID, or retention would replace good backups with empty ones.
   if (decidedOf({ metadata }) === "StartAsNew") return metadata.uid ?? "";
   const original = metadata.annotations?.[ORIGINAL_UID_ANNOTATION] ?? "";
   // Validate the annotation, because it becomes a restic tag and a status field.
@@ -41,23 +41,26 @@ export function isDamaged(store: BackupStore): boolean {
   return findCondition(store, "Verified")?.status === "False";
 }
 
-/** A prune has failed, and no verification has ended since. */
+/** Whether a `restic prune` has failed, and the repository has not been verified since. */
 export function isUnverified(store: BackupStore): boolean {
   return findCondition(store, "Verified")?.reason === "PruneFailed";
 }
 
-/** The repository that the store must find at its location. Undefined for a new store. */
+/** The ID of the restic repository expected at the store's location. Undefined for a new store. */
 export function repositoryIdOf({ metadata, status }: BackupStore): string | undefined {
   return status?.repositoryId ?? metadata.annotations?.[REPOSITORY_ID_ANNOTATION];
 }
 
-/** Why retention was paused when the store was exported. It holds until this object has a result of its own. */
+/**
+ * For a BackupStore applied from an export: why deleting old backups was paused at the time of the export. Undefined
+ * once the new object has its own verification result.
+ */
 export function inheritedPauseOf(store: BackupStore): string | undefined {
   const hasResult = store.status?.lastVerificationAttemptTime !== undefined || isDamaged(store) || isUnverified(store);
   return hasResult ? undefined : store.metadata.annotations?.[VERIFICATION_ANNOTATION];
 }
 
-/** The part of a store's status that an export must keep. */
+/** The annotations that carry a BackupStore's repository ID and any pause of its retention through an export. */
 export function exportedStateOf(store: BackupStore): Record<string, string> {
   const id = repositoryIdOf(store);
   const pause = isDamaged(store) ? "StoreDamaged" : isUnverified(store) ? "PruneFailed" : inheritedPauseOf(store);
@@ -74,7 +77,7 @@ export function backedUpVolumes(guest: Guest): GuestVolume[] {
   return volumesOf(guest).filter(({ name, ifMissing }) => !fresh.has(name) && ifMissing !== "CreateEmpty");
 }
 
-/** Selects the notes annotation, which backups keep. Others may be requests, or apply only to the current disks. */
+/** The only Guest annotation that backups keep: the user's notes. Others could replay requests after a restore. */
 export function notesOf({ annotations }: Guest["metadata"]): Record<string, string> {
   return Object.fromEntries(Object.entries(annotations ?? {}).filter(([key]) => key === "quorate.dev/notes"));
 }

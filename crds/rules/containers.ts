@@ -1,7 +1,6 @@
 /** What agents, controllers and the plugin share about containers. Pure. */
 import type { ClusterContainers, GuestContainer, GuestNetwork, GuestSpec } from "../types.ts";
 
-/** The interfaces of a machine or a container. */
 export function networksOf({ machine, container }: GuestSpec): readonly Omit<GuestNetwork, "model">[] {
   return (machine ?? container)?.networks ?? [];
 }

@@ -3,7 +3,7 @@ import { HAState } from "../types.ts";
 /** HA states that the API allows but the CRM's state machine never enters. */
 const NEVER_DECIDED = ["Queued", "Starting", "Stopping", "Disabled"] as const;
 
-/** A state that the CRM decides and the LRM follows: `HAResource.status.state`, once anything is decided. */
+/** The values of `HAResource.status.state` that the CRM's state machine uses. */
 export type DecidedState = Exclude<HAState, (typeof NEVER_DECIDED)[number]>;
 
 /** Whether the state belongs to the CRM's state machine. False for unknown states from a newer release. */

@@ -30,17 +30,17 @@ export interface Reference {
   readonly name: string;
 }
 
-/** The spec to export, and annotations to add. Undefined: the object is left out. */
+/** Returns an object's spec to export and the annotations to add, or undefined to leave the object out. */
 type Rule<T> = (object: T) => { spec: object; annotations?: Record<string, string> } | undefined;
 
 const unchanged = ({ spec }: { spec: object }) => ({ spec });
 
 /**
- * Has an entry for each generated kind, so a new kind does not compile without one. Objects are exported in this order:
- * what others refer to comes first, and the Cluster last, so that nobody can adopt it before all its guests are there.
+ * How each kind is exported, in output order. Referenced objects come first. The Cluster is last, so that when the
+ * export is applied, it cannot take control of the hosts before all its Guests exist.
  */
 const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" | "OneShot" } = {
-  // Omit nodes with `detach`: it asserts that the host is off, and would wipe one that is running.
+  // Omit nodes being removed with `spec.detach`: it asserts that the host is off, and would wipe a running one.
   ClusterNode: ({ spec }) => (spec.detach === undefined ? { spec } : undefined),
   GuestImage: unchanged,
   GuestTemplate: unchanged,
@@ -55,7 +55,8 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     const provisioned = metadata.annotations?.[PROVISIONED_ANNOTATION] ?? "true";
     const { source, ...withoutSource } = spec;
     return {
-      // Keep `importedFrom`, which adoption needs to distinguish the guest's disks from the old hypervisor's replicas.
+      // Keep `importedFrom`, which the recreated Guest needs to distinguish its disks from its old hypervisor's
+      // replicas.
       spec: source?.importedFrom === undefined ? withoutSource : spec,
       annotations: {
         ...identity,
@@ -65,7 +66,7 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     };
   },
   HAGroup: unchanged,
-  // Includes objects that policies created and will readopt: they record stopped guests and the copies' nodes.
+  // Exported even if a policy created them: only they record which guests are stopped, and which nodes have copies.
   HAResource: unchanged,
   ReplicationJob: ({ metadata, spec: { runNow: _, setAsideOnNodeName: _consent, ...spec } }) =>
     metadata.annotations?.[UNSELECTED_ANNOTATION] === undefined ? { spec } : undefined,
@@ -75,13 +76,13 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
   SnapshotPolicy: unchanged,
   BackupPolicy: unchanged,
   Mirror: ({ spec: { runNow: _, setAside: _consent, ...spec } }) => ({ spec }),
-  // Without a schedule, a drill runs when its object is created.
+  // Omit a FailoverTest without a schedule, because applying the export would run it again.
   FailoverTest: ({ spec: { runNow: _, ...spec } }) => (spec.schedule === undefined ? undefined : { spec }),
   Cluster: (cluster) => {
     const { quorumOverride: _, ...spec } = cluster.spec;
     return { spec, annotations: { [ORIGINAL_UID_ANNOTATION]: stableUid(cluster) } };
   },
-  // Agents recreate these from the disks and the stores. Applied, the first two would take a new snapshot or backup.
+  // Not exported: agents recreate these from disks and repositories. Applying one could take a new snapshot or backup.
   GuestSnapshot: "Recreated",
   Backup: "Recreated",
   RecoveryPoint: "Recreated",
@@ -106,7 +107,6 @@ const LASTING_ANNOTATIONS: ReadonlySet<string> = new Set([
   USED_VMIDS_ANNOTATION,
 ]);
 
-/** The kinds that an export has to list. */
 const EXPORTED_TYPES: readonly ResourceType[] = Object.entries(RULES)
   .filter(([, rule]) => typeof rule === "function")
   .map(([kind]) => ({
@@ -158,7 +158,7 @@ export function referencesOf(objects: readonly ExportedObject[]): Reference[] {
   const add = (kind: Reference["kind"], name: string) => found.set(`${kind}/${name}`, { kind, name });
   const search = (value: unknown): void => {
     for (const [key, each] of typeof value === "object" && value !== null ? Object.entries(value) : []) {
-      // `takenSpec` is a historical copy of the template, so its references are not in use.
+      // `takenSpec` only records a GuestTemplate as it was once applied, so the Secrets that it names are not needed.
       if (key === "takenSpec") continue;
       if (key === "secretName" && typeof each === "string") add("Secret", each);
       else if (key === "configMapName" && typeof each === "string") add("ConfigMap", each);
@@ -173,14 +173,14 @@ export function referencesOf(objects: readonly ExportedObject[]): Reference[] {
   return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, reference]) => reference);
 }
 
-/** The references that are not among the objects, as `Secret/name`. */
+/** The Secrets and ConfigMaps that the exported objects need but do not include, as `Secret/name`. */
 export function missingReferences(objects: readonly ExportedObject[]): string[] {
   return referencesOf(objects)
     .filter((needed) => !objects.some(({ kind, metadata }) => kind === needed.kind && metadata.name === needed.name))
     .map(({ kind, name }) => `${kind}/${name}`);
 }
 
-/** One YAML document for each object, after a comment that names what else they need. */
+/** Renders an export as YAML, with a leading comment that lists the Secrets and ConfigMaps that it lacks. */
 export function exportText(objects: readonly ExportedObject[]): string {
   const needs = missingReferences(objects).map((reference) => `# Needs ${reference}\n`);
   const documents = objects.map((object) => `---\n${dump(object, { lineWidth: -1, noRefs: true })}`);

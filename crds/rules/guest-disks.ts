@@ -15,15 +15,15 @@ export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: stri
   };
 }
 
-/** Whether `stateVolumes` can return this name. */
+/** Whether the name is that of a volume for a machine's UEFI variables or TPM state. */
 export function isStateVolume(name: string): boolean {
   return /^(uefi-vars|uefi-secure-vars|tpm-state)(-\d+)?$/.test(name);
 }
 
 /**
- * The guest's effective volumes: those in its spec, then its `stateVolumes`, which default to the first volume's
- * storage. Omits volumes that await their source or are detached on another node, so that they get no empty disk and
- * block no start. `storageName` is the disk's actual storage, which differs from the spec during a move.
+ * The volumes in the guest's spec, then those for UEFI and TPM state, each with the storage that its disk is on now.
+ * Omits volumes not yet copied from their `source`, and hot-unplugged ones whose disk stayed on another node, so that a
+ * start neither creates them empty nor waits for them.
  */
 export function volumesOf(guest: Guest): readonly GuestVolume[] {
   const { spec, status } = guest;
@@ -51,7 +51,7 @@ export function placedVolumes({ spec, status }: Guest): readonly GuestVolume[] {
   return volumes.map((volume) => ({ ...volume, storageName: storageOf(volume) }));
 }
 
-/** The uids that a guest's disks may record. Disks of early releases record none. */
+/** The Guest UIDs that its disks may carry: its own, those of earlier Guests that it replaced, or none (old disks). */
 export function uidsOf({ metadata, status }: Guest): (string | undefined)[] {
   return [metadata.uid, ...(status?.adoptedFrom ?? []), undefined];
 }
@@ -61,7 +61,7 @@ export function hadDisks({ metadata, status }: Guest): boolean {
   return metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined || (status?.volumes ?? []).length > 0;
 }
 
-/** Whether an imported guest (`spec.source.importedFrom`) has yet to adopt its disks. */
+/** Whether a guest imported from another hypervisor has yet to take over its existing disks. */
 export function awaitsImport(guest: Guest): boolean {
   return guest.spec.source?.importedFrom !== undefined && !hadDisks(guest);
 }
@@ -91,8 +91,8 @@ export function wasNeverUsed(guest: Guest, volume: string): boolean {
 }
 
 /**
- * Whether the volume has yet to be filled from its `source` on the guest's node. One that the guest has had is never
- * filled again.
+ * Whether the initial data that the volume's `source` names has yet to be copied to the guest's node. False once the
+ * guest has used the volume, so that its data is never overwritten.
  */
 export function awaitsSource(guest: Guest, { name, source }: GuestVolume): boolean {
   if (source === undefined || !wasNeverUsed(guest, name)) return false;
@@ -114,7 +114,10 @@ export function unusedVolumes({ status }: Guest): ReadonlySet<string> {
   return new Set(status?.volumes?.flatMap(({ name, unused }) => (unused === true ? name : [])));
 }
 
-/** The volumes that are attached to a running machine only once replicated. Until then, failovers ignore them. */
+/**
+ * Volumes that have a disk but are not attached: new ones that await replication before they are hot-plugged, and
+ * hot-unplugged ones. A failover does not need copies of them.
+ */
 export function pendingVolumes(guest: Guest): ReadonlySet<string> {
   const names = guest.status?.volumes?.map(({ name }) => name) ?? [];
   return new Set([...unusedVolumes(guest), ...names.filter((name) => detachedOn(guest, name) !== undefined)]);
@@ -131,7 +134,7 @@ export function isDetachedElsewhere(guest: Guest, volume: string): boolean {
   return node !== undefined && node !== guest.status?.nodeName;
 }
 
-/** The volume names in `PROVISIONED_ANNOTATION`. Undefined if it names none of the guest's volumes. */
+/** The volumes that a user listed as having disks in `PROVISIONED_ANNOTATION`. Undefined if none is in the spec. */
 function volumesInAnnotation({ metadata, spec }: Guest): string[] | undefined {
   const names = metadata.annotations?.[PROVISIONED_ANNOTATION]?.split(",").map((name) => name.trim()) ?? [];
   return spec.volumes?.some(({ name }) => names.includes(name)) === true ? names : undefined;

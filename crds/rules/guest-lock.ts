@@ -1,12 +1,12 @@
 import type { Guest } from "../types.ts";
 
-/** The guest's manually set lock, which HA obeys. Locks that agents report for their operations are informational. */
+/** `status.lock` if a user set it, which blocks starts, stops and moves. A lock set by an agent is ignored here. */
 export function manualLock(guest: Pick<Guest, "status"> | undefined): string | undefined {
   const { lock, lockHolder } = guest?.status ?? {};
   return lock === lockHolder?.lock ? undefined : lock;
 }
 
-/** Names an administrator's lock as the cause of a wait, with the command that removes it. */
+/** The message that a user's `status.lock` blocks the guest, with the kubectl command that removes the lock. */
 export function manualLockMessage(guest: Pick<Guest, "metadata" | "status"> | undefined): string | undefined {
   const lock = manualLock(guest);
   if (guest === undefined || lock === undefined) return undefined;

@@ -1,7 +1,7 @@
-/** Whether a guest can write. Pure. */
+/** Whether a guest has ceased writing to its disks. Pure. */
 import type { GuestStatus } from "../types.ts";
 
-/** Whether the guest is stopped, or paused by a write error. Its agent updates Ready's transition time at the onset. */
+/** Whether the guest is stopped, or paused by a write error. Ready's `lastTransitionTime` then shows since when. */
 export function isHalted(state: GuestStatus["state"], readyReason: string | undefined): boolean {
   return state === "Stopped" || readyReason === "NoSpace" || readyReason === "IOError";
 }

@@ -6,7 +6,7 @@ export function isLeaving({ metadata, spec }: Pick<ClusterNode, "metadata" | "sp
   return metadata.deletionTimestamp !== undefined || spec.detach !== undefined;
 }
 
-/** Whether all of several ClusterNodes are being deleted. None is removed then: that would dismantle the cluster. */
+/** Whether every ClusterNode of a multi-node cluster is being deleted. The controllers then remove no host. */
 export function nobodyStays(nodes: readonly ClusterNode[]): boolean {
   return nodes.length > 1 && nodes.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
 }

@@ -1,13 +1,13 @@
-/** A ledger is a host's local record of guests' runs and mirrors. Comparing Guests with it reveals a restore. Pure. */
+/** A ledger is a host's local record of guests' run numbers and mirrors. A Guest behind it reveals an etcd restore. */
 import type { Guest, GuestVolumeStatus } from "../types.ts";
 import { uidsOf } from "./guest-disks.ts";
 import { RELEASE_ANNOTATIONS } from "./mirror-releases.ts";
 import { MIRROR_ANNOTATION } from "./mirrors.ts";
 
-/** Counts the agent's writes to its Lease, across boots. A lower count than the host remembers proves a restore. */
+/** Annotation of a node's Lease: its write count. A lower count than the host remembers proves an etcd restore. */
 export const RENEWALS_ANNOTATION = "quorate.dev/renewals";
 
-/** A JSON list of the `LedgerEntry`s that are ahead of their Guests. It is empty unless objects were restored. */
+/** Annotation of a node's Lease, as JSON: run numbers and mirrors that the host remembers but restored Guests lack. */
 export const LEDGER_ANNOTATION = "quorate.dev/ledger";
 
 type MovedVolume = Required<Pick<GuestVolumeStatus, "name" | "storageName" | "moveCount" | "movedInRun">>;
@@ -17,11 +17,11 @@ export interface LedgerEntry {
   readonly uid: string;
   /** The guest's highest run number, the node with that run's disks, and the volumes that had changed storage. */
   readonly run?: { readonly number: number; readonly nodeName: string; readonly moved?: readonly MovedVolume[] };
-  /** The ID of the guest's mirror, until the host sees a valid annotation that releases the guest from it. */
+  /** The ID of the guest's mirror. Cleared once an annotation on the Guest allows it to start without that mirror. */
   readonly mirrorId?: string;
-  /** The release annotations (see `RELEASE_ANNOTATIONS`) that the guest has had since it was last mirrored. */
+  /** The annotations (`key=value`) seen since the guest was last mirrored that allow it to start without its mirror. */
   readonly releases?: readonly string[];
-  /** Release annotations that are void, because the guest was mirrored again afterwards. */
+  /** Annotations that once allowed a start without a mirror, but are void because the guest was mirrored again. */
   readonly spent?: readonly string[];
 }
 
@@ -29,7 +29,7 @@ const LONGEST_RELEASE = 200;
 /** The highest run number that a disk can record. */
 const MAX_RUN = 2 ** 21 - 1;
 
-/** Encodes a mirror release annotation for a ledger entry. */
+/** Encodes an annotation that lets a formerly mirrored Guest start, for storage on the host. */
 export function releaseName(key: string, value: string): string {
   return `${key}=${value}`.slice(0, LONGEST_RELEASE);
 }
@@ -38,14 +38,17 @@ export function releasesOf({ metadata: { annotations = {} } }: Guest): string[] 
   return RELEASE_ANNOTATIONS.flatMap(({ key }) => (key in annotations ? releaseName(key, annotations[key] ?? "") : []));
 }
 
-/** The highest run in the entries, if the Guest's status lacks it. An adopted Guest has its run from the disks. */
+/**
+ * The latest guest run that hosts remember, if an etcd restore erased it from the status. Entries of earlier Guest UIDs
+ * are ignored, because a recreated Guest gets its run number from the disks.
+ */
 export function missingRun({ metadata, status }: Guest, entries: readonly LedgerEntry[]): LedgerEntry["run"] {
   return entries
     .flatMap(({ uid, run }) => (uid === metadata.uid && run && run.number > (status?.run?.number ?? 0) ? run : []))
     .sort((a, b) => b.number - a.number)[0];
 }
 
-/** The id of a mirror in the entries, if the Guest has neither its annotation nor a valid release. */
+/** The ID of a mirror that hosts remember for the guest, if a restored Guest shows neither it nor its end. */
 export function missingMirror(guest: Guest, entries: readonly LedgerEntry[]): string | undefined {
   if (guest.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined) return undefined;
   return entries.find(
@@ -59,7 +62,7 @@ export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): b
 }
 
 /**
- * Parses the ledger annotation. Drops invalid entries, which could never be repaired and would block starts forever.
+ * Parses what a host remembers about Guests from its Lease. Drops invalid entries, which would block starts forever.
  */
 export function parseLedger(annotation = "[]"): LedgerEntry[] {
   try {

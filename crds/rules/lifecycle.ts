@@ -1,7 +1,6 @@
 /**
- * One lifecycle for all guests. An HAResource decides while it exists. Any other guest has an implicit one, made of
- * `spec.runStrategy` and `status.lifecycle` of its Guest, so the CRM and the LRM give and follow the same commands for
- * both.
+ * Gives each guest without an HAResource an implicit one, derived from its `spec.runStrategy` and `status.lifecycle`.
+ * The CRM and the LRM can then start and stop all guests with the same commands.
  */
 import type { Guest, HAResource, RunStrategy } from "../types.ts";
 import { volumeMoves } from "./volume-moves.ts";
@@ -10,7 +9,7 @@ import { volumeMoves } from "./volume-moves.ts";
 export const REQUEST_ANNOTATION = "quorate.dev/request";
 
 export interface RunRequest {
-  /** The annotation's full value, which identifies the request. */
+  /** The full value of the Guest's `REQUEST_ANNOTATION`, such as `Start/abc`, which identifies the request. */
   readonly id: string;
   readonly action: "Start" | "Stop" | "Restart";
   /** The request is deferred while the guest is not running or is about to stop. */
@@ -25,12 +24,12 @@ export function parseRequest({ metadata }: Guest): RunRequest | undefined {
 }
 
 /**
- * The restart that lets a container switch to its new disks. There is one for each spec, so a failing switch causes no
- * restart loop.
+ * The restart that switches a container to disks that were moved to another storage. Its ID has the Guest's generation,
+ * so a failing switch restarts the container only once.
  */
 export function restartForMove(guest: Guest): RunRequest | undefined {
   const waiting = guest.status?.volumeMoves?.filter(({ phase }) => phase === "WaitingForRestart") ?? [];
-  // The status may be from before a cancellation.
+  // Check the spec too, because the status may still list a storage move that the user has cancelled.
   const isDue = waiting.some(({ name, targetStorageName }) =>
     volumeMoves(guest).some((move) => move.name === name && move.targetStorageName === targetStorageName),
   );
@@ -39,7 +38,7 @@ export function restartForMove(guest: Guest): RunRequest | undefined {
     : undefined;
 }
 
-/** The run strategy of a guest without an HAResource. Such a guest is unguarded, and never fails over by timeout. */
+/** The `runStrategy` of a guest without an HAResource. No watchdog protects it, so no timeout makes it fail over. */
 export type WithoutHa = RunStrategy | "Unset";
 
 /** Whether the guest is only started and stopped on request, with neither state enforced. */
@@ -48,11 +47,11 @@ export function isOnDemand(strategy: WithoutHa | undefined): boolean {
 }
 
 export interface AnyResource extends HAResource {
-  /** Set for an implicit HAResource: the Guest from which it is derived, and which stores its status. */
+  /** Set if the guest has no stored HAResource: the Guest from which this one is derived, and which has its status. */
   readonly guest?: Guest;
 }
 
-/** The run strategy of an implicit HAResource. Undefined for a real one. */
+/** The Guest's `runStrategy`, if it has no stored HAResource and this one is only derived. Otherwise undefined. */
 export function withoutHa({ guest }: AnyResource): WithoutHa | undefined {
   return guest && (guest.spec.runStrategy ?? "Unset");
 }
@@ -82,7 +81,7 @@ function resourceFor(guest: Guest): AnyResource {
   return { apiVersion: guest.apiVersion, kind: "HAResource", metadata, spec, ...status, guest };
 }
 
-/** All HAResources, then an implicit one for each other guest that has a node. */
+/** The stored HAResources, then one derived in memory for each bound Guest that has none. */
 export function resourcesOf(objects: {
   readonly guests: readonly Guest[];
   readonly resources: readonly HAResource[];

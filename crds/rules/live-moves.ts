@@ -1,11 +1,11 @@
 /** What the two agents of a live migration report in their Leases. See docs/internals/fencing-protocol.md. */
 
-/** `MoveReports` as JSON. An agent that does not write it takes no part in live migrations. */
+/** Annotation of a node's Lease: the progress of its live migrations, as JSON. Without it, the node supports none. */
 export const MOVES_ANNOTATION = "quorate.dev/moves";
 
-/** The source's phases. `HandedOver` is irreversible, and `Ended` only carries the final statistics. */
+/** A live migration's phases on its source. From `HandedOver` on, it cannot be undone; `Ended` only adds statistics. */
 const OF_SOURCE = ["Preparing", "Disks", "Memory", "Switchover", "HandedOver", "Ended"] as const;
-/** The target's phases. The guest is paused in `Incoming`, and in `Complete` while it awaits the source's decision. */
+/** A live migration's phases on its target. The guest stays paused there until the source allows it to resume. */
 const OF_TARGET = ["Incoming", "Complete", "Resumed"] as const;
 
 export type SourcePhase = (typeof OF_SOURCE)[number];
@@ -26,7 +26,7 @@ export interface MoveReport extends MoveFigures {
   readonly source: string;
   readonly target: string;
   readonly guestUid: string;
-  /** In a target's report: its watchdog is armed, and stays armed while the guest has a process there. */
+  /** Set by the migration's target: its watchdog is armed, and stays armed while the guest has a process there. */
   readonly armed?: boolean;
 }
 
@@ -44,7 +44,7 @@ export function formatMoves(reports: MoveReports): string {
   return JSON.stringify(Object.fromEntries([...reports].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
-/** @returns undefined without a valid report */
+/** Parses the live migrations in a node's Lease. Undefined if the annotation is missing or malformed. */
 export function parseMoves(annotation: string | undefined): MoveReports | undefined {
   if (annotation === undefined) return undefined;
   try {
@@ -64,7 +64,7 @@ function isReport(report: MoveReport): boolean {
   );
 }
 
-/** Formats a command result's message. Results have no reason field, so all releases use this prefix. */
+/** Formats an LRM command's result as `Reason: message`. Readers parse the prefix, as results have no reason field. */
 export function resultMessage({ reason, message }: { readonly reason: string; readonly message: string }): string {
   return `${reason}: ${message}`.slice(0, 1000);
 }

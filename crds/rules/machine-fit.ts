@@ -1,10 +1,10 @@
 /** Whether a node has what a machine or container needs. */
 import type { ClusterNode, Guest, GuestMachine, GuestNetwork, NodeMachines } from "../types.ts";
 
-/** The maximum length of the lists in `status.machines`. A list of this length may be truncated. */
+/** The maximum length of the lists in `ClusterNode.status.machines`. A list of this length may be truncated. */
 const MOST_NAMES = 256;
 
-/** What the node lacks to start the guest, as a phrase that follows the node's name. Undefined if nothing is known. */
+/** What the node lacks to start the guest, such as "has no bridge br0; …". Undefined if no obstacle is known. */
 export function whyNotStartable(
   guest: Guest,
   { metadata, status }: Pick<ClusterNode, "metadata" | "status">,
@@ -56,7 +56,7 @@ function whyNoDomain({ xml, nodeNames }: GuestMachine, node: string, offer?: Nod
   return undefined;
 }
 
-/** A field in use that an agent without `status.machines` would ignore. */
+/** The first field that the guest uses and that older agents, which report no `status.machines`, would ignore. */
 function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMachine): string | undefined {
   const { networks = [], cdDrives = [] } = machine;
   const uses = {
@@ -70,16 +70,13 @@ function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMac
     "machine.networks[].model": networks.some(({ model = "VirtIO" }) => model !== "VirtIO"),
     "machine.networks[].vlan": networks.some(({ vlan }) => vlan !== undefined),
     "volumes[].bus": volumes.some(({ bus = "VirtIO" }) => bus !== "VirtIO"),
-    // An older agent's device layout matches only machines without a recorded UUID.
+    // An older agent would give a machine with a recorded UUID a different device layout.
     "status.hardware": status?.hardware?.uuid !== undefined,
   };
   return Object.entries(uses).find(([, isUsed]) => isUsed)?.[0];
 }
 
-/**
- * What the node's QEMU lacks of a machine type and a CPU model, with the remedy, as the end of a sentence that begins
- * with the node.
- */
+/** Why the node's QEMU cannot run the machine type or CPU model, with the remedy: "has no machine type …". */
 export function lackingHardware(
   { machineTypes = [], cpuModels = [] }: NodeMachines,
   { machineType, cpuModel }: Pick<GuestMachine, "machineType" | "cpuModel">,

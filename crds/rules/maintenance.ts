@@ -7,7 +7,7 @@ export const CORDONED = "Cordoned";
 /** Condition of a ClusterNode, present from `kubectl drain` until `kubectl uncordon`. True: the drain may end. */
 export const DRAINED = "Drained";
 
-/** Annotation of a ClusterNode: `<boot id>/<RFC 3339 time on the host's clock>`. It ends that boot, and no other. */
+/** Annotation of a ClusterNode that requests a reboot: `<boot id>/<RFC 3339 host time>`. Ignored in any other boot. */
 export const REBOOT_ANNOTATION = "quorate.dev/reboot";
 
 export function isCordoned(node: ClusterNode | undefined): boolean {
@@ -67,9 +67,9 @@ export function etcdMajority(members: number): number {
 }
 
 /**
- * Why etcd would have no majority without this host. Undefined also if it needs the host even when all are up: waiting
- * would not help.
- * @param drained as for `whyQuorumNeeds`
+ * Why etcd would lose its majority if this host went down. Undefined if it would not, or if it would even with all
+ * other hosts up, because waiting would not help then.
+ * @param drained hosts that are drained, although their objects may not show it yet
  */
 export function whyEtcdNeeds(
   name: string,

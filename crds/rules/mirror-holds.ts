@@ -10,7 +10,7 @@ export function mustStop(mirror: GuestMirror | undefined, guest: Guest): boolean
   return mirror !== undefined && phase !== undefined && phase !== "Active" && isGuestOf(mirror, guest);
 }
 
-/** Excludes guests for which this site is the standby. No schedule applies to them. */
+/** Excludes guests for which this site is the standby, so that scheduled work such as backups skips them. */
 export function withoutStandbys(guests: readonly Guest[], mirrors: readonly GuestMirror[] = []): readonly Guest[] {
   const byName = new Map(mirrors.map((mirror) => [mirror.metadata.name, mirror]));
   return byName.size === 0 ? guests : guests.filter((guest) => !isStandby(byName.get(guest.metadata.name), guest));
@@ -20,13 +20,19 @@ export function isStandby(mirror: GuestMirror | undefined, guest: Guest | undefi
   return mirror?.status?.role === "Standby" && guest !== undefined && isGuestOf(mirror, guest);
 }
 
-/** The prefix of `status.contactRequest`. It changes when an etcd restore is detected, and again when it is settled. */
+/**
+ * A token that changes when an etcd restore is detected, and again when it is resolved. It prefixes a GuestMirror's
+ * `status.contactRequest`, which voids the peer's earlier confirmations that this site is the primary.
+ */
 export function storeMark(cluster: Cluster | undefined): string {
   const { status = "None", lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};
   return `${status[0]}${(Date.parse(lastTransitionTime) / 1000 || 0).toString(36)}-`;
 }
 
-/** Whether this site's confirmation as the only primary is still valid. `boots` are the boot IDs of running hosts. */
+/**
+ * Whether this site is still known to be the only primary: since that was confirmed, etcd was not restored and (unless
+ * `afterRestart` is Start) some host has stayed up. `boots` are the boot IDs of running hosts.
+ */
 export function isCleared({ status }: GuestMirror, cluster: Cluster | undefined, boots: readonly string[]): boolean {
   const { clearance, contactRequest, settings } = status ?? {};
   if (clearance === undefined || contactRequest?.startsWith(storeMark(cluster)) !== true) return false;
@@ -38,7 +44,7 @@ export interface Hold {
   readonly message: string;
 }
 
-/** Why a guest with the mirror annotation must not start, or undefined if it may. */
+/** Why a mirrored guest must not start at this site, or undefined if it may. */
 export function startHold(
   guest: Guest,
   mirror: GuestMirror | undefined,
@@ -67,7 +73,10 @@ export function missingRecordHold(guest: Guest, mirror: GuestMirror | undefined,
   return isReleased && !(MIRROR_ANNOTATION in annotations) ? undefined : mirrorMissing(guest);
 }
 
-/** The command to confirm that the peer does not run a guest. Its value is unique, since agents ignore reused ones. */
+/**
+ * The kubectl command by which a user confirms that the peer does not run a guest. The annotation that it sets has a
+ * timestamp, because agents ignore reused values.
+ */
 export function withoutPeerCommand({ metadata: { name, namespace } }: Guest): string {
   return `kubectl annotate guest ${name} -n ${namespace} --overwrite ${MIRROR_ANNOTATION}- ${WITHOUT_PEER_ANNOTATION}=$(date +%s)`;
 }

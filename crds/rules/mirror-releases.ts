@@ -2,7 +2,10 @@
 import type { Guest } from "../types.ts";
 import { MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "./mirrors.ts";
 
-/** Annotations that let a formerly mirrored Guest start. `spentKey` lists voided values, for hosts that were off. */
+/**
+ * Annotations that let a formerly mirrored Guest start. Mirroring it again voids them. The annotation `spentKey` lists
+ * the voided values, so that hosts that were off at the time learn of them.
+ */
 export const RELEASE_ANNOTATIONS = [
   { key: MIRROR_ENDED_ANNOTATION, spentKey: "quorate.dev/spent-mirror-ended" },
   { key: WITHOUT_PEER_ANNOTATION, spentKey: "quorate.dev/spent-without-peer" },
@@ -19,7 +22,7 @@ export function spentValues({ metadata }: Guest, spentKey: string): string[] {
   }
 }
 
-/** The annotation patch that voids the Guest's releases from an earlier mirror. Undefined if it has none. */
+/** When a Guest is mirrored again: the patch that voids any annotations that let it start without a mirror. */
 export function spendReleases(guest: Guest): Record<string, string | null> | undefined {
   const changes: Record<string, string | null> = {};
   for (const { key, spentKey } of RELEASE_ANNOTATIONS) {

@@ -17,10 +17,7 @@ import { uidsOf } from "./guest-disks.ts";
 /** The TCP port on which agents accept connections from a peer's agents. */
 export const MIRROR_PORT = 8474;
 
-/**
- * Annotation of a mirrored Guest: `spec.id` of its GuestMirror. While it is there, the guest starts only as that record
- * allows.
- */
+/** Annotation of a mirrored Guest: its GuestMirror's `spec.id`. The guest starts only if that GuestMirror allows it. */
 export const MIRROR_ANNOTATION = "quorate.dev/mirror";
 /**
  * Annotation of a Guest whose mirror ended while this site was its primary: `<spec.id>/<epoch>/<time>`. It preserves
@@ -28,14 +25,14 @@ export const MIRROR_ANNOTATION = "quorate.dev/mirror";
  */
 export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
 /**
- * Annotation of a Promotion that has begun: its uid. With another uid, the object is from a backup. The jobs that it
- * creates have it too.
+ * Annotation of a started Promotion and of the ReplicationJobs that it creates: the Promotion's UID. A Promotion whose
+ * own UID differs was restored from a backup.
  */
 export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
 /**
- * Annotation of a GuestMirror: a person confirms that the peer does not run the guest. The value is
- * `status.contactRequest`, so that it counts once. On a Guest without a GuestMirror, any value confirms the same,
- * unless the Guest had it before its last mirror.
+ * Annotation by which a user confirms that the peer does not run the guest. On a GuestMirror, the value must equal
+ * `status.contactRequest`, so it counts once. On a Guest without one, any value counts unless it was used before the
+ * guest was last mirrored.
  */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 
@@ -60,14 +57,13 @@ export type MirroredJob = Partial<
   Pick<ReplicationJob["spec"], "schedule" | "timeZone" | "intervalSeconds" | "bandwidth" | "retention">
 >;
 
-/** The parsed `status.definition` of a GuestMirror. A peer's definition is untrusted until validated. */
+/** What a standby site needs to create the guest: `GuestMirror.status.definition`, untrusted until validated. */
 export interface MirroredDefinition {
   readonly labels?: Readonly<Record<string, string>>;
   readonly spec: GuestSpec;
   /** The volumes that are sent, with their storages at the primary. */
   readonly volumes: readonly MirroredVolume[];
   readonly hardware?: GuestHardware;
-  /** The guest's cloud-init instance ID. */
   readonly instanceId?: string;
   readonly ha?: HAResourceSpec;
   /** The settings of the guest's active ReplicationJobs. */
@@ -83,11 +79,11 @@ export interface MirroredDefinition {
 export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Statement | undefined {
   const { role, phase, epoch = 0, request, sent, mirrorName, settings, definition, nodes = [] } = mirror.status ?? {};
   const { refusal, handover, catchUp, caughtUp, obstacle, nodeNames: [nodeName] = [] } = mirror.status ?? {};
-  // Both sites identify a copy by the source's timestamp, regardless of clock skew.
+  // Report the copy's time by the sending site's clock, so that both sites agree on it despite clock skew.
   const dataTime = mirror.status?.sourceDataTime ?? mirror.status?.dataTime;
   if (nodes.some((node) => (node.epoch ?? 0) > epoch)) return undefined;
   const running = guest !== undefined && isGuestOf(mirror, guest) && guest.status?.state === "Running";
-  // A standby reports only the final sync of its handover, which is the snapshot that the peer waits for.
+  // A standby reports a sent snapshot only if it was its last as primary, which a planned promotion waits for.
   const isOfThisRole =
     role === "Primary" ? sent?.epoch === epoch : handover !== undefined && sent?.handover === handover;
   return {
@@ -126,7 +122,7 @@ export function isGuestOf({ metadata, spec, status }: GuestMirror, guest: Guest)
   return uidsOf(guest).some((uid) => uid !== undefined && (uid === spec.id || uid === status?.guestUid));
 }
 
-/** The uid that the volumes record at this site. */
+/** The Guest UID with which the mirrored guest's disks are tagged at this site. */
 export function volumeUidOf({ spec, status }: GuestMirror): string {
   return status?.guestUid ?? spec.id;
 }

@@ -8,7 +8,7 @@ import { isInFuture } from "./wrong-clock.ts";
 export interface DataSources {
   readonly cluster: Pick<Cluster, "spec">;
   readonly inventories: readonly Pick<DiskInventory, "metadata" | "status">[];
-  /** The guest's ReplicationJobs. Their status substitutes for a node that has no DiskInventory. */
+  /** The guest's ReplicationJobs. Their status shows the copies on nodes that report no DiskInventory. */
   readonly jobs: readonly ReplicationJob[];
   readonly wallMs: number;
 }
@@ -21,18 +21,13 @@ export interface UsableData {
   readonly rank: number;
   /** The data includes all writes up to this time, in milliseconds since the epoch. `Infinity` for the newest. */
   readonly time: number;
-  /** Identifies this data in a start command. */
+  /** Identifies these disk contents in the CRM's start command, so that the agent can refuse older ones. */
   readonly chosen: ChosenData;
-  /**
-   * The Guest's status names this node's disks as the last used, but is from a backup: another node has a later run.
-   */
+  /** The Guest's status says that it last ran here, but was restored from a backup: another node has newer disks. */
   readonly isOutdated?: true;
 }
 
-/**
- * `NoCopy`: the volume has to be sent there first. `NoStorage`: the Cluster does not give the node the volume's
- * storage.
- */
+/** Why a guest cannot start on a node: the node has no usable copy of `volume`, or its storage is absent or failed. */
 interface NoData {
   readonly is: "NoCopy" | "NoStorage" | "StorageFailed";
   readonly volume: GuestVolume;
@@ -42,25 +37,25 @@ interface NoData {
 
 export type NodeData = UsableData | NoData;
 
-/** The time of a copy that was stamped by a clock that was ahead. It can be used, but it is older than any limit. */
+/** Replaces a copy's timestamp if that is missing or in the future, so that the copy exceeds any age limit. */
 export const UNKNOWN_TIME = 1;
 
 export const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
-/** The rank distance between consecutive run numbers. It exceeds the number of snapshots in any run. */
+/** Copies are ordered by `run number * RUN_RANKS + snapshot number`, so this must exceed any snapshot number. */
 const RUN_RANKS = 2 ** 32;
 
-/** The number of the guest's present or last run. Undefined if an agent that does not count runs started it. */
+/** The guest's current or last run number. Undefined if it was started by an older agent that assigns none. */
 export function currentRun({ status }: Guest): number | undefined {
   return status?.run?.startTime === status?.startTime ? status?.run?.number : undefined;
 }
 
-/** What the guest would start from on each of these nodes. */
+/** For each node: how recent its disks or copies of the guest are, or why the guest cannot start from them. */
 export function dataByNode(guest: Guest, nodes: readonly string[], sources: DataSources): Map<string, NodeData> {
   const runs = sources.inventories.flatMap(({ status }) =>
     disksOf(guest, status?.disks ?? []).map(({ run = 0 }) => run),
   );
   const highest = Math.max(0, ...runs);
-  // If the disks record a later run than the status does, the disks are authoritative.
+  // Disks can carry a higher run number than the Guest's status, as after an etcd restore. The disks are then right.
   const unknownRun = highest > (guest.status?.run?.number ?? 0) ? highest : undefined;
   const required = new Set(requiredVolumes(sources.cluster, guest).map(({ name }) => name));
   const facts = { volumes: volumesOf(guest), fresh: newVolumes(guest), required, unknownRun };
@@ -71,7 +66,7 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
   return found;
 }
 
-/** Whether a start may use these data: they are the chosen ones, or newer. */
+/** Whether a node's disks are at least as new as those that the CRM's start command requires (`chosen`). */
 export function isChosenData(data: NodeData | undefined, chosen: ChosenData): boolean {
   if (data?.is !== "Older") return data?.is === "Newest";
   if (chosen.newest === true) return false;
@@ -79,7 +74,7 @@ export function isChosenData(data: NodeData | undefined, chosen: ChosenData): bo
   return Date.parse(data.chosen.dataTime ?? "") >= Date.parse(chosen.dataTime ?? "");
 }
 
-/** The node-independent inputs of `dataOn`, computed once per guest. */
+/** What is needed to evaluate a guest's disks on any node. It is computed once per guest. */
 interface GuestFacts {
   readonly volumes: readonly GuestVolume[];
   readonly fresh: ReadonlySet<string>;
@@ -93,7 +88,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
   const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
   const older: DiskReport[] = [];
   let isOutdated = false;
-  // An imported guest stays on its node until it has adopted its disks: same-named disks elsewhere are old replicas.
+  // Until an imported guest has taken over its disks, other nodes have only its old hypervisor's stale replicas.
   const isBarred = awaitsImport(guest) && node !== (guest.status?.nodeName ?? node);
   for (const volume of volumes) {
     const { name, storageName } = volume;
@@ -115,13 +110,13 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
   return { ...usable(older[0], unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
 }
 
-/** Whether a run that the status lacks wrote to another disk than this one. */
+/** Whether another node has newer writes than this disk, from a guest run that the Guest's status does not show. */
 function isSuperseded(disk: DiskReport | undefined, unknownRun: number | undefined): boolean {
   if (disk?.run === undefined || unknownRun === undefined) return false;
   return disk.run < unknownRun || disk.role === "Copy";
 }
 
-/** Whether the disks are a synchronous copy. Both the Guest's sync record and the target's report must confirm it. */
+/** Whether the disks are an in-sync synchronous copy, according to both `Guest.status.synchronous` and their node. */
 function areInSync(disks: readonly DiskReport[], guest: Guest): boolean {
   const record = syncInForce(guest);
   return record?.state === "InSync" && disks.every(({ syncId }) => syncId !== undefined && syncId === record.id);
@@ -142,19 +137,19 @@ function usable(
   return { is: "Older", rank: rankOf(chosen), time, chosen };
 }
 
-/** Ranks data by run number, then by snapshot sequence. Higher is newer. */
+/** Orders a guest's copies by run number, then by the snapshot's number within that guest run. Higher is newer. */
 export function rankOf({ run = 0, sequence = 0, final }: ChosenData): number {
   return run * RUN_RANKS + (final === true ? RUN_RANKS - 1 : sequence);
 }
 
-/** Whether a guest can start from the disk. A node's own disk needs a run number, or its age is unknown. */
+/** Whether a guest can start from the disk. One that it once ran on (`Own`) needs a run number to show its age. */
 function isUsable({ role, run }: DiskReport): boolean {
   return role === "Copy" || (role === "Own" && run !== undefined);
 }
 
 function isSameMoment(a: DiskReport, b: DiskReport): boolean {
   if (a.final === true || b.final === true) return a.final === b.final && a.run === b.run;
-  // Promoted clones share a run and sequence, even if they derive from different snapshots.
+  // Disks taken over from a synchronous copy are consistent if their stamps match, even if their snapshots differ.
   if (a.role === "Own" && b.role === "Own" && a.sequence !== undefined && rankOf(a) === rankOf(b)) return true;
   return a.run === b.run && a.snapshotName === b.snapshotName;
 }
@@ -172,7 +167,7 @@ export function disksOf(guest: Guest, disks: readonly DiskReport[]): DiskReport[
   );
 }
 
-/** Derives a node's copies from the jobs' `status.copies`. `lastSyncTime` would cover only their current targets. */
+/** The guest's copies on a node that reports no DiskInventory, from the `status.copies` of its ReplicationJobs. */
 function copiesOfJobs(node: string, guest: Guest, jobs: readonly ReplicationJob[]): DiskReport[] {
   const newestFirst = jobs
     .flatMap(({ status }) => status?.copies ?? [])

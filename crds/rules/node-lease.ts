@@ -24,24 +24,22 @@ export const CRM_HOLDER = "quorate-crm";
 /** The membership of the node's corosync: a NodeMembership as JSON, updated with every renewal. */
 export const MEMBERSHIP_ANNOTATION = "quorate.dev/membership";
 
-/** The mode of the node's LRM. */
+/** Annotation of a node's Lease: the operating mode of its LRM, such as Active or Maintenance. */
 export const MODE_ANNOTATION = "quorate.dev/mode";
 
-/**
- * The guests of this cluster that have a process on the node: `RunningGuests` as JSON, refreshed with every renewal.
- */
+/** Annotation of a node's Lease: the cluster's guests that have a process on the node, as JSON, at each renewal. */
 export const GUESTS_ANNOTATION = "quorate.dev/guests";
 
-/** `<boot ID>:<uptime in milliseconds>` at the renewal. A decrease within one boot reveals an etcd restore. */
+/** Annotation of a node's Lease: `<boot ID>:<uptime in ms>`. A decrease within one boot reveals an etcd restore. */
 export const BEAT_ANNOTATION = "quorate.dev/beat";
 
 /**
- * `<beat> <guest> <guest> …`: the host stopped all guests for a shutdown, and the listed ones cannot start there. Valid
- * only while <beat> equals `BEAT_ANNOTATION`, so any later renewal that does not repeat it withdraws it.
+ * Annotation of a node's Lease, `<beat> <guest> …`: the host stopped all guests for a shutdown, and promises not to
+ * start the listed ones. <beat> must equal `BEAT_ANNOTATION`, which changes at each renewal, or the promise is void.
  */
 export const VACATED_ANNOTATION = "quorate.dev/vacated";
 
-/** The guests that cannot start on a host that stopped all guests for a shutdown. Undefined for any other host. */
+/** From a node's Lease: the guests that its host stopped for a shutdown and promises not to start, or undefined. */
 export function parseVacated(annotations: Readonly<Record<string, string>> = {}): string[] | undefined {
   const [beat, ...guests] = annotations[VACATED_ANNOTATION]?.split(" ") ?? [];
   return beat !== undefined && beat === annotations[BEAT_ANNOTATION] ? guests : undefined;
@@ -53,7 +51,7 @@ export const STORE_WENT_BACK_ANNOTATION = "quorate.dev/store-went-back";
 /** Name of the guest -> RFC 3339 time at which its process was started ("" when that is not known). */
 export type RunningGuests = ReadonlyMap<string, string>;
 
-/** @returns undefined without a valid list. Then it is not known what runs on the node. */
+/** Parses the running guests in a node's Lease. Undefined, meaning unknown, if the annotation is missing or invalid. */
 export function parseRunningGuests(annotation: string | undefined): RunningGuests | undefined {
   if (annotation === undefined) return undefined;
   const value = parseObject(annotation);
@@ -63,7 +61,7 @@ export function parseRunningGuests(annotation: string | undefined): RunningGuest
   return new Map(entries);
 }
 
-/** The annotation's text, the same for the same guests in any order. */
+/** Serializes a node's running guests for its Lease, sorted so that equal lists give equal text. */
 export function formatRunningGuests(guests: RunningGuests): string {
   const sorted = [...guests].sort(([a], [b]) => (a < b ? -1 : 1));
   return `{${sorted.map(([name, since]) => `${JSON.stringify(name)}:${JSON.stringify(since)}`).join()}}`;
@@ -85,28 +83,23 @@ export function formatBeat({ bootId, milliseconds }: LeaseBeat): string {
 }
 
 /**
- * A fence proof ends with two more reports from each agent. To speed that up, agents renew every `CLOSING_RENEWAL_MS`
- * for `CLOSING_MS`, once the fence delay has passed since the last membership change.
+ * Once a lost host's watchdog must have fired, the CRM needs two more Lease renewals from each remaining agent to fence
+ * it. To speed that up, agents then renew every `CLOSING_RENEWAL_MS` for this long.
  */
 export const CLOSING_MS = 2_000;
 export const CLOSING_RENEWAL_MS = 100;
 
-/** The membership report of a node's agent. */
+/** A node's corosync membership, as its agent publishes it in the node's Lease. */
 export interface NodeMembership {
-  /** Changes with every membership. */
+  /** Corosync's ring ID, which changes with every membership change. */
   readonly ringId: string;
   readonly quorate: boolean;
-  /** Node ids. */
+  /** Corosync node IDs. */
   readonly members: readonly number[];
   readonly nodeId: number;
-  /**
-   * Names of the members as corosync's own node list has them, in the order of `members`; absent from an earlier
-   * version's agent.
-   */
+  /** The members' names in corosync's node list, in the order of `members`. Older agents omit it. */
   readonly names?: readonly string[];
-  /**
-   * How old corosync's answer was when the report was made, in milliseconds; absent from an earlier version's agent.
-   */
+  /** The time between querying corosync and writing this membership to the Lease. Older agents omit it. */
   readonly ageMilliseconds?: number;
   /** Votes that a quorum device gives to this membership; absent without one. */
   readonly qdeviceVotes?: number;
@@ -117,20 +110,19 @@ export interface NodeMembership {
   readonly contactMilliseconds?: number;
   /** Node -> milliseconds without a ping on any link, when corosync was queried. Short silences are omitted. */
   readonly silences?: Readonly<Record<string, number>>;
-  /** Members whose keeper announces that no agent has been active since the host booted. */
+  /** Corosync members on which no agent has been active since boot, according to their keepers. */
   readonly vacant?: readonly string[];
 }
 
-/** `"ageMilliseconds":n` of a report. */
 const AGE = /,"ageMilliseconds":(\d+)/;
 const SILENCES = /,"silences":\{[^{}]*\}/;
 
-/** Removes the age and silences, which change with every renewal, so that membership reports can be compared. */
+/** Removes the timings, which change with every Lease renewal, from a `NodeMembership` as JSON, for comparisons. */
 export function reportWithoutAge(report: string): string {
   return report.replace(AGE, "").replace(SILENCES, "");
 }
 
-/** How long each silent peer has been silent, in milliseconds, by the text of a report. */
+/** From a `NodeMembership` as JSON: the milliseconds since each unresponsive host's last corosync ping. */
 export function silencesIn(report: string): number[] {
   return SILENCES.test(report) ? Object.values(parseNodeMembership(report)?.silences ?? {}) : [];
 }
@@ -183,10 +175,7 @@ function isNames(names: unknown): names is readonly string[] {
   return Array.isArray(names) && names.every((name) => typeof name === "string");
 }
 
-/**
- * The limit of one annotation in UTF-16 units; some thousand guests fit. A single node's report must not keep the CRM
- * from reading the others.
- */
+/** Longer Lease annotations are ignored, so that one node cannot stall the CRM. Thousands of guests fit. */
 const LONGEST_ANNOTATION = 131_072;
 
 function parseObject(text: string): Record<string, unknown> | undefined {

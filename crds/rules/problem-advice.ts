@@ -57,7 +57,7 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Check its power and its cluster network. Its guests under HA are recovered once it is fenced.",
     NODES,
   ],
-  // This notification replaces "ClusterNode Member", so it must be as severe.
+  // A fenced host's notification replaces the Critical "Host is not a member", so it must be Critical too.
   "ClusterNode Fenced": [
     "Critical",
     0,

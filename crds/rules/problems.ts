@@ -17,7 +17,7 @@ import { IN_SYNC, SYNC_REASONS } from "./sync.ts";
 export interface Problem {
   /** A stable identifier for as long as the problem lasts. */
   readonly key: string;
-  /** Its entry in the table of advice, such as `ClusterNode Member`. */
+  /** The key in `ADVICE`: a kind, optionally with a condition type or reason, such as `ClusterNode Member`. */
   readonly type: string;
   readonly severity: Severity;
   readonly delaySeconds: number;
@@ -54,10 +54,10 @@ const BAD_WHEN_TRUE = new Set([
 ]);
 /** Condition types for which neither value indicates a problem. */
 const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
-/** With these reasons, RestartRequired is about a change that has failed, not one that waits. */
+/** Reasons of a Guest's condition RestartRequired that mean that applying a change to the running guest failed. */
 const FAILED_CHANGES = new Set(["DeviceNotChanged", "DeviceNotReleased", "LimitNotApplied", "VolumeNotGrown"]);
 const SAFEGUARDS = new Set(["BackupStore", "BackupPolicy", "SnapshotPolicy", "FailoverTest"]);
-/** Reasons that have advice of their own, whichever condition has them. */
+/** `<kind> <condition reason>` -> problem type, for problems identified by a reason instead of a condition type. */
 const BY_REASON: Readonly<Record<string, string>> = {
   "ClusterNode StorageTrialFailed": "StorageTrialFailed",
   "HAResource Fence": "Recovery",
@@ -69,7 +69,7 @@ const BY_REASON: Readonly<Record<string, string>> = {
   "GuestMirror Stale": "Stale",
 };
 const DAY_MS = 86_400_000;
-/** A new leader still reports a fence or failover that ended within this time. */
+/** A finished fence or failover stays listed for this long, so that a newly elected controller still reports it. */
 const RECENT_MS = 3_600_000;
 /** The thresholds for stale caches and hung reconciles. They match the chart's alert rules. */
 const [STALE_MS, HANGS_MS] = [900_000, 600_000];
@@ -139,7 +139,7 @@ export interface ProcessAges {
   readonly queues: ReadonlyMap<string, number>;
 }
 
-/** The problems of the leading controllers, which no object shows. */
+/** Reports stale watch caches and hung reconciles in the controllers' own process, which no condition shows. */
 export function findStalls(cluster: string, { caches, queues }: ProcessAges): Problem[] {
   const stall = (type: string, ages: ReadonlyMap<string, number>, limitMs: number, what: string) => {
     const names = [...ages].flatMap(([name, ageMs]) => (ageMs > limitMs ? name : []));
@@ -163,17 +163,14 @@ export function isBad({ type, status }: Pick<Condition, "type" | "status">): boo
   return BAD_WHEN_TRUE.has(type) ? status !== "False" : status !== "True";
 }
 
-/**
- * Conditions that are no problem. A guest may be stopped on purpose, as its HAResource shows. A job to the guest's own
- * node has nothing to do.
- */
+/** Whether an unhealthy-looking condition is expected, such as Ready=False on a Guest that was stopped on purpose. */
 function isNormal(kind: string, { type, status, reason }: Condition): boolean {
-  // A backup, snapshot or drill that is suspended or has not run yet is not a failure.
+  // A backup store, policy or FailoverTest that is suspended or has not run yet has not failed.
   if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
   if (kind === "RecoveryPoint") return type !== "Expiring";
-  // The jobs of a policy show its other problems.
+  // Report only stale copies on the policy. Its ReplicationJobs report all other problems themselves.
   if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
-  // The conditions TopologySound and Fresh already report the other reasons.
+  // Report only a lack of memory. The conditions TopologySound and Fresh already report the other causes.
   if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
   if (type === IN_SYNC) return reason === SYNC_REASONS.secondary || reason === "Inactive";
   if (type === "VolumesMoved") return reason === "Moving";
@@ -214,7 +211,7 @@ function typeOf(kind: string, { type, reason }: Finding): string {
 function badConditions(object: Subject, nowMs: number): Finding[] {
   const { kind, status } = object;
   const bad: Finding[] = (status?.conditions ?? []).filter((one) => isBad(one) && !isNormal(kind, one));
-  // Ready of a GuestMirror has causes of its own, which matter more than the age of its copy.
+  // The condition to hide if another is bad too. On a GuestMirror, Ready gives the cause and Fresh only the symptom.
   const summary = kind === "GuestMirror" ? "Fresh" : "Ready";
   const causes = bad.filter((one) => one.type !== summary || typeOf(kind, one) === "HAResource Recovery");
   const shown = causes.some((one) => ADVICE[typeOf(kind, one)]?.[0] !== "Info") ? causes : bad;

@@ -21,7 +21,7 @@ export interface Selectable {
 }
 
 interface Guests {
-  /** The names of the HAResources. Explicitly listed ones may not exist. */
+  /** The guests that an HARule lists or selects. Listed ones may not exist. */
   readonly guestNames: string[];
 }
 

@@ -1,9 +1,9 @@
 import type { KubeObject } from "../../lib/kube/index.ts";
 
-/** A routine wait on the way to a start is reported only after this time. Most end sooner, and then cost no write. */
+/** Normal waits before a guest starts, such as for placement, show in a status only after this long, to save writes. */
 export const ROUTINE_WAIT_MS = 10_000;
 
-/** Whether the object is younger than `ROUTINE_WAIT_MS`. False under large clock skew, so waits are still reported. */
+/** Whether the object was created within `ROUTINE_WAIT_MS` of now. A timestamp far in the future gives false. */
 export function isJustCreated({ metadata }: Pick<KubeObject, "metadata">, wallMs: number): boolean {
   return Math.abs(wallMs - Date.parse(metadata.creationTimestamp ?? "")) < ROUTINE_WAIT_MS;
 }

@@ -2,7 +2,7 @@
 import { named } from "../../lib/named.ts";
 import { DRILL_LABEL } from "./snapshots.ts";
 
-/** As `LabelSelector` of Kubernetes, and as the fields `…Selector` of this API. */
+/** A Kubernetes `LabelSelector`. */
 export interface Selector {
   readonly matchLabels?: Readonly<Record<string, string>>;
   readonly matchExpressions?: readonly Requirement[];
@@ -14,11 +14,7 @@ interface Requirement {
   readonly values?: readonly string[];
 }
 
-/**
- * Whether the object has the labels that the selector asks for: all of `matchLabels` and all of `matchExpressions`. An
- * empty selector selects every object. `NotIn` also selects objects without the label, as in Kubernetes. Nothing
- * selects the clone of a drill.
- */
+/** Whether the object's labels match the selector, as in Kubernetes. A FailoverTest's temporary Guest never matches. */
 export function isSelected(
   { matchLabels = {}, matchExpressions = [] }: Selector,
   { metadata: { labels = {} } }: { readonly metadata: { readonly labels?: Readonly<Record<string, string>> } },

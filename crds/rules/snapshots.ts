@@ -1,28 +1,28 @@
-/** What agents, controllers and the plugin share about snapshots, clones and drills. Pure. */
+/** What agents, controllers and the plugin share about snapshots, clones and FailoverTests. Pure. */
 
 import type { GuestHardware, GuestMachine, GuestSnapshot, GuestSource, GuestSpec } from "../types.ts";
 import { cloneOfContainer } from "./containers.ts";
 import { withoutSources } from "./guest-disks.ts";
 
 /**
- * Annotation of a GuestSnapshot that an agent recreated: the name of the snapshot on the storages. No new snapshot is
- * taken for such an object.
+ * Annotation of a GuestSnapshot that an agent created for a snapshot that it found on disk without an object: the name
+ * on disk. No new snapshot is taken for such a GuestSnapshot.
  */
 export const FOUND_ANNOTATION = "quorate.dev/found";
 
 /**
- * Condition of a deleted GuestSnapshot: it was deleted without its namespace, Cluster or Guest. Without it, no agent
- * destroys the snapshot.
+ * Condition of a deleted GuestSnapshot that lets agents destroy its data. It is not set if the namespace, Cluster or
+ * Guest was deleted too.
  */
 export const DATA_UNWANTED = "DataUnwanted";
 /** Condition of a deleted GuestSnapshot: whether the agent has destroyed its data. */
 export const DATA_REMOVED = "DataRemoved";
 
-/** Label of the clone of a drill: the name of its FailoverTest. The clone's disks are destroyed with its object. */
+/** Label of a FailoverTest's temporary Guest: the test's name. Deleting such a Guest destroys its disks. */
 export const DRILL_LABEL = "quorate.dev/failover-test";
-/** Annotation of a drill's clone: the text for which the agent watches the serial console. */
+/** Annotation of a FailoverTest's temporary Guest: the text for which the agent watches the serial console. */
 export const CONSOLE_TEXT_ANNOTATION = "quorate.dev/console-text";
-/** Condition of a drill's clone: the expected text has appeared on the serial console. */
+/** Condition of a FailoverTest's temporary Guest: the expected text has appeared on the serial console. */
 export const CONSOLE_PRINTED = "ConsolePrinted";
 
 /** The guest's spec when the snapshot was taken. */
@@ -64,7 +64,9 @@ export function withoutReferences({ image: _image, cloudInit, ...machine }: Gues
   return { ...machine, cloudInit: plain };
 }
 
-/** The hardware for a copy of a machine. Keeps the device layout for Windows and UEFI, but not the generation ID. */
+/**
+ * `status.hardware` for a machine's clone. Keeps the device layout for Windows and UEFI; drops the VM generation ID.
+ */
 export function hardwareOfCopy(
   { generationId: _, ...hardware }: GuestHardware,
   uuid: string | undefined,

@@ -5,22 +5,22 @@ import { byAge } from "./the-cluster.ts";
 
 export const IN_SYNC = "InSync";
 
-/** Annotation of a ClusterNode: the sync session whose clones may be discarded if promoting them has failed. */
+/** Annotation of a ClusterNode: the ID of a synchronous copy to discard, if a failover cannot turn it into disks. */
 export const DISCARD_SYNC_COPY_ANNOTATION = "quorate.dev/discard-sync-copy";
 
 /** Reasons of the condition InSync that other components act on. */
 export const SYNC_REASONS = {
-  /** The target does not confirm the session on record, so the source begins another. */
+  /** The target node does not confirm its synchronous copy, so the source node sets up a new one. */
   unconfirmed: "TargetUnconfirmed",
-  /** The guest has ended, and an ordinary run has sent everything. No session is needed. */
+  /** The guest has stopped, and an asynchronous replication run has sent all its writes. */
   complete: "CopyComplete",
-  /** Another job is the guest's synchronous one. */
+  /** A guest can have only one synchronous ReplicationJob, and an older job has that role. */
   secondary: "OtherJobSynchronous",
 } as const;
 
 /**
- * The guest's synchronous replication record, if it is still valid. Any start, live migration or takeover invalidates
- * it, even by an older agent that ignores the record.
+ * `Guest.status.synchronous`, unless it is OutOfSync or predates the guest's last start, live migration or change of
+ * node. Run numbers reveal that, even if an older agent did not update the field.
  */
 export function syncInForce(guest: Guest | undefined): SyncRecord | undefined {
   const { synchronous: record, run, reservedRun = 0, startTime, lastNodeName } = guest?.status ?? {};

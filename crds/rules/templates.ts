@@ -4,7 +4,7 @@ import type { Guest } from "../types.ts";
 /** The fields of a Guest's spec that come from its template. */
 export const TEMPLATE_FIELDS = ["resources", "volumes", "machine", "container", "readinessProbe"] as const;
 
-/** The bound of `FoundGuest.template`. */
+/** The schema's length limit on a serialized GuestTemplate that a host reports (`FoundGuest.template`). */
 const MAX_RECORD_LENGTH = 131_072;
 
 /** Whether the Guest's template has yet to be copied into its spec. It is not placed until then. */

@@ -4,7 +4,6 @@ import type { Cluster } from "../types.ts";
 /** In the data of the ConfigMap `quorate-corosync`: the uid of the Cluster object whose configuration it is. */
 export const CLUSTER_UID = "clusterUid";
 
-/** The name of the corosync cluster. */
 export function corosyncName({ metadata, spec }: Pick<Cluster, "metadata" | "spec">): string {
   return spec.clusterName ?? metadata.name;
 }
@@ -20,17 +19,16 @@ export function byAge(a: Aged, b: Aged): number {
 }
 
 /**
- * Whether the object is the one that the hosts' configuration was published for.
- * @param publishedFor the Cluster's uid in the published configuration. Undefined if nothing is published, or if an
- * earlier version published it.
+ * Whether the hosts' corosync configuration belongs to this Cluster object, and not to another or an earlier one.
+ * @param publishedFor the Cluster UID in the ConfigMap `quorate-corosync`. If there is none, any Cluster matches.
  */
 export function continuesCluster({ metadata }: Cluster, publishedFor: string | undefined): boolean {
   return publishedFor === undefined || metadata.uid === publishedFor;
 }
 
 /**
- * The Cluster object that the hosts follow: the one for which their configuration was published, or the oldest one
- * before the first publication. Undefined when that object is gone: another one never takes its place by itself.
+ * The namespace's effective Cluster: the one whose UID is in the corosync ConfigMap (`publishedFor`), or the oldest if
+ * there is no UID yet. Undefined if that Cluster was deleted, because no other replaces it automatically.
  */
 export function theCluster(clusters: readonly Cluster[], publishedFor: string | undefined): Cluster | undefined {
   return [...clusters].sort(byAge).find((each) => continuesCluster(each, publishedFor));

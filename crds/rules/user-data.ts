@@ -15,7 +15,7 @@ interface Fields {
   readonly password?: unknown;
 }
 
-/** A warning for each field that has no effect. cloud-init gets the fields as vendor data, and lets user data win. */
+/** A warning for each `cloudInit` field that the user data overrides, as cloud-init gets the fields as vendor data. */
 export function overriddenFields(userData: string, { user, sshKeys = [], password }: Fields): string[] {
   let config: Readonly<Record<string, unknown>>;
   try {

@@ -27,7 +27,7 @@ export function volumeMoves(guest: Guest): VolumeMove[] {
   return moves((name, present) => inSpec(name) ?? ofState(present));
 }
 
-/** Whether a move was ever begun, even one that was reverted. */
+/** Whether any volume of the guest ever began to move to another storage, even if that was reverted. */
 export function hadMoves({ status }: Guest): boolean {
   return status?.volumeMoves !== undefined || status?.volumes?.some(({ moveCount }) => moveCount) === true;
 }

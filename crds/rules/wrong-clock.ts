@@ -1,6 +1,6 @@
 /** Times that a host wrote under a wrong clock. Pure. */
 
-/** The tolerated clock skew. It can delay a run, or understate a copy's age, by at most this much. */
+/** The tolerated clock skew. It can delay a replication run, or understate a copy's age, by at most this much. */
 const TOLERATED_MS = 600_000;
 
 /** Whether the clock that gave this time was ahead. */

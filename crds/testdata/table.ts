@@ -1,6 +1,4 @@
-/**
- * The tables of manifests beside this file, for the tests of crds/.
- */
+/** Loads the test cases for CRD validation from the YAML files in this folder. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { load } from "js-yaml";
@@ -10,7 +8,7 @@ export interface Manifest {
   kind: string;
   metadata: { name: string };
   spec?: unknown;
-  /** The status to set on a row's `before` object. */
+  /** For a test of an update: the status to give the existing object first. */
   status?: unknown;
 }
 
