@@ -66,7 +66,7 @@ export async function main(args: string[]): Promise<void> {
     stop.abort();
   };
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => void end());
-  // The lock is taken before the health port is opened, because the other agent uses the same port.
+  // Wait for any other agent on this host to exit before opening the health port, which both would use.
   await using lock = await theOnlyAgent(host, settings.mode, log, stop.signal);
   if (lock !== undefined) await agents.run(stop.signal);
 }
@@ -116,7 +116,7 @@ class AgentProcess {
   readonly #log: Logger;
   #agent: NodeAgent | undefined;
   #resuming: Promise<void> | undefined;
-  /** The agent that `#settleMoves` created before the API server was reachable. */
+  /** An agent that was created before the API server was reachable, to finish interrupted live migrations. */
   #early: { readonly namespace: string; readonly agent: NodeAgent; readonly unused: AbortController } | undefined;
 
   constructor(settings: Settings, host: Host, log: Logger) {
@@ -235,7 +235,7 @@ class AgentProcess {
       else void assignment.tell(namespace);
     }, STILL_ASSIGNED_EVERY_MS);
     try {
-      // Wait for a resume in progress, which could otherwise resume a guest that the new agent has just paused.
+      // Let the startup loop finish resuming guests, or it could undo a pause that the new agent makes for a snapshot.
       await this.#resuming?.catch(() => {});
       await agent.run(AbortSignal.any([stop, ended.signal]));
     } finally {

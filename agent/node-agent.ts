@@ -19,7 +19,7 @@ const SYNC_MS = 250;
 const STATUS_MS = 2_000;
 const LOAD_MS = 10_000;
 const TRANSFER_MS = 5_000;
-/** How often a host without guests is scanned for them. Shorter than the time after which a scan is stale. */
+/** How often a host with no guests polls for guest processes. Below `FRESH_MS`, after which a poll is stale. */
 const EMPTY_MS = 3_000;
 
 /**
@@ -134,7 +134,7 @@ export class NodeAgent {
     await caches.stop();
   }
 
-  /** @param withdrawn aborted when a shutdown of the host is cancelled */
+  /** Starts all periodic tasks but the LRM. They abort `withdrawn` if a shutdown of the host is cancelled. */
   #startLoops(bootId: string, withdrawn: AbortController, signal: AbortSignal): Promise<void>[] {
     const { caches, clock, log } = this.#context;
     const { corosync, keeper, ledger, qdevice, shutdown } = this.#parts.host;
@@ -156,7 +156,7 @@ export class NodeAgent {
       }),
       every(TICK_MS, "shutdown-unit", async () => {
         await shutdown.keepUnit(keeper.program);
-        // Before the LRM begins, it is not known which guests run here.
+        // Handle reboot requests only once the LRM exists. Before that, it is not known which guests run here.
         if (this.#lrm !== undefined && !shutdown.requested) await reboots.reconcile();
       }),
       every(TICK_MS, "membership", async () => shutdown.requested || membership.follow()),

@@ -6,7 +6,7 @@ import { QuorateError } from "../../lib/errors.ts";
  * @param stat the content of /proc/1/stat
  */
 export function bootIdOf(bootId: string, stat: string): string {
-  // The second field is a name in parentheses that may itself hold spaces and parentheses.
+  // Read field 22 of /proc/1/stat, the start time. Count from the last ")": the program name may contain anything.
   const started = stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19];
   const id = bootId.trim();
   if (!/^[0-9a-f-]{36}$/.test(id) || started === undefined || !/^\d+$/.test(started)) {

@@ -1,7 +1,4 @@
-/**
- * Reads subvolumes of btrfs without starting a process. The calls run in the thread pool, because they may wait for the
- * disk.
- */
+/** Reads btrfs subvolumes by ioctl, without starting a process. The calls may block, so they use the thread pool. */
 import { constants, lstat, open, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import koffi from "koffi";

@@ -54,7 +54,7 @@ function readLink(path: string): string | undefined {
   }
 }
 
-/** Returns the write options with the backup's host path translated by `path`. */
+/** Translates `options.backup`, where a replaced file's old content is kept, from a host path to a local one. */
 export function backupAt(options: WriteOptions, path: (hostPath: string) => string): WriteOptions {
   return options.backup === undefined ? options : { ...options, backup: path(options.backup) };
 }
@@ -119,7 +119,7 @@ async function keepBackup(path: string, backup: string): Promise<void> {
 /** Small kernel files that are polled for each guest. Read synchronously: an async read wakes a thread six times. */
 const NEVER_BLOCKS = /^(\/proc\/\d+\/root)?\/(proc\/\d+\/status|sys\/fs\/cgroup\/.*\/cgroup\.procs)$/;
 
-/** See Host.readFile. */
+/** Reads a file. Undefined if it does not exist. @throws QuorateError FileTooLarge, FileNotReadable */
 export async function readWholeFile(path: string, maxBytes: number): Promise<Buffer | undefined> {
   try {
     // Most files that are polled do not exist. A failed asynchronous open would wake two threads each time.
@@ -142,7 +142,7 @@ export async function readWholeFile(path: string, maxBytes: number): Promise<Buf
   }
 }
 
-/** See Host.removeFile. */
+/** Removes a file durably. A missing file is not an error. */
 export async function removeFile(path: string): Promise<void> {
   await rm(path, { force: true });
   await syncFolder(dirname(path)).catch((error: unknown) => {

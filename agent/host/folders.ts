@@ -8,10 +8,7 @@ const POLLED = /^\/(run\/libvirt|run\/quorate|var\/lib\/quorate)\/[^/]+$/;
 
 /** Implements `Folders` on a real file system. @param path translates host paths, like `Host.path` */
 export function createFolders(path: (hostPath: string) => string): Folders {
-  /**
-   * The path of the entry itself. `path` would follow a link, and then its target would be removed or renamed instead
-   * of the link.
-   */
+  /** Translates a host path without following a final symlink, so that a removal or rename acts on the link. */
   const entry = (hostPath: string) => join(path(dirname(hostPath)), basename(hostPath));
   return {
     list: async (folder) => {

@@ -10,7 +10,7 @@ const EXCLUSIVE = 2;
 const NOT_BLOCKING = 4;
 const flock = koffi.load("libc.so.6").func("int flock(int fd, int operation)");
 
-/** A lock of the host. It lasts until it is released or its process has ended in any way. */
+/** A lock that excludes other processes on the host. It lasts until it is disposed of or its process ends. */
 export type HostLock = AsyncDisposable;
 
 /**

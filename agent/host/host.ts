@@ -23,10 +23,7 @@ export interface Host {
    * process.
    */
   spawn(command: string, args: readonly string[], options: SpawnOptions): ChildProcess;
-  /**
-   * The path by which this process reaches a file or unix socket of the host. Symbolic links are followed inside the
-   * host.
-   */
+  /** The path by which this process reaches a file or socket of the host. Symlinks resolve in the host's root. */
   path(hostPath: string): string;
   /**
    * Replaces a file of the host so that after a crash it holds the old or the new content, never a mixture or nothing.
@@ -37,10 +34,7 @@ export interface Host {
   readFile(hostPath: string, options?: { maxBytes?: number }): Promise<Buffer | undefined>;
   /** Removes a file; one that is not there is no error. */
   removeFile(hostPath: string): Promise<void>;
-  /**
-   * The host's systemd, over its socket, without starting a program. Absent where systemd is simulated. `systemctl`
-   * answers what this cannot.
-   */
+  /** A D-Bus client for the host's systemd, cheaper than `systemctl`. Absent on a simulated host. */
   readonly systemd?: SystemdBus | undefined;
   readonly folders: Folders;
   /** Overrides the addresses and capacity of the machine that this process runs on, for simulated hosts. */
@@ -66,9 +60,7 @@ export interface Folders {
   list(folder: string): Promise<string[]>;
   /** Makes the folder and its parents with these permission bits. A folder that exists stays as it is. */
   make(folder: string, mode: number): Promise<void>;
-  /**
-   * Removes a file, a folder with its content, or a link, never the link's target. It is no error if nothing is there.
-   */
+  /** Removes a file, a folder with its content, or a link, never its target. A missing path is not an error. */
   remove(path: string): Promise<void>;
   /** Copies a folder to the host. @param own the source, as a path in this process's own file system */
   copyIn(own: string, folder: string): Promise<void>;

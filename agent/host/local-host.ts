@@ -8,7 +8,7 @@ import { SYSTEMD_SOCKET, SystemdBus } from "./systemd-bus.ts";
 
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
-/** The host on which this process runs itself. */
+/** Access to the host for a process that runs directly on it, not in a pod. */
 export function localHost(): Host {
   return createHost([], "");
 }

@@ -11,7 +11,7 @@ export interface DiskReader extends AsyncDisposable {
   copy(piece: Piece, mtimeSeconds: number, evenZeros: boolean): Promise<boolean>;
 }
 
-/** The functions of `pieces.ts`, for a host whose disks are simulated. */
+/** Splits disks into files for a backup, and reassembles them. A simulated host supplies its own implementation. */
 export interface Pieces {
   writePlaceholders(folder: string, files: readonly Placeholder[]): Promise<void>;
   openReader(disk: string, folder: string): Promise<DiskReader>;

@@ -8,7 +8,8 @@ import type { Host } from "./host.ts";
 import type { DiskReader, Piece, Placeholder } from "./piece-types.ts";
 
 /**
- * Worker script that creates placeholder files. Synchronous calls are four times cheaper, and block only the worker.
+ * A worker script that creates the sparse files that stand in for parts of a disk in a backup. Its synchronous calls
+ * are four times cheaper than asynchronous ones, and block only the worker.
  */
 const PLACEHOLDERS = `
 const fs = process.getBuiltinModule("node:fs");
@@ -48,7 +49,7 @@ export class PieceReader implements DiskReader {
     return new PieceReader(await open(host.path(disk)).catch(failed(disk)), host.path(folder), pieceBytes);
   }
 
-  /** Copies a piece of the disk to its file. Skips an all-zero piece unless `evenZeros`. @returns whether it wrote */
+  /** Copies a range of the disk to a file for a backup. Returns false if it skips all-zero data (see `evenZeros`). */
   async copy({ name, offset, bytes }: Piece, mtimeSeconds: number, evenZeros: boolean): Promise<boolean> {
     for (let at = 0; at < bytes; ) {
       const { bytesRead } = await this.#disk.read(this.#buffer, at, bytes - at, offset + at).catch(failed(name));
@@ -75,8 +76,8 @@ export class PieceReader implements DiskReader {
 }
 
 /**
- * Writes restored pieces into a zero-filled disk, and deletes their files.
- * @throws QuorateError StoreDamaged if a piece is missing or has the wrong length
+ * Reassembles a disk, which must be all zeros, from the files restored from a backup, and deletes those files.
+ * @throws QuorateError StoreDamaged if a file is missing or has the wrong length
  */
 export async function pourPieces(
   host: Host,

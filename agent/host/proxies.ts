@@ -6,7 +6,7 @@ const PROXY = /^\s*(?:export\s+)?((?:https?|all|no)_proxy)=["']?([^"'\r\n]*)/gim
 export async function proxyVariables(host: Host): Promise<Record<string, string>> {
   const systemd = await host.run("systemctl", ["show-environment"], { timeoutMs: 30_000 }).catch(() => {});
   const text = `${systemd?.stdout ?? ""}\n${(await host.readFile("/etc/environment")) ?? ""}`;
-  // curl ignores HTTP_PROXY in capitals.
+  // Lower-case the variable names, because curl ignores HTTP_PROXY in capitals.
   return Object.fromEntries(
     [...text.matchAll(PROXY)].map(([, name = "", value = ""]) => [name.toLowerCase(), value.trim()]),
   );

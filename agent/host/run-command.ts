@@ -11,7 +11,7 @@ const KILL_GRACE_MS = 1000;
 const LAST_TURNS = 5;
 const TAIL_CHARACTERS = 4096;
 
-/** See Host.run. */
+/** Runs a command to its end, without a shell. A timeout or abort kills its process group. @throws CommandError */
 export async function runCommand(
   prefix: Prefix,
   command: string,
@@ -35,7 +35,7 @@ export async function runCommand(
   } catch (error) {
     throw new CommandError("CommandFailed", `${title}: not started: ${error}`, silent);
   }
-  // A command need not read its input.
+  // Ignore EPIPE: a command may exit without reading its input.
   child.stdin?.on("error", () => {}).end(options.input);
   const output = { ...silent };
   const end = endAfter(child.pid, options);
@@ -113,7 +113,7 @@ function outcomeOf(
   });
 }
 
-/** See Host.spawn. */
+/** Starts a command for streaming. The caller must handle its `error` event, and end the process. */
 export function spawnCommand(
   prefix: Prefix,
   command: string,
@@ -153,7 +153,7 @@ function endAfter(pid: number | undefined, options: RunOptions) {
     timers.push(setTimeout(giveUp, TERMINATE_GRACE_MS + KILL_GRACE_MS));
   };
   const onAbort = () => end("abort");
-  // After this process stalls, timers fire before the command's exit is seen. So allow a few more loop turns.
+  // Delay a timeout by a few event loop turns: after the agent stalls, timers fire before a timely exit is seen.
   let poll: NodeJS.Immediate | undefined;
   const timeOut = (turns: number) => {
     if (turns === 0) end("timeout");

@@ -99,7 +99,7 @@ export interface Echo {
   close(): void;
 }
 
-/** See `Host.openEcho`. */
+/** Opens a raw ICMP socket to ping `ends.remote` from `ends.local`. @throws QuorateError PortNotOpened */
 export function openEcho(ends: Omit<PortEnds, "port">): Echo {
   const ip = isIPv6(ends.local) ? IPV6 : IPV4;
   const { fd } = openRaw("ICMP", ip.icmp, ends);
@@ -110,7 +110,7 @@ export function openEcho(ends: Omit<PortEnds, "port">): Echo {
       for (const { data, ageMs } of arrivals(fd, ip))
         if (data[0] === ip.echoReply && last?.id.equals(data.subarray(4)))
           roundTripMs ??= Math.max(0, performance.now() - ageMs - last.sentAt);
-      // Type, code and checksum; then identifier and sequence number, which the answer repeats.
+      // An ICMP echo request has a type, code and checksum, then four bytes of id and sequence that the reply repeats.
       const id = randomBytes(4);
       const packet = Buffer.concat([Buffer.of(ip.echo, 0, 0, 0), id]);
       // With IPv6, the kernel replaces the checksum.
@@ -156,7 +156,7 @@ function* arrivals(fd: number, ip: typeof IPV4): Generator<Arrival> {
   for (let read = 0; read < MOST_AT_ONCE; read++) {
     const length = Number(call.recv(fd, buffer, buffer.length, 0));
     if (length < 0 && koffi.errno() === koffi.os.errno.EAGAIN) return;
-    // Any other error refers to a packet sent earlier, and is reported only once.
+    // Skip errors other than EAGAIN: they concern a packet that was sent earlier, and are reported only once.
     if (length < 0) continue;
     const ageMs = ageOfLast(fd);
     // With IPv4 the header of the packet comes first. Its length is counted in words of four bytes.

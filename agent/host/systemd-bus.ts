@@ -5,7 +5,7 @@ import { type DbusMessage, type DbusValue, JOB_REMOVED, readMessage, SIGNAL, wri
 export const SYSTEMD_SOCKET = "/run/systemd/private";
 const TIMEOUT_MS = 10_000;
 const ERROR = 3;
-/** The job result if the connection is lost. The job may have run, so a retry must repeat the checks for a start. */
+/** A start job's result if the connection to systemd is lost. The unit may have started, so do not blindly retry. */
 const DISCONNECTED = "disconnected";
 const NAME = "org.freedesktop.systemd1";
 const ROOT = "/org/freedesktop/systemd1";
@@ -19,8 +19,8 @@ export interface ListedUnit {
 }
 
 /**
- * Queries systemd over one connection, without starting a program. Undefined means that there is no such socket or that
- * its answer was not understood. Then ask `systemctl`, which gives the same answers.
+ * Queries systemd over D-Bus, without starting a program. A method returns undefined if systemd's socket is missing or
+ * its answer is not understood. The caller then falls back to `systemctl`.
  */
 export class SystemdBus {
   readonly #path: () => string;
@@ -39,8 +39,8 @@ export class SystemdBus {
   }
 
   /**
-   * As `show`, for units that are asked about often. A unit has hundreds of properties, so only its state is read each
-   * time. The rest is read again when systemd signals a change, and not at all for an inactive unit.
+   * Reads the properties of frequently polled units. Only their state is read each time. The rest is cached until
+   * systemd signals a change, and is not read at all for an inactive unit.
    * @param counters further properties of services, which change without a signal
    */
   async watch(
@@ -64,7 +64,7 @@ export class SystemdBus {
           if (unit.endsWith(".service")) return new Map([...known, ...(await countersOf(connection, path, counters))]);
         }
         const fresh = propertiesOf(connection, unit, [...properties, ...counters, "ActiveState", "SubState"]);
-        // Cache the promise before the reply arrives, so that any later signal invalidates it.
+        // Cache the pending read, not its result, so that a change signal that arrives meanwhile still invalidates it.
         unchanged.set(properties, fresh);
         return fresh;
       };
@@ -167,7 +167,7 @@ class Connection {
       if (!this.#isGreeted || this.#waiting.size > 0) this.close(new Error("systemd does not answer"));
     });
     const user = Buffer.from(String(process.getuid?.() ?? 0)).toString("hex");
-    // BEGIN must not wait for the OK: a call that systemd reads together with it stays unanswered in its buffer.
+    // Send BEGIN with AUTH. Sent later, it could share a read with the first call, which systemd then never answers.
     this.#socket.write(`\0AUTH EXTERNAL ${user}\r\nBEGIN\r\n`);
     this.#socket.on("data", (chunk) => this.#receive(chunk));
     this.#socket.on("error", (error) => this.close(error));
@@ -187,13 +187,13 @@ class Connection {
     for (const listener of this.#jobs) void listener();
   }
 
-  /** See `SystemdBus.start`. */
+  /** Queues a systemd job, and waits for its result, such as `done` or `timeout`. Undefined if systemd refuses it. */
   async job(method: string, unit: string, timeoutMs: number): Promise<string | undefined> {
     const { promise, resolve } = Promise.withResolvers<string | undefined>();
     const queued = this.call(ROOT, `${NAME}.Manager`, method, [unit, "replace"]).catch(() =>
       resolve(this.isClosed ? DISCONNECTED : undefined),
     );
-    // The signal may come in one chunk with the reply that names the job.
+    // Listen before the job's id is known: its JobRemoved signal may arrive together with the reply that has the id.
     const listener = async (removed?: readonly DbusValue[]) => {
       const [job] = (await queued) ?? [];
       if (removed === undefined) resolve(DISCONNECTED);

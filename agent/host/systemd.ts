@@ -20,7 +20,7 @@ export async function installUnit(host: Host, name: string, content: string): Pr
   return installUnitFile(host, `${UNITS}/${unitName(name)}`, content);
 }
 
-/** As `installUnit`, until the next boot. A unit or drop-in of the administrator overrides it. */
+/** Installs a unit in /run, until the next boot. One in /etc overrides it. Returns whether the file changed. */
 export async function installRuntimeUnit(host: Host, name: string, content: string): Promise<boolean> {
   return installUnitFile(host, `/run/systemd/system/${unitName(name)}`, content);
 }

@@ -27,8 +27,8 @@ export function connectNoFollow(folder: string, name: string): Promise<Socket | 
 const ACCEPT_WITHIN_MS = 30_000;
 
 /**
- * Takes one connection from the folder's user, on a socket that is removed afterwards.
- * @param invite makes that user connect to the socket of this name
+ * Accepts one connection on a temporary Unix socket in an untrusted user's folder, and passes it to `take`.
+ * @param invite makes that user's process connect to the socket of this name
  */
 export function acceptNoFollow(
   folder: string,
