@@ -49,7 +49,7 @@ export class Batches {
     if (needed > this.#filling.length) this.#filling = Buffer.concat([this.#filling], 2 * needed);
     this.#filling.set(chunk, this.#length);
     this.#length = needed;
-    // Free the chunk immediately. Only a socket is known to keep no reference to it.
+    // Free the chunk's memory without waiting for the GC. That is safe only for sockets, which never reuse a chunk.
     if (this.#stream instanceof Socket && chunk.length === chunk.buffer.byteLength) chunk.buffer.transfer(0);
     if (needed >= FULL_BYTES) this.#stream.pause();
     this.#wakeSoon();

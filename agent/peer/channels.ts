@@ -19,7 +19,7 @@ const NO_TIMEOUT_MS = 2 ** 30;
 const request = record({ migration: text, stream: optional(text), bare: optional(only(true)) });
 
 export interface ChannelRequest {
-  /** The Migration's uid, or the fixed name of a channel for another purpose. */
+  /** The Migration's uid, or a fixed name if the channel serves synchronous replication. */
   readonly migration: string;
   /** The name of the socket to tunnel. Absent for a control channel. */
   readonly stream?: string;
@@ -34,7 +34,7 @@ export class Channel {
   readonly #stopHeartbeat: () => void;
   readonly #limit: Limit | undefined;
 
-  /** @param limit the rate limit of the host and link. It protects corosync, so it is never lifted */
+  /** @param limit the host's bandwidth limit. It always applies, so that migrations cannot starve corosync */
   constructor(connection: Connection, plain?: Socket, limit?: Limit) {
     this.#limit = limit;
     this.#connection = connection;
@@ -105,7 +105,7 @@ export async function openChannel(
     const answer = await nextAnswer(connection);
     if (!bare) return new Channel(connection, undefined, limit);
     const plain = await followInvitation(connection, answer);
-    // Wait until the server is ready: data sent right after the ticket would be read together with it.
+    // Wait until the server has accepted the unencrypted connection, or it would read data along with the access token.
     await nextAnswer(connection).catch((error: unknown) => {
       plain.destroy();
       throw error;

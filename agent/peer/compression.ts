@@ -20,7 +20,7 @@ const FAST_BYTES_PER_MS = 300_000;
 /** Each millisecond spent waiting for the network earns this many milliseconds of compression time. */
 const CREDIT_PER_MS = 4;
 const MOST_CREDIT_MS = 1_000;
-/** Compression backs off if a block keeps this fraction of its size or more. */
+/** Compression is skipped for a while if a block does not shrink below this fraction of its size. */
 const WORTH_IT = 0.9;
 const MOST_SKIPPED = 64;
 const REPORT_EVERY_MS = 250;

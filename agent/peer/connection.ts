@@ -8,9 +8,8 @@ export class Connection {
   readonly reader: FrameReader;
   readonly #socket: Socket;
 
-  /** @param maxMessageBytes the size limit for incoming messages */
   constructor(socket: Socket, maxMessageBytes: number) {
-    // Socket errors surface through reads and writes instead.
+    // Ignore `error` events: socket errors surface through failed reads and writes.
     this.#socket = socket.on("error", () => {}).setNoDelay(true);
     this.reader = new FrameReader(socket, maxMessageBytes);
   }

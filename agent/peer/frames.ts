@@ -16,11 +16,11 @@ export type Frame =
   | { readonly type: "end" };
 
 const HEADER_BYTES = 5;
-/** The limit for an answer. It may list thousands of snapshots for each of a guest's volumes. */
+/** The size limit of a reply from another agent, which may list thousands of snapshots for each volume. */
 export const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 /**
- * The limit for a request. 10,000 snapshots with name and GUID are 1.5 MiB. Any node with a certificate can make this
- * host hold that much for each connection.
+ * The size limit of a request from another agent; one that names 10,000 snapshots has 1.5 MiB. It is low because any
+ * node with a certificate can make this host buffer that much per connection.
  */
 export const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 

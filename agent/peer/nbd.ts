@@ -28,7 +28,7 @@ export const nbdEndpoint = record({
 });
 export type NbdEndpoint = Of<typeof nbdEndpoint>;
 
-/** Opens a listening socket for another process. @returns its port */
+/** Opens a listening socket for QEMU's NBD server, and passes its descriptor to `give`. @returns its port */
 export async function listenForNbd(address: string, give: (descriptor: number) => Promise<void>): Promise<number> {
   if (isIP(address) === 0) throw new QuorateError("NetworkUnreachable", `"${address}" is no address to listen on`);
   for (let port = PORTS.first; port <= PORTS.last; port++) {
@@ -66,7 +66,7 @@ export class NbdProbe {
     this.#write = new NbdRequest(endpoint, scratchExportOf(volume), WRITE);
   }
 
-  /** @returns the size of the disk */
+  /** Tests that the remote NBD server can flush and write. @returns the size of the exported disk, in bytes */
   async check(): Promise<number> {
     return (await Promise.all([this.#flush.send(), this.#write.send()]))[0];
   }

@@ -17,7 +17,7 @@ const INVITATION = record({ port: number, ticket: text });
 const TICKET_CHARACTERS = 64;
 const WITHIN_MS = 10_000;
 
-/** The receiving side of unencrypted streams: issues tickets and accepts the connections that present them. */
+/** The receiving side of unencrypted streams. It accepts only connections with a one-time token issued over TLS. */
 export class PlainStreams {
   readonly #listeners: Listeners;
   readonly #awaited = new Map<string, { readonly address: string; readonly take: (socket: Socket) => void }>();
@@ -28,12 +28,14 @@ export class PlainStreams {
     this.#listeners = new Listeners(port, (socket) => this.#accept(socket));
   }
 
-  /** Sends a port and a ticket, and waits for the sender to connect. @throws QuorateError NetworkUnreachable */
+  /**
+   * Sends a port and a one-time token, and awaits an unencrypted connection. @throws QuorateError NetworkUnreachable
+   */
   async invite(connection: Connection): Promise<SocketReader> {
     return new SocketReader(await this.inviteSocket(connection));
   }
 
-  /** Like `invite`, but returns the socket for use in both directions. */
+  /** Sends a port and a one-time token over TLS, and returns the unencrypted socket that presents the token. */
   async inviteSocket(connection: Connection): Promise<Socket> {
     const ticket = randomBytes(TICKET_CHARACTERS / 2).toString("hex");
     const { promise: came, resolve: take } = Promise.withResolvers<Socket | undefined>();
@@ -75,7 +77,10 @@ export class PlainStreams {
   }
 }
 
-/** Connects to the receiver's port and presents the ticket. @throws QuorateError NetworkUnreachable, ProtocolError */
+/**
+ * Opens an unencrypted connection, with the port and the one-time token that the receiver sent over TLS.
+ * @throws QuorateError NetworkUnreachable, ProtocolError
+ */
 export async function followInvitation(
   connection: Connection,
   invitation: unknown,

@@ -44,9 +44,9 @@ const stamp = record({
 
 const operation = record({ op: text });
 
-/** A connection carries one request at a time, and ends after one that failed. */
+/** The schemas of replication requests between agents. A connection carries one at a time, and ends on a failure. */
 const REQUESTS = {
-  /** With `recent`, see `ReplicationTarget.describe`. Earlier releases ignore it. */
+  /** Asks for the volumes' snapshots and state. `recent` hints that they were just received; old agents ignore it. */
   describe: record({ volumes: list(volume), recent: optional(only(true)) }),
   receive: record({
     job: text,
@@ -55,7 +55,7 @@ const REQUESTS = {
     stream: record({
       to: snapshotId,
       from: optional(snapshotId),
-      /** The snapshot's name. Sent only to a peer site, which stores it under its own vmid. */
+      /** The snapshot's name. Sent only to a mirror's peer site, which renames it for the guest's vmid there. */
       name: optional(text),
       resumes: optional(only(true)),
       removesEmpty: optional(only(true)),
@@ -66,14 +66,17 @@ const REQUESTS = {
     bare: optional(only(true)),
     /** The sender can compress the stream: see `compression.ts`. */
     zstd: optional(only(true)),
-    /** The sender supports flow control by `Report.upTo`. */
+    /** The sender supports flow control: it pauses at the byte count that the receiver reports in `upTo`. */
     paced: optional(only(true)),
   }),
-  /** Declares the copy's newest snapshot still current. Sent only to agents whose `describe` returns stamps. */
+  /** Updates the stamp of a copy's newest snapshot if the disk is unchanged. Not sent to agents without stamps. */
   confirm: record({ job: text, volume, snapshot: snapshotRef, stamp }),
   discard: record({ job: text, volume, versions: list(snapshotRef) }),
   "roll-back": record({ job: text, volume, to: snapshotRef }),
-  /** With `unlessDuplicates`, see `ReplicationTarget.rollBackWithRecoveryPoint`. Earlier releases ignore it. */
+  /**
+   * Rolls a copy back to the snapshot `to`, and keeps the newer data as a recovery point. With `unlessDuplicates`,
+   * newer snapshots of identical content are just destroyed; older agents ignore that flag.
+   */
   "branch-off": record({ job: text, volume, to: snapshotRef, unlessDuplicates: optional(boolean) }),
   "set-aside": record({ job: text, volume }),
   remove: record({ job: text, volume }),
@@ -143,7 +146,7 @@ export type Request = {
 export type Result<Op extends Operation = Operation> = Of<(typeof RESULTS)[Op]>;
 export type WireVolume = Of<typeof volume>;
 
-/** Parses a request from a peer. All names are checked here. The server looks up the storage. */
+/** Parses another agent's request, and validates the syntax of its names. Whether they exist is checked later. */
 export function parseRequest(value: unknown): Request {
   const { op } = operation(value, "request");
   if (!Object.hasOwn(REQUESTS, op)) throw new QuorateError("ProtocolError", `unknown op ${JSON.stringify(op)}`);

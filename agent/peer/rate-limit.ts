@@ -30,7 +30,7 @@ export class RateLimit {
     const owedMs = -this.#tokens / this.#bytesPerMs;
     // Deduct before waiting, so that concurrent streams are served in order.
     this.#tokens -= bytes;
-    // The clock has a resolution of 10 ms.
+    // Sleep at least 10 ms, the clock's resolution.
     if (owedMs > 0) await this.#clock.sleep(Math.max(10, Math.ceil(owedMs)), signal);
   }
 

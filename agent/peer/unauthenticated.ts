@@ -3,8 +3,8 @@ import type { Server, TLSSocket } from "node:tls";
 import type { Logger } from "../../lib/log.ts";
 
 /**
- * The limit of connections from one address without a verified certificate. All jobs of a node may be due in the same
- * second. More connections are an attempt to lock out others.
+ * The most connections that one address may have open before their certificates are verified. It allows all replication
+ * jobs of a node to connect at once, but keeps an attacker from exhausting the server.
  */
 export const UNPROVEN_LIMIT = 100;
 

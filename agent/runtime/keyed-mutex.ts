@@ -6,7 +6,6 @@ export class KeyedMutex {
     return this.#last.has(id);
   }
 
-  /** Runs the work while it holds the mutex. */
   async run<T>(id: string, work: () => Promise<T>): Promise<T> {
     const end = await this.take(id);
     try {

@@ -11,7 +11,7 @@ export class Recheck {
     this.#everyMs = everyMs;
   }
 
-  /** @param what a fingerprint of the desired state and everything that it depends on */
+  /** Whether to check the host again. @param what a fingerprint of the desired state; a change makes a check due */
   isDue(what: string): boolean {
     return this.#found?.what !== what || this.#clock.elapsedMs() - this.#found.at >= this.#everyMs;
   }

@@ -22,7 +22,7 @@ interface ReconcilerOptions extends Pick<WorkQueueOptions, "name" | "reconcile" 
   readonly subscribe?: (onChange: () => void) => void;
 }
 
-/** Feeds a work queue from the agent's caches until the signal aborts. Idle while the host awaits adoption. */
+/** Feeds a work queue from the agent's caches until aborted. Idle until the Cluster object has taken over this host. */
 export async function runReconciler(
   { caches, clock, log }: ReconcilerParts,
   { name, transfersData = false, reconcile, fingerprints, cancels, prepare, subscribe }: ReconcilerOptions,

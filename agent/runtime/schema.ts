@@ -26,7 +26,7 @@ type Shape<F> = { readonly [K in Exclude<keyof F, OptionalKeys<F>>]: Of<F[K]> } 
 };
 
 const LONGEST_TEXT = 100_000;
-/** The length limit of a list. A dataset may have 65,000 snapshots. Message size is limited before parsing. */
+/** The most items in a validated list. It is generous, because a ZFS dataset may have 65,000 snapshots. */
 const LONGEST_LIST = 200_000;
 
 let ajv: Ajv | undefined;
@@ -54,7 +54,6 @@ export function list<T>(item: Schema<T>): Schema<readonly T[]> {
   return schemaOf({ type: "array", maxItems: LONGEST_LIST, items: item.json });
 }
 
-/** A field that may be left out. */
 export function optional<T>(schema: Schema<T>): Optional<T> {
   return Object.assign(schemaOf<T>(schema.json), { isOptional: true as const });
 }
@@ -85,7 +84,7 @@ function schemaOf<T>(json: JsonSchema): Schema<T> {
 }
 
 function compile(json: JsonSchema): ValidateFunction {
-  // Skip the meta-schema, which is larger than all of ours. Count lengths in UTF-16 units, which needs no scan.
+  // For speed, skip compiling JSON Schema's large meta-schema, and measure strings by `length`, not by code points.
   ajv ??= new Ajv({ meta: false, validateSchema: false, unicode: false, logger: false }).addKeyword({
     keyword: "satisfies",
     type: "string",

@@ -54,7 +54,7 @@ export class StateFile<T> {
     try {
       value = JSON.parse(text);
     } catch {
-      // The parser's message quotes the content, which may be a private key.
+      // Omit the JSON parser's message: it quotes the file's content, which may be a private key.
       return { problem: "it is not JSON" };
     }
     const field = this.#schema.invalidField(value);

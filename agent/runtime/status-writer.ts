@@ -4,7 +4,7 @@ import type { Applied, KubeApi, KubeObject, ResourceType } from "../../lib/kube/
 import { applyStatus, ConflictError, executeApply, identityOf } from "../../lib/kube/index.ts";
 
 interface WriteOptions {
-  /** The owned fields as last observed. If they equal the new ones, nothing is written. */
+  /** This field manager's status fields as last observed. If they equal the new ones, nothing is written. */
   readonly current?: unknown;
   /** The field manager, by default the node's. A value that starts with `/` is appended to the node's. */
   readonly manager?: string;
@@ -33,7 +33,8 @@ export async function writeStatus<T extends KubeObject & { status?: unknown }>(
 const MAX_ATTEMPTS = 5;
 
 /**
- * Like `writeStatus`, but never writes to a recreated object. Use it for a result that vouches for data.
+ * Applies status fields, but never to a recreated object of the same name. Use it for claims such as "the disks are
+ * complete", which would be false for the new object.
  * @throws ConflictError if the object was deleted, or keeps changing
  */
 export async function writeStatusByUid<T extends KubeObject & { status?: unknown }>(

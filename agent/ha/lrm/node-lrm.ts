@@ -264,7 +264,7 @@ function storeReturn(
   });
 }
 
-/** Writes a command's result to the HAResource or Guest. The write is tied to its uid, in case it was recreated. */
+/** Writes a command's result to the guest's HAResource or, without HA, to the Guest, if it is still bound here. */
 async function writeResult(
   { client, clock, node, caches }: NodeLrmOptions,
   guest: string,

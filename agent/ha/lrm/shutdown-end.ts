@@ -16,7 +16,7 @@ export interface ShutdownEndOptions {
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
 }
 
-/** The final actions of a shutdown. `disarm` and `release` call `done` when they succeed. */
+/** The final actions of a shutdown. `disarm` and `release` are retried until they call `ShutdownEnd.done`. */
 interface ShutdownActions {
   readonly disarm: () => Promise<unknown>;
   readonly release: () => Promise<unknown>;

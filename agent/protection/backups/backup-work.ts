@@ -1,4 +1,4 @@
-/** The two steps of a Backup: the snapshot on the guest's node, and the upload there or on a copy. */
+/** The two phases of a Backup: a snapshot on the guest's node, then its upload from there or from a copy's node. */
 import {
   API_VERSION,
   BACKUP_IN_USE_LABEL,
@@ -66,7 +66,7 @@ export async function takeSnapshot(parts: BackupParts, backup: Backup, signal: A
   }
 }
 
-/** Locks the guest once any move has ended. If the guest leaves, the Backup is reassigned, which aborts the wait. */
+/** Locks the guest for its backup snapshot, after waiting for any migration or failover to this node to finish. */
 async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSignal) {
   const { caches, clock, locks, node } = parts;
   const { guestName } = backup.spec;
@@ -149,14 +149,17 @@ async function send(parts: BackupParts, backup: Backup, signal: AbortSignal): Pr
   }
 }
 
-/** In a damaged store, the time after which backups are safe parents. None is until restic's index is repaired. */
+/**
+ * In a damaged store, only backups after this time may be the base of an incremental one: earlier ones may lack data.
+ * Infinity until restic's index is repaired; undefined for a healthy store.
+ */
 function trustedSinceMs(store: BackupStore): number | undefined {
   if (!isDamaged(store)) return undefined;
   const { repair, lastVerificationAttemptTime = "" } = store.status ?? {};
   return repair === "Completed" ? Date.parse(lastVerificationAttemptTime) : Number.POSITIVE_INFINITY;
 }
 
-/** Closes the snapshots of interrupted uploads at agent startup, even on removed volumes and guests. */
+/** At agent startup, releases the snapshots that interrupted uploads left open for reading, even of deleted guests. */
 export async function closeLeftSnapshots({ caches, storages, log }: BackupParts): Promise<void> {
   for (const { name } of caches.cluster()?.spec.storages ?? [])
     await storages
@@ -202,8 +205,8 @@ async function disksOfSet(parts: BackupParts, volumes: readonly GuestVolume[], n
 }
 
 /**
- * The disks of a guest on a storage without snapshots, which are consistent only while it stays stopped. A start is
- * never delayed; it makes `confirm` fail the backup.
+ * The disks of a guest on a storage without snapshots, which are consistent only while it stays stopped. The backup
+ * does not block a start of the guest: the returned `confirm` then throws, which fails the backup.
  */
 async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
   const volumes = volumeRefs(guest);

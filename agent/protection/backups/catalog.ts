@@ -56,7 +56,7 @@ export async function syncBackups(parts: BackupParts, store: BackupStore, reposi
   for (const found of complete.values()) {
     const { id, guest: guestName, name, policy } = found;
     const namesake = byName.get(name);
-    // The Backup was marked as failed because its node was lost between the upload and the status write.
+    // A Failed Backup may be complete in the repository, if its node was lost between upload and status write.
     const isUnreported =
       namesake?.status?.phase === "Failed" &&
       namesake.spec.storeName === storeName &&
@@ -69,7 +69,7 @@ export async function syncBackups(parts: BackupParts, store: BackupStore, reposi
     const isUnderWay = namesake !== undefined && namesake.spec.id === undefined && !hasEnded(namesake);
     if (isUnderWay) continue;
     const metadata = { namespace, name: namesake === undefined ? name : `${name}-${id.slice(0, 8)}` };
-    // This namespace's policies must not expire another namespace's backups.
+    // Omit the policy of another namespace's backup, or a policy of that name here would expire it.
     const policyName = policy === undefined || found.namespace !== namespace ? {} : { policyName: policy };
     const spec = { guestName, storeName, id, state: "Kept" as const, ...policyName };
     const object = known ?? (await client.create(BACKUPS, { metadata, spec }, { fieldManager: agentManager(node) }));
@@ -99,17 +99,20 @@ function ownerOf(parts: BackupParts, found: StoredBackup) {
   return { guestUid: found.uid, clusterUid: found.cluster, origin: isForeign(parts, found) ? found.namespace : null };
 }
 
-/** Corrects the owner in a Backup's status: older releases omit it, and a Cluster can assume another's identity. */
+/**
+ * Updates which guest and cluster a Backup's status attributes it to. Older releases omit that, and it changes when a
+ * recovered Cluster takes over the identity of the one that made the backup.
+ */
 async function updateOwner(parts: BackupParts, object: Backup, found: StoredBackup): Promise<void> {
   const owner = ownerOf(parts, found);
   const { guestUid, clusterUid, origin = null } = object.status ?? {};
   if (guestUid === owner.guestUid && clusterUid === owner.clusterUid && origin === owner.origin) return;
-  // The API server refuses a discarded Backup with an origin.
+  // The API server rejects `status.origin`, which marks another cluster's backup, on a Discarded Backup.
   if (object.spec.state === "Discarded" && owner.origin !== null) return;
   await patchStatus(parts, BACKUPS, object, owner);
 }
 
-/** Whether a backup or restore uses the store. Restores hold no restic lock, nor do backups between batches. */
+/** Whether a backup or restore is using the store, judged from the objects: they do not always hold a restic lock. */
 export async function isInUse({ client, namespace }: BackupParts, store: BackupStore, objects: readonly Backup[]) {
   const [restores, guests] = await Promise.all([
     client.list(RESTORES, { namespace }),

@@ -44,7 +44,7 @@ export async function cleanUp(
   const isPruneDue = !isPaused && (isDayOver || hasDiscards);
   if (!isDayOver && findCondition(store, "Pruned")?.reason === "RemovalRefused") return;
   if ((ids.length === 0 && !isPruneDue) || (await isInUse(parts, store, objects))) return;
-  // Check before removing old backups: all newer ones may share data that was lost since the last verification.
+  // Check the repository before removing old backups: all newer ones may depend on data that has been lost.
   const damage = isPaused ? undefined : await repository.check("none");
   if (damage !== undefined) return reportDamage(parts, store, damage);
   try {

@@ -3,7 +3,7 @@ import { type Backup, type BackupPolicy, hasEnded, retained } from "../../../crd
 import type { ObjectMeta } from "../../../lib/kube/index.ts";
 import { FILES_FORMAT, FORMAT, type StoredBackup } from "./format.ts";
 
-/** When an incomplete backup counts as abandoned. Until then, a cluster of an older release may still be writing it. */
+/** The age at which an incomplete backup is removed. Before that, another cluster may still be writing it. */
 const ABANDONED_MS = 7 * 86_400_000;
 const CLOCK_SLACK_MS = 300_000;
 
@@ -14,7 +14,7 @@ export interface StoreContent {
   readonly policies: readonly BackupPolicy[];
   /** The uids of existing Guests. Other guests' backups never expire, as they may be all that is left of them. */
   readonly guests: ReadonlySet<string | undefined>;
-  /** Suspends retention, because the last good backup of a damaged store is unknown. Discards still apply. */
+  /** Suspends retention, as a damaged store's last good backup is unknown. Backups that a user discards still go. */
   readonly isPaused: boolean;
   readonly wallMs: number;
 }
@@ -38,13 +38,14 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>
     !isComplete && (ended.has(name) || wallMs - timeMs > ABANDONED_MS);
   const unwanted = known.filter(({ id }) => discarded.has(id));
-  // Remove intermediate snapshots along with a discarded backup, or they would keep the store damaged.
+  // While retention is paused, partial uploads are removed only when a user discards a backup. They may refer to the
+  // same lost data, and would keep the store damaged.
   return [...old, ...unwanted, ...(isPaused && unwanted.length === 0 ? [] : untouched.filter(isLeftOver))];
 }
 
 /**
- * Selects the snapshots with this cluster's identity that it may expire. That includes its predecessor's, unless
- * another Cluster with the same identity has written since this one was created. Then each expires only its own.
+ * Selects the restic snapshots that this Cluster's retention may remove. A Cluster recovered from an export inherits
+ * the original's, unless another Cluster with that identity has written since. Then each removes only its own.
  */
 export function expirable<T extends Pick<StoredBackup, "instance" | "timeMs">>(
   stored: readonly T[],

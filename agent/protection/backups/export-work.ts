@@ -17,18 +17,18 @@ import { expiredExports } from "./exports.ts";
 import { type BackupParts, clusterUidOf, STATE, setCondition } from "./parts.ts";
 import type { Repository } from "./restic-repository.ts";
 
-/** Saves an export after a policy's run. A failure only sets the Exported condition, so that cleanup still runs. */
+/** Saves the cluster's objects in the store after a BackupPolicy has run. A failure only sets a condition. */
 export async function exportIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   const { client, namespace, caches, clock } = parts;
   const cluster = clusterUidOf(parts);
   const runs = (await policiesOf(parts, store)).flatMap(({ status }) => status?.lastScheduleTime ?? []);
   const lastRun = runs.toSorted().at(-1);
-  // Until the host is adopted, the objects may describe only part of the cluster.
+  // Export nothing until a restored Cluster has taken over this host: its objects may still be incomplete.
   if (cluster === undefined || !caches.continues()) return;
   if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;
   try {
     const objects = await exportObjects(async (type) => (await client.list(type, { namespace })).items);
-    // Check after listing: Kubernetes marks a namespace as terminating before it deletes anything in it.
+    // Skip a namespace that is being deleted, whose list may be partial. Checking after the listing leaves no race.
     if (!objects.some(({ kind }) => kind === "Cluster") || (await isTerminating(parts, store))) return;
     const label = { namespace, cluster, instance: caches.cluster()?.metadata.uid, timeMs: clock.wallMs() };
     const folder = `${STATE}/staging/export.${store.metadata.name}`;
@@ -43,7 +43,7 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
   }
 }
 
-/** Applies retention to exports. Call it only when removing backups is allowed too. */
+/** Applies retention to the saved exports of the cluster's objects. Do not call it while retention is paused. */
 export async function forgetOldExports(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   if (store.status?.exportedScheduleTime === undefined) return;
   const ours = (await repository.exports(parts.namespace)).filter(({ cluster }) => cluster === clusterUidOf(parts));

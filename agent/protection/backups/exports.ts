@@ -15,7 +15,7 @@ const CLOCK_SLACK_MS = 300_000;
 export interface StoredExport {
   readonly id: string;
   readonly timeMs: number;
-  /** The `stableUid` of the exported Cluster. */
+  /** The exported Cluster's original uid, which it keeps as its identity after a recovery from an export. */
   readonly cluster: string;
   /** The Cluster's `metadata.uid`, which distinguishes clusters that were applied from the same export. */
   readonly instance?: string | undefined;

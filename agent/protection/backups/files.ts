@@ -14,7 +14,7 @@ import type { Restic } from "./restic.ts";
 import { findParent, type Saved, type SaveOrder, snapshot, writeFiles } from "./save.ts";
 
 export interface FilesOrder extends Omit<SaveOrder, "disks" | "memory"> {
-  /** `path` is the root folder of the file system's snapshot. */
+  /** The container's volumes to back up. `path` is the root folder of each one's snapshot. */
   readonly fileSystems: readonly { readonly name: string; readonly path: string; readonly sizeBytes: number }[];
   readonly isPrivileged: boolean;
 }
@@ -28,7 +28,7 @@ function forTrusted(isPrivileged: boolean): string[] {
   return isPrivileged ? ["sys_admin"] : [];
 }
 
-/** Restic reads only the files whose inode, size or times differ from those in the guest's last backup. */
+/** Backs up a container's files. Restic reads only those whose inode, size or times changed since the last backup. */
 export async function saveFiles(restic: Restic, order: FilesOrder): Promise<Saved> {
   const { host } = restic;
   const { folder, label, onProgress } = order;
@@ -102,7 +102,7 @@ export async function loadFiles(
     onMessage: ({ bytes_restored = 0 }) => onDone(bytes_restored),
   });
   const [{ host }, folder] = [restic, loadedFolder(scratch, name)];
-  // Reject a symlink: copying the folder would follow it to the host's files.
+  // Reject a restored root folder that is a symlink: copying from it would expose the host's files.
   const isFolder = (await host.folders.linkTarget(folder)) === undefined && (await host.folders.isThere(`${folder}/.`));
   if (isFolder && (await measure(host, folder, restic.signal)).files === files) return;
   throw new QuorateError(

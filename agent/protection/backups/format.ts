@@ -13,16 +13,16 @@ export const INDEX_FILE = "backup.json";
 export const MANIFESTS_FILE = "manifests.json";
 const NAME = /^[a-z0-9][-a-z0-9]{0,62}$/;
 const MIB = 1024 * 1024;
-/** The limit on pieces per disk. Each costs an inode and about 50 µs in every backup. */
+/** The most files (pieces) that a disk is split into for restic. Each costs an inode and about 50 µs per backup. */
 const MOST_PIECES = 262_144;
 
-/** The content of `backup.json`. */
+/** The content of `backup.json`, the file in each backup that describes its volumes. */
 export interface BackupIndex {
   readonly format: number;
-  /** The mtime, in seconds, of the pieces that this backup wrote. It exceeds that of every piece in its parent. */
+  /** A counter above the parent backup's. Changed disk chunks get it as their mtime, so that restic rereads them. */
   readonly generation: number;
   readonly volumes: readonly VolumeIndex[];
-  /** Only in `FILES_FORMAT`, which has no `volumes`. */
+  /** A container's volumes. Its backup lists them here, and leaves `volumes` empty. */
   readonly fileSystems?: readonly FileSystemIndex[];
 }
 
@@ -41,7 +41,7 @@ export interface VolumeIndex {
   readonly pieceBytes: number;
   /** The id of the storage snapshot from which the volume was read. */
   readonly version?: string | undefined;
-  /** The generation of each piece, run-length encoded. Generation 0 means that the piece is zeros and has no file. */
+  /** The mtime of each fixed-size chunk file of the disk, run-length encoded. 0: all zeros, stored as no file. */
   readonly pieces: readonly (readonly [count: number, generation: number])[];
 }
 
@@ -50,12 +50,12 @@ export type Shape = Pick<VolumeIndex, "name" | "sizeBytes" | "pieceBytes">;
 /** The metadata that identifies a backup in restic's snapshot list. */
 export interface Label {
   readonly namespace: string;
-  /** The `stableUid` of the Cluster. Older releases did not record it. */
+  /** The Cluster's original uid, which survives a recovery from an export. Older releases did not record it. */
   readonly cluster?: string | undefined;
   /** The uid of the Cluster object. Clusters that were applied from one export differ only in this. */
   readonly instance?: string | undefined;
   readonly guest: string;
-  /** The `stableUid` of the Guest, which distinguishes it from a later guest of the same name. */
+  /** The Guest's original uid, which survives a recovery, and distinguishes it from a later guest of that name. */
   readonly uid: string;
   /** The name of the Backup object. */
   readonly name: string;
@@ -91,7 +91,7 @@ export interface ResticSnapshot {
   readonly summary?: Summary;
 }
 
-/** How many files restic must read, and how many it must take from the parent unread. */
+/** How many files restic is expected to read, and how many to reuse unread from the previous backup. */
 export interface Counts {
   readonly read: number;
   readonly reused: number;
@@ -103,7 +103,7 @@ export function shapeOf(name: string, sizeBytes: number): Shape {
   return { name, sizeBytes, pieceBytes };
 }
 
-/** The file name and byte range of one piece of a disk. The file is named after its offset in MiB. */
+/** The file name and byte range of one fixed-size chunk of a disk. The file is named after its offset in MiB. */
 export function pieceAt({ name, sizeBytes, pieceBytes }: Shape, index: number) {
   const offset = index * pieceBytes;
   const folder = String(Math.floor(index / 1024)).padStart(3, "0");
@@ -131,7 +131,7 @@ export function fromRuns({ pieces, sizeBytes, pieceBytes }: VolumeIndex): Uint32
   return generations;
 }
 
-/** @throws QuorateError NotSupported, StoreDamaged */
+/** Parses and validates a backup's `backup.json`. @throws QuorateError NotSupported, StoreDamaged */
 export function parseIndex(text: string, id: string): BackupIndex {
   let index: BackupIndex | undefined;
   try {
@@ -146,7 +146,7 @@ export function parseIndex(text: string, id: string): BackupIndex {
     )
       return index;
   } catch {
-    // Reported below.
+    // Malformed JSON is reported below, like any other invalid index.
   }
   const backup = `backup ${id.slice(0, 8)}`;
   if ((index?.format ?? 0) > FILES_FORMAT)
@@ -185,7 +185,10 @@ export function tagsOf(label: Label, counts: Counts | { files: number }, diskByt
   return ["quorate", isLast ? "complete" : "partial", ...Object.entries(values).map((pair) => pair.join("="))];
 }
 
-/** Whether restic read and reused the planned numbers of files. This detects a placeholder that it read or skipped. */
+/**
+ * Whether restic read and reused the expected numbers of files. Unchanged parts of a disk are staged as placeholder
+ * files without data, so the backup is corrupt if restic read or skipped one instead of reusing the earlier content.
+ */
 export function isAsPlanned({ read, reused }: Counts, summary: Summary = {}): boolean {
   return (summary.files_new ?? 0) + (summary.files_changed ?? 0) === read && (summary.files_unmodified ?? 0) === reused;
 }

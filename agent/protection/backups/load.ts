@@ -12,8 +12,8 @@ export interface OpenBackup extends StoredBackup {
 export interface Target {
   readonly name: string;
   /**
-   * For a disk, a large enough file or device that contains only zeros or data of this same backup. For a file system,
-   * its `loadedFolder`.
+   * Where the volume is restored to. For a disk: a large enough file or device that contains only zeros or data of this
+   * same backup. For a file system: the folder that `loadedFolder` returns.
    */
   readonly path: string;
   /** A temporary folder with enough free space for the volume's data. */
@@ -31,7 +31,7 @@ export interface WantedBackup {
   readonly accepts?: (backup: StoredBackup) => boolean;
 }
 
-/** @throws QuorateError BackupNotFound */
+/** Finds a complete backup in the repository, and reads its index. @throws QuorateError BackupNotFound */
 export async function openBackup(restic: Restic, wanted: WantedBackup): Promise<OpenBackup> {
   const { id, guest, accepts = () => true } = wanted;
   const found = (await restic.list(id === undefined ? wanted : undefined)).findLast(

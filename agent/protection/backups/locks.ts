@@ -9,7 +9,7 @@ export interface Boot {
   readonly bootId: string;
 }
 
-/** The host name for restic's locks. It includes the boot id, so that a reused pid never passes for the holder. */
+/** The host name for restic's locks. It includes the boot id, so a pid reused after a reboot keeps no lock alive. */
 export function holderOf(boot: Boot): string {
   return prefixOf(boot.cluster, boot.node) + short(boot.bootId);
 }

@@ -1,6 +1,4 @@
-/**
- * Reconciles the BackupStores, Backups and Restores assigned to this node. Until a store exists, only one watch runs.
- */
+/** Reconciles the BackupStores, Backups and Restores assigned to this node. Idle until a BackupStore exists. */
 import {
   BACKUP_IN_USE_LABEL,
   BACKUP_STORES,
@@ -36,7 +34,7 @@ import {
 import { serveStore } from "./store-work.ts";
 
 interface Task {
-  /** The work is repeated when this changes, after the current attempt. */
+  /** A summary of the task's inputs. When it changes, the task runs again after its current attempt. */
   readonly fingerprint: string;
   /** Retried with backoff after a failure. */
   readonly work: (signal: AbortSignal) => Promise<void>;
@@ -147,7 +145,7 @@ export class NodeBackups {
     });
   }
 
-  /** Takes the snapshot, then queues a cleanup: if the Backup ended meanwhile, its own cleanup ran too early. */
+  /** Takes a Backup's snapshot, then queues the removal of unneeded ones, in case the Backup was deleted meanwhile. */
   #snapshot(backup: Backup, signal: AbortSignal): Promise<object> {
     return takeSnapshot(this.#parts, backup, signal).finally(() => {
       const guest = this.#parts.caches.guest(backup.spec.guestName);
@@ -189,11 +187,11 @@ export class NodeBackups {
     return this.#here.guests;
   }
 
-  /** The task for one phase, which ends with a status write. If only that write fails, the work is not repeated. */
+  /** A task that runs one phase of a Backup or Restore, and writes its status. A failed write is retried alone. */
   #step(type: ResourceType, object: Backup | Restore, work: (signal: AbortSignal) => Promise<object>): [string, Task] {
     const parts = this.#parts;
     const write = async (status: object) => {
-      // The controllers may have failed the object while this node was cut off, and the guest may have failed over.
+      // Reread the Backup or Restore: while this node was cut off, the controllers may have failed or reassigned it.
       const now = (await parts.client.get(type, object.metadata)) as Backup | Restore | undefined;
       const isOurs = now?.metadata.uid === object.metadata.uid && now?.status?.nodeName === parts.node;
       if (isOurs && now.status?.phase !== "Failed") await patchStatus(parts, type, object, status, now.metadata);

@@ -74,7 +74,7 @@ export async function withStore<T>(
   return withRepository(access, (repository) => work(repository, store));
 }
 
-/** Waits until the release, which includes restic, is on the host. A new agent installs it with the keeper. */
+/** Waits until restic is on the host. A new agent copies it there when it installs the keeper. */
 async function awaitRelease({ clock, host, node, restic }: BackupParts, signal: AbortSignal): Promise<void> {
   const untilMs = clock.elapsedMs() + INSTALL_MS;
   while (!(await host.folders.isThere(dirname(dirname(restic))))) {

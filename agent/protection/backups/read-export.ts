@@ -1,4 +1,4 @@
-/** `quorate read-export`. It needs neither the API server nor a cluster, and writes nothing to the store. */
+/** `quorate read-export`: prints a cluster's saved objects from a backup store. Read-only; needs no API server. */
 import { randomUUID } from "node:crypto";
 import { text } from "node:stream/consumers";
 import type { BackupStore } from "../../../crds/index.ts";
@@ -32,7 +32,7 @@ export async function main(args: string[]): Promise<void> {
     return;
   }
   const host = podHost();
-  // Use a temporary copy of restic: the release is installed on a host only after it has joined a cluster.
+  // Use a temporary copy of restic: Quorate installs it on a host only after that has joined a cluster.
   const folder = `${STATE}/restic-${randomUUID()}`;
   try {
     const request = JSON.parse(await text(process.stdin)) as ExportRequest;
@@ -42,7 +42,7 @@ export async function main(args: string[]): Promise<void> {
     process.stderr.write(`${summary}\n`);
     process.stdout.write(yaml);
   } catch (error) {
-    // The message of a syntax error would quote the Secret.
+    // Do not print a JSON syntax error: it would quote the input, which contains the store's credentials.
     process.stderr.write(error instanceof SyntaxError ? USAGE : `${classify(error).message}\n`);
     process.exitCode = 1;
   } finally {
@@ -50,7 +50,7 @@ export async function main(args: string[]): Promise<void> {
   }
 }
 
-/** @throws QuorateError BackupNotFound, and the failures of the store */
+/** Reads the newest export of the cluster's objects. @throws QuorateError BackupNotFound, or the store's error */
 export function newestExport(
   host: Host,
   program: string,

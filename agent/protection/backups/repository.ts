@@ -14,7 +14,7 @@ export interface Access extends Pick<ResticOptions, "host" | "program" | "signal
   readonly secret: Readonly<Record<string, Buffer>>;
 }
 
-/** @throws QuorateError StoreSecretInvalid */
+/** Sets up a store's credentials and mounts for the duration of `work`. @throws QuorateError StoreSecretInvalid */
 export async function withRepository<T>(access: Access, work: (restic: ResticRepository) => Promise<T>): Promise<T> {
   const { host, store, secret } = access;
   const run = randomUUID();
@@ -67,7 +67,7 @@ export async function removeLeftAccess(host: Host): Promise<void> {
   await unmountLeftShares(host);
 }
 
-/** The host's proxy variables for restic. Go ignores `all_proxy`, so it is expanded into the other two. */
+/** The host's proxy variables for restic. Go ignores `all_proxy`, so it becomes `http_proxy` and `https_proxy`. */
 async function proxiesOf(host: Host): Promise<Record<string, string>> {
   const { all_proxy: all, ...others } = await proxyVariables(host);
   return all === undefined ? others : { http_proxy: all, https_proxy: all, ...others };
@@ -84,7 +84,7 @@ function cifsCredentials(keys: Keys): Promise<string> {
   return keys.file("cifs", names.map((name) => `${name}=${keys.text(name)}`).join("\n"));
 }
 
-/** The environment and arguments that point restic at the store. @param root the mount point of its share, or "" */
+/** The environment and arguments that point restic at the store. @param root its NFS or CIFS mount point, or "" */
 async function locate(
   { s3, sftp, rest, folder }: BackupStoreSpec,
   keys: Keys,
@@ -92,7 +92,7 @@ async function locate(
 ): Promise<{ env: Record<string, string>; args?: string[] }> {
   const variables = (...names: string[]) => Object.fromEntries(names.map((name) => [name, keys.text(name)]));
   if (s3 !== undefined) {
-    // Both keys are required. Without them, restic would use the identity of the host.
+    // Require both S3 keys in the Secret. Without them, restic would fall back to the host's own cloud credentials.
     const env = { ...variables("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), RESTIC_REPOSITORY: `s3:${s3.url}` };
     return { env, args: s3.region === undefined ? [] : [`--option=s3.region=${s3.region}`] };
   }
@@ -100,7 +100,7 @@ async function locate(
     const login = keys.has("RESTIC_REST_USERNAME") ? variables("RESTIC_REST_USERNAME", "RESTIC_REST_PASSWORD") : {};
     return { env: { ...login, RESTIC_REPOSITORY: `rest:${rest.url}` } };
   }
-  // Go's preemption signals interrupt system calls on a CIFS share.
+  // Disable Go's preemption signals on a CIFS share, where they interrupt restic's system calls.
   const signals = folder?.cifs === undefined ? {} : { GODEBUG: "asyncpreemptoff=1" };
   if (sftp === undefined) return { env: { ...signals, RESTIC_REPOSITORY: `local:${root}${folder?.path}` } };
   const settings = [

@@ -13,7 +13,7 @@ export type DataSubset = "none" | "all" | { readonly part: number; readonly of: 
 
 export interface Repository {
   readonly signal: AbortSignal;
-  /** @throws QuorateError StoreMissing */
+  /** Reads the restic repository's unique id. @throws QuorateError StoreMissing */
   id(): Promise<string>;
   /** Initializes the repository, and returns its id. */
   create(): Promise<string>;
@@ -23,7 +23,7 @@ export interface Repository {
   read(id: string, file: string): Promise<string>;
   save(order: SaveOrder): Promise<Saved>;
   saveFiles(order: FilesOrder): Promise<Saved>;
-  /** @throws QuorateError BackupNotFound */
+  /** Finds a complete backup, and reads its index. @throws QuorateError BackupNotFound */
   open(wanted: WantedBackup): Promise<OpenBackup>;
   load(
     backup: OpenBackup,
@@ -100,7 +100,7 @@ export class ResticRepository extends Restic implements Repository {
   async check(subset: DataSubset): Promise<QuorateError | undefined> {
     if ((await this.#check(subset)).damage === undefined) return undefined;
     await this.run(["cat", "config"]).catch((error: unknown) => {
-      // A full or read-only store cannot be locked, but can be checked.
+      // Give up only if another process holds the lock. A full or read-only store cannot be locked, but can be checked.
       if (classify(error).reason === "StoreLocked") throw error;
     });
     return (await this.#check(subset)).damage;

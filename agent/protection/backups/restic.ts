@@ -40,7 +40,10 @@ export interface Call {
   readonly onMessage?: (message: Message) => void;
 }
 
-/** Arguments of `setpriv`. Without capabilities, even root cannot read a placeholder. Restic exits with the agent. */
+/**
+ * Arguments of `setpriv`: restic exits with the agent, and inherits no capabilities. So even as root it cannot read the
+ * placeholder files that stand for unchanged disk data, which it would store as zeros.
+ */
 const CONFINED = ["--inh-caps=-all", "--no-new-privs", "--pdeathsig=TERM", "nice", "-n", "10"];
 /**
  * Arguments of `unshare` that run a command under its own host name. No program does that in one step, so this uses a
@@ -57,7 +60,7 @@ const DENIED =
 const UNWRITABLE = /: (permission denied|read-only file system)/;
 const UNREACHABLE =
   /host is down|connection (refused|reset|timed out|closed)|no such host|no route to host|i\/o timeout|unreachable|could not resolve|unable to start the sftp session|x509:|\(50[234]\)/i;
-/** Restic is retrying its first access to the repository. Its 15 minutes of retries suit only an outage mid-run. */
+/** Matches restic retrying its first access to the repository. The agent stops it, rather than wait 15 minutes. */
 const CONFIG_RETRY = /^Stat\(<config.*retrying after/;
 const REMEDIES = {
   WrongPassword: "RESTIC_PASSWORD in its Secret does not open the repository; put the right one there",
@@ -141,7 +144,7 @@ export class Restic {
       [...apart, ...NAMED, holder, ...mounting, ...confined, ...args, ...this.#options.args],
       {
         stdio: ["ignore", "pipe", "pipe"],
-        // Each snapshot has a new device id. Without `device-id-for-hardlinks`, restic would store all folders again.
+        // Each storage snapshot has a new device id. Without `device-id-for-hardlinks`, restic sees all folders as new.
         env: {
           ...env,
           GOMAXPROCS: String(Math.min(MAX_CPUS, availableParallelism())),

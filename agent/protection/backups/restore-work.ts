@@ -123,15 +123,16 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
     return completed(`${key.name} was restored before`);
   }
-  // Check before locking too: a lock refused because of a migration would be retried until the migration ends.
+  // Reject a running guest before locking it. If it is migrating, the lock would be retried until that ends.
   if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
   using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
-  // A start must not wait until the download has ended.
+  // Release the lock as soon as a guest start aborts the restore, so that the start need not wait for the download.
   download.signal.addEventListener("abort", download.release);
   const guest = await stopped();
   const { volumes } = guestDefinition(guest, namespace);
-  // Another node could start the guest between two disks: it does not see the journal.
+  // Disks are replaced one by one, and only this host knows when that is half done. With shared storage, another node
+  // could start the guest on a mix of old and restored disks.
   if (volumes.length > 1 && volumes.some(({ storage }) => parts.storages.of(storage)?.shared))
     throw new QuorateError(
       "NotSupported",
@@ -144,7 +145,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
       key.name,
       { name, isRepair },
       async () => {
-        // The lock may have waited for a move, which turns the disks here into a copy.
+        // Check again under the lock: the guest may have moved away meanwhile, leaving only a copy here.
         const now = await client.get(GUESTS, key);
         if (now === undefined || now.metadata.uid !== guest.metadata.uid) throw notStopped("was deleted meanwhile");
         requireOwnDisks(parts, now);
@@ -189,8 +190,8 @@ function requirePrimary(locks: BackupParts["locks"], guest: string): void {
 }
 
 /**
- * Replaces the disks one by one, each atomically. Until all are done, the journal prevents the guest from being started
- * or copied.
+ * Replaces the guest's disks with the downloaded ones, each atomically. Until all are done, a journal file on the host
+ * keeps the guest from being started or replicated.
  */
 async function replaceAll({ host, clock }: BackupParts, guest: Guest, disks: readonly Downloaded[], restore: string) {
   const vmid = vmidOf(guest);
@@ -223,7 +224,10 @@ async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloade
   await run("sync", "--file-system", "--", path);
 }
 
-/** Downloads the guest's volumes (or only that of `fill`) from a backup, runs `work`, and removes the download. */
+/**
+ * Downloads the guest's volumes from a backup to scratch space, runs `work` on them, and removes the download.
+ * @param order with `fill`, only the data for that one new volume is downloaded
+ */
 async function withDisks(
   parts: BackupParts,
   order: { guest: Guest; source: Source; restore: Restore | undefined; signal: AbortSignal; fill?: VolumeOrder },
@@ -288,8 +292,8 @@ async function withDisks(
 }
 
 /**
- * Selects the backup to restore. If the source guest exists, other clusters' backups of that name are excluded. A drill
- * accepts only backups with that guest's uid.
+ * Selects the backup to restore. If the backed-up guest still exists, other clusters' backups of that name are
+ * excluded. A FailoverTest's clone accepts only backups with that guest's uid.
  */
 function wantedBackup(
   parts: BackupParts,

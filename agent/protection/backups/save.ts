@@ -45,7 +45,7 @@ export interface SaveOrder {
   /** A host file that caches the id and index of the guest's last backup in this store. It saves two restic calls. */
   readonly memory: string;
   readonly bytesPerSecond?: number | undefined;
-  /** How much to stage per batch. Default: a quarter of the free space, at most 16 GiB. */
+  /** How much disk data to copy to the staging folder per upload. Default: 1/4 of the free space, at most 16 GiB. */
   readonly batchBytes?: number;
   /**
    * Set if the store is damaged. Backups from before this time are not used as parents, and a backup without a parent
@@ -71,9 +71,9 @@ interface Parent {
 
 interface Volume extends Shape {
   readonly disk: Disk;
-  /** The generation (mtime) of each piece. 0 means all zeros, or not read yet. */
+  /** The mtime of the file for each fixed-size chunk of the disk. 0 means all zeros, or not read yet. */
   readonly generations: Uint32Array;
-  /** The indexes of the pieces still to read, in descending order. */
+  /** The indexes of the disk's chunks that are still to be read, in descending order. */
   readonly pending: number[];
   readonly hasBase: boolean;
 }
@@ -107,7 +107,7 @@ async function remembered({ host }: Restic, { memory, trustedSinceMs }: SaveOrde
   return id === undefined || text === undefined ? undefined : { id, index: parseIndex(text, id) };
 }
 
-/** The guest's newest backup, or else the newest of another guest with its name, which may have had the same disks. */
+/** The base for an incremental backup: the guest's newest, or else that of an earlier guest with the same name. */
 export async function findParent(
   restic: Restic,
   { label, trustedSinceMs = 0 }: Pick<SaveOrder, "label" | "trustedSinceMs">,
@@ -213,7 +213,7 @@ async function stage({ host, signal }: Restic, order: SaveOrder, volumes: readon
       const index = volume.pending.pop();
       if (index === undefined) break;
       const piece = pieceAt(volume, index);
-      // The last piece always has a file, so that the pieces alone give the disk its length.
+      // An all-zero chunk gets no file, except the disk's last one, so that the files alone show the disk's size.
       if (!(await reader.copy(piece, generation, index === volume.generations.length - 1))) continue;
       volume.generations[index] = generation;
       staged.files++;

@@ -31,7 +31,7 @@ export async function shareOf(
     return { program: "mount.nfs", debianPackage: "nfs-common", source, options };
   }
   if (cifs === undefined) return undefined;
-  // A shared connection would accept a wrong password while another mount has the right one.
+  // Without `nosharesock`, CIFS would reuse another mount's session, and so accept a wrong password.
   const options = ["nosharesock", `credentials=${await credentials()}`];
   return { program: "mount.cifs", debianPackage: "cifs-utils", source: `//${cifs.server}/${cifs.share}`, options };
 }
@@ -40,7 +40,10 @@ export function mountPointOf(run: string): string {
   return `${SHARES}/${run}`;
 }
 
-/** @throws QuorateError StoreAccessDenied, StoreMissing, StoreUnreachable, StoreFailed */
+/**
+ * Mounts a store's NFS or CIFS share for one operation. @param run a unique id, which names the mount point
+ * @throws QuorateError StoreAccessDenied, StoreMissing, StoreUnreachable, StoreFailed
+ */
 export async function mountShare(host: Host, store: string, share: Share, run: string, signal: AbortSignal) {
   await host.folders.make(SHARES, 0o700);
   // Mode 0500 keeps restic, which has no capabilities, from writing to the host if the share gets unmounted.

@@ -1,6 +1,4 @@
-/**
- * Maintains a BackupStore on one node: creates the repository, syncs Backup objects, verifies, and applies retention.
- */
+/** Maintains a BackupStore: creates the repository, syncs Backup objects, verifies, and applies retention. */
 import { BACKUP_STORES, type BackupStore, type ClusterNode, repositoryIdOf } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { patchStatus } from "../../runtime/index.ts";
@@ -50,7 +48,8 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
 
 /** Opens the repository, or creates it on first use. A missing one is never recreated: it may only be unmounted. */
 async function open(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
-  // Mark inherited damage first: backups begin once the id is recorded, and must not reuse lost data.
+  // If the BackupStore comes from an export that recorded damage, set that condition first. Backups begin once
+  // `status.repositoryId` is written, and must not build on lost data.
   await inheritPause(parts, store);
   if (repositoryIdOf(store) !== undefined) await requireSameRepository(store, repository);
   if (store.status?.repositoryId !== undefined) return;

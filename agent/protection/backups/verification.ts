@@ -15,7 +15,7 @@ import { isInUse, objectsOf } from "./catalog.ts";
 import { type BackupParts, STATE, setCondition } from "./parts.ts";
 import type { DataSubset, Repository } from "./restic-repository.ts";
 
-/** A status patch that forces a new export. Disaster recovery learns from the newest one that the store is damaged. */
+/** A status patch that forces a new export of the objects, so that a recovery from it knows the store's health. */
 const EXPORT_AGAIN = { exportedScheduleTime: null };
 
 export async function verifyIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
@@ -41,7 +41,7 @@ export async function verifyIfDue(parts: BackupParts, store: BackupStore, reposi
 
 function subsetOf(store: BackupStore): DataSubset {
   const isUnexplained = isUnverified(store) && findCondition(store, "Pruned")?.reason === "StoreFailed";
-  // A partial check would most likely miss the damage.
+  // Read all data if damage is known or suspected: a partial check would most likely miss it.
   if (isDamaged(store) || isUnexplained) return "all";
   const { dataPercent } = store.spec.verification;
   if (dataPercent === 0) return "none";
@@ -55,7 +55,7 @@ export async function reportDamage(parts: BackupParts, store: BackupStore, { rea
   await patchStatus(parts, BACKUP_STORES, store, { lastVerificationAttemptTime, repair: null, ...EXPORT_AGAIN });
 }
 
-/** Keeps retention paused for a store applied from an export that recorded damage or a failed prune. */
+/** Keeps retention paused on a BackupStore that was recovered from an export taken after damage or a failed prune. */
 export async function inheritPause(parts: BackupParts, store: BackupStore): Promise<void> {
   const reason = inheritedPauseOf(store);
   if (reason === undefined) return;

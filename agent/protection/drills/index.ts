@@ -1,4 +1,4 @@
-/** Watches a drill's clone for its expected console text. The log may hold secrets, so only the result is reported. */
+/** Watches the console of a FailoverTest's clone for the expected text. The log may hold secrets, and stays here. */
 import {
   CONSOLE_PRINTED,
   CONSOLE_TEXT_ANNOTATION,
@@ -14,7 +14,10 @@ import { runReconciler, writeStatusByUid } from "../../runtime/index.ts";
 
 const POLL_MS = 500;
 
-/** Sets a condition on a clone once the text appears. Clone names are unique, so no earlier drill's log can match. */
+/**
+ * Sets a condition on a FailoverTest's clone once its console shows the expected text. Clone names are unique, so the
+ * log of an earlier test cannot match.
+ */
 export function watchDrills(
   context: NodeContext,
   drivers: Pick<Guests, "console">,

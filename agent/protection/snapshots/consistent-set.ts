@@ -8,9 +8,9 @@ import { requireNoRestore } from "./restore-journal.ts";
 
 export interface SetOrder {
   readonly host: Host;
-  /** The id of a replication job, or the `ownerId` of a user, backup or mirror. */
+  /** Who the snapshots belong to: a replication job, or a pseudo job id for users, backups or mirrors. */
   readonly owner: JobId;
-  /** The name for the snapshots, from `snapshotName`. */
+  /** The name that the snapshot gets on every volume. */
   readonly name: string;
   /** Volumes with the same `storage` object are snapshotted together. */
   readonly volumes: readonly { readonly ref: VolumeRef; readonly storage: ReplicationStorage }[];
@@ -18,7 +18,7 @@ export interface SetOrder {
   readonly inspect: () => Promise<VolumeState[]>;
   readonly quiesce: (level: "Freeze" | "Pause") => Promise<ReleaseHold>;
   readonly stamp?: Stamp | undefined;
-  /** The node whose replication base the snapshot is marked as. See `ReplicationStorage.snapshot`. */
+  /** The node that will receive the snapshot. The storage may record that right away, to save a command. */
   readonly newestOn?: string | undefined;
   /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
   readonly skipsFreeze?: boolean | undefined;
@@ -65,7 +65,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
   return taken;
 }
 
-/** Destroys snapshots that may be of different moments, so that they cannot be mistaken for a consistent set. */
+/** Destroys the snapshots just taken, when the guest may have written between them, so they are not consistent. */
 async function discard({ owner, name, volumes, inspect }: SetOrder): Promise<void> {
   const now = await inspect();
   for (const [i, { storage, ref }] of volumes.entries())

@@ -98,7 +98,7 @@ export class GuestSnapshots {
         of?.copies?.map(({ missingSnapshotNames }) => missingSnapshotNames),
         waits && of?.copies?.map(({ snapshotName }) => snapshotName),
       ]);
-      // Omit failure messages: they may differ with each attempt, which would defeat the backoff.
+      // Leave failure messages out of the fingerprint: each new one would trigger a retry, bypassing the backoff.
       const snapshots = own.map((object) => {
         const { metadata, status: of } = object;
         return [
@@ -126,9 +126,9 @@ export class GuestSnapshots {
     const volumes = storages.localVolumes(guest).filter(({ storage }) => storages.of(storage)?.snapshots !== undefined);
     const isOwner = guest.status.nodeName === node;
     const pass: Pass = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
-    // An adopted guest's disks still record the previous uid for a moment.
+    // If a recreated Guest has taken over existing disks, match any owner: they briefly keep the old Guest's uid.
     if (isOwner) pass.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
-    // Decide what to take, restore or recreate from a fresh list, not from the cache.
+    // List the GuestSnapshots uncached, so that none is taken, restored or recreated because of stale objects.
     if (isOwner && (pass.objects.length > 0 || pass.sets.some((set) => vmidOfSet(set.name) !== undefined)))
       pass.objects.splice(0, Infinity, ...ofGuest((await client.list(GUEST_SNAPSHOTS, { namespace })).items));
     const failures: unknown[] = [];
@@ -154,7 +154,7 @@ export class GuestSnapshots {
     }
   }
 
-  /** Destroys a deleted or incomplete snapshot. Drops the record of one that has neither an object nor data here. */
+  /** Destroys a deleted or incomplete snapshot. Removes the host's metadata file of one with no object and no data. */
   async #tidy(pass: Pass, { set, facts, isUnwanted }: SnapshotRecord): Promise<void> {
     const { host, sets } = this.#parts;
     if (isUnwanted) await rememberDeleted(host, vmidOf(pass.guest), set);
@@ -247,7 +247,7 @@ export class GuestSnapshots {
       throw new QuorateError("NotSupported", `a snapshot needs volumes, all on ZFS or Btrfs; see Guest "${name}"`);
     if (!volumes.every(({ volume }) => isNewestOn(node, guest, volume)))
       throw new QuorateError("DataMissing", `Guest "${name}" has not run on ${node} yet; start it once`);
-    // On timeout, the object's condition names the lock's holder, and the work queue retries.
+    // If the guest stays locked, the GuestSnapshot's condition names the blocking operation, and it is retried.
     const request = { operation: "Snapshot", name: object.metadata.name, timeoutMs: LOCK_WITHIN_MS } as const;
     const { release } = await locks.acquire(name, request, signal);
     const quiesce = (level: "Freeze" | "Pause") => drivers.quiesce(guestDefinition(guest, namespace), level);

@@ -1,6 +1,6 @@
 /**
  * Takes consistent snapshots of all of a guest's volumes, and builds GuestSnapshots, restores and clones on them. A
- * guest never starts from partly restored or partly filled disks: records on the host track both across crashes.
+ * guest never starts from partly restored or partly cloned disks: files on the host track both across crashes.
  */
 export { takeSet } from "./consistent-set.ts";
 export { nodeSnapshots } from "./node-snapshots.ts";

@@ -5,7 +5,7 @@ import type { Holder } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
 import type { ConsistentSets } from "./sets.ts";
 
-/** The dependencies of the snapshot, restore and source reconcilers. */
+/** The dependencies of the reconcilers that take snapshots, restore them, and create disks from a `source`. */
 export interface SnapshotParts
   extends Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random" | "locks"> {
   readonly caches: {
@@ -21,7 +21,7 @@ export interface SnapshotParts
   readonly drivers: Pick<Guests, "quiesce">;
   /** Replicates a stopped guest's disks, which would otherwise wait for the next scheduled run. Never throws. */
   readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
-  /** See `StoppedGuests`. */
+  /** Checks that a guest is stopped, and keeps it stopped while a restore changes its disks. */
   readonly stopped: {
     isAtRest(guest: Guest): Promise<boolean>;
     whileStopped(

@@ -20,7 +20,7 @@ export interface SnapshotRecord {
   readonly set: string;
   readonly description?: string;
   readonly policy?: string;
-  /** Absent while the snapshot is being taken, or if that was interrupted. */
+  /** The snapshot's time, volumes and Guest spec. Absent while it is being taken, or if that was interrupted. */
   readonly facts?: SnapshotMetadata;
   /** The result of the highest `restoreRequest` so far, so that reapplying a manifest does not restore again. */
   readonly restore?: SnapshotRestore;
@@ -28,7 +28,7 @@ export interface SnapshotRecord {
   readonly isUnwanted?: true;
 }
 
-/** A damaged record is skipped, because its snapshot can still be found on the storages. */
+/** The host's file with a GuestSnapshot's metadata. If damaged it is skipped: the storages still list the snapshot. */
 export const RECORD = new StateFile<SnapshotRecord>(
   record({ name: text, set: textThat((set) => SET_NAME.test(set)) }),
   {

@@ -17,13 +17,13 @@ export interface RestoreJournal {
   /** The `spec.restoreRequest` that started the restore. */
   readonly request?: number;
   /**
-   * Set if the guest has since run on another node, so the restore will never complete. Disks that record this run
-   * number are still partly restored.
+   * Set if the guest ran on another node before this restore finished: the run number of the half-restored disks here.
+   * They stay unusable until replication replaces them, which changes that number.
    */
   readonly abandonedInRun?: number;
 }
 
-/** The journal of an in-place Restore from a backup. It stays until a restore succeeds. */
+/** Marks a guest's disks as partly replaced by an in-place Restore from a backup, until a restore succeeds. */
 interface BackupJournal extends Pick<RestoreJournal, "vmid" | "abandonedInRun"> {
   /** The uid of the Restore. */
   readonly restore: string;
@@ -57,7 +57,7 @@ export async function writeJournal(host: Host, journal: AnyJournal): Promise<voi
   await JOURNAL.write(host, journalFile(journal.vmid), journal);
 }
 
-/** @throws QuorateError Locked */
+/** @throws QuorateError Locked if a restore of the guest's disks has begun on this host and not finished */
 export async function requireNoRestore(host: Host, vmid: number): Promise<void> {
   const journal = await readJournal(host, vmid);
   if (journal === undefined) return;

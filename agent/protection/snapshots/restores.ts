@@ -9,6 +9,7 @@ import { type AnyJournal, journalFile, type RestoreJournal, readJournal, writeJo
 import { updateStatus } from "./snapshot-status.ts";
 
 /**
+ * Resumes an interrupted snapshot restore of the guest, then executes each new `spec.restoreRequest`.
  * @param objects the guest's GuestSnapshots, freshly read from the API server
  * @throws QuorateError if a restore has begun and could not be completed yet
  */
@@ -45,7 +46,7 @@ export async function restoreAsAsked(
   const left = await readJournal(host, vmidOf(guest));
   const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
   if (left?.set !== undefined && !isAbandoned) {
-    // A promotion may remove the journal while this waits for the lock.
+    // Reread the unfinished restore's journal under the guest's lock: a promotion may have removed it meanwhile.
     const resume = async () => (await readJournal(host, left.vmid)) && complete(left);
     await whileStopped(left.set, true, resume);
   }
@@ -61,7 +62,7 @@ export async function restoreAsAsked(
       if (restore?.request === request) throw refused("it was interrupted, and abandoned; request it again");
       const isRepair = (await readJournal(host, vmidOf(guest))) !== undefined;
       parts.locks.check(guest.metadata.name, { operation: "Restore", isRepair });
-      // Validate before `whileStopped` too, because that call marks the copies as outdated.
+      // Validate the request first: beginning a restore marks the guest's copies as outdated, even if it then fails.
       await journalFor(parts, guest, object);
       const work = async () => complete(await journalFor(parts, guest, object));
       await whileStopped(object.metadata.name, isRepair, work);
@@ -96,7 +97,7 @@ async function confirm(
 
 /**
  * Abandons an unfinished restore if the guest has since run on another node, and returns whether it has. The journal
- * stays until replication has replaced the partly restored disks.
+ * file, which blocks the half-restored disks from use, stays until replication has replaced them.
  */
 async function abandon(parts: SnapshotParts, guest: Guest, left: AnyJournal): Promise<boolean> {
   const { host, node, storages } = parts;
@@ -112,7 +113,7 @@ async function abandon(parts: SnapshotParts, guest: Guest, left: AnyJournal): Pr
   return true;
 }
 
-/** @throws QuorateError NotRestored */
+/** Checks that the snapshot can be restored here, and returns the plan to store. @throws QuorateError NotRestored */
 async function journalFor(parts: SnapshotParts, known: Guest, object: GuestSnapshot): Promise<RestoreJournal> {
   const { client, clock, node, sets, storages } = parts;
   const { metadata, spec, status = {} } = object;
@@ -129,7 +130,7 @@ async function journalFor(parts: SnapshotParts, known: Guest, object: GuestSnaps
     if (state?.replicaOf !== undefined || !isNewestOn(node, guest, ref.volume))
       throw refused(`the guest has not run on ${node} with volume "${ref.volume}" yet; start and stop it once`);
   }
-  // Recovery points are named by the second, so wait to avoid the name of an earlier restore's.
+  // A recovery point's name has the time in seconds. Wait one, so that two restores never produce the same name.
   await clock.sleep(1_000);
   return { vmid: vmidOf(guest), set: set.name, volumes, keptAt: clock.wallMs(), request: spec.restoreRequest ?? 0 };
 }

@@ -33,7 +33,7 @@ export interface ConsistentSetsOptions extends Pick<NodeContext, "host" | "clock
 
 export interface ConsistentSet {
   readonly name: string;
-  /** Seconds since the epoch. */
+  /** When the snapshot was taken, in Unix seconds. */
   readonly createdAt: number;
   /** The volumes that have the snapshot, each with its snapshot id. */
   readonly volumes: readonly (GuestVolume & { readonly id: string })[];
@@ -56,7 +56,7 @@ export class ConsistentSets {
     this.#options = { ...context, ...collaborators };
   }
 
-  /** Takes and holds a snapshot of the guest's own disks. The caller has locked the guest against moves. */
+  /** Snapshots all of a guest's disks, and protects the snapshots from removal. The caller must lock out moves. */
   async take(owner: SnapshotOwner, volumes: readonly GuestVolume[], order: TakeOrder): Promise<ConsistentSet & Taken> {
     const vmid = volumes[0]?.vmid ?? 0;
     for (let attempt = 1; ; attempt++) {
@@ -85,10 +85,10 @@ export class ConsistentSets {
     const name = snapshotName(owner, clock.wallMs(), taken);
     await named?.(name);
     try {
-      // After an interrupted run this may be a copy's newest snapshot, and a failover then ranks it by this stamp.
+      // Stamp the snapshot: if replication is cut off after sending it, a failover judges that copy's age by it.
       const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
-      // Replication sends only held snapshots, so an incomplete set never reaches the copies.
+      // Place holds (as in `zfs hold`) only once all volumes have the snapshot: replication sends only held ones.
       for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);
       const set = setsOf(refs, await inspect()).find((each) => each.name === name);
       if (set?.volumes.length !== refs.length) throw new QuorateError("SnapshotGone", `${name} was removed at once`);
@@ -153,9 +153,9 @@ export class ConsistentSets {
   }
 
   /**
-   * Restores a stopped guest's disks from a snapshot, and keeps their current content as recovery points. After a
-   * failure or a crash, the journal remains, and this must be called again with it.
-   * @param hooks progress callbacks, both called while the journal exists
+   * Restores a stopped guest's disks from a snapshot, and keeps their current content as recovery points.
+   * @param journal what to restore. It stays on disk until the end; after a failure or crash, call this again with it.
+   * @param hooks progress callbacks, both called while that file exists
    */
   async restore(
     journal: RestoreJournal,
@@ -207,12 +207,15 @@ function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[])
   }));
 }
 
-/** In seconds, by this site's clock. A peer's snapshot has that time only in its stamp. */
+/** A snapshot's time in Unix seconds, by this site's clock. For one mirrored from a peer, only its stamp has that. */
 function timeOf({ stamp, createdAt }: Snapshot): number {
   return stamp?.sourceDataTime === undefined ? createdAt : Date.parse(stamp.dataTime) / 1000;
 }
 
-/** Whether replication has no other base: the snapshot is a copy's newest, or the oldest that a target may have. */
+/**
+ * Whether destroying the snapshot could leave incremental replication without a common base: on a copy, it is the
+ * newest; on the guest's disk, it is the oldest recorded as a base for some target.
+ */
 function isOnlyBase(snapshot: Snapshot, { versions, replicaOf }: VolumeState): boolean {
   if (replicaOf !== undefined) return versions.at(-1) === snapshot;
   const older = versions.filter(({ order }) => order < snapshot.order);

@@ -26,7 +26,8 @@ export async function updateStatus(
   const found = findings.map((finding) => conditionOf(finding, before, generation, rfc3339(clock.wallMs())));
   const conditions = [...new Map([...before, ...found].map((one) => [one.type, one])).values()];
   const status = { ...own, ...fields, observedGeneration: generation, conditions };
-  // Guard against a concurrent failover: the new node may lack the snapshot, and a restore here fails because of it.
+  // Write "Ready" or a failed restore only if the GuestSnapshot is unchanged. After a concurrent failover, either could
+  // be wrong for the guest's new node.
   const isReady = found.some((each) => each.type === "Ready" && each.status === "True");
   const mayBeStale = isReady || fields.restore?.state === "Failed";
   const { resourceVersion } = object.metadata;
@@ -44,7 +45,7 @@ export function placedAs(set: ConsistentSet, volumes: readonly SnapshotVolume[])
 }
 
 /**
- * Which replication targets have the snapshot, and which lack it. A run sends all snapshots older than its own.
+ * Which replication targets have the snapshot, and which lack it. A copy with a later snapshot normally has it too.
  * @param sets the snapshots on this node, oldest first
  */
 export function reachOf(

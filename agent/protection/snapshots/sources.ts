@@ -50,21 +50,21 @@ export interface GuestSourcesOptions extends Omit<SnapshotParts, "drivers" | "lo
 }
 
 /**
- * The host's record of filling a guest's disks from `spec.source`, kept while the Guest exists. It identifies what a
- * crash left behind, and prevents finished disks from being created again.
+ * A file on the host that tracks the creation of a guest's disks from `spec.source`, kept while the Guest exists. It
+ * identifies what a crash left behind, and prevents finished disks from being created again.
  */
 interface Fill {
-  /** The time of the source's data, in RFC 3339. */
+  /** When the snapshot or backup in the Guest's `spec.source` was taken, in RFC 3339. */
   readonly dataTime?: string;
   readonly name: string;
   readonly uid: string;
   readonly volumes: readonly VolumeRef[];
-  /** The names of the volumes that get their data from the source. */
+  /** The names of the volumes that get their data from the Guest's `spec.source`. */
   readonly filled: readonly string[];
-  /** The source's volumes, whose snapshots may still need closing. */
+  /** The volumes being cloned. Their snapshots are opened for reading, and must be closed even after a crash. */
   readonly from: readonly VolumeRef[];
   readonly isDone: boolean;
-  /** The guest is a drill's clone, whose disks are destroyed with the Guest. */
+  /** The guest is a FailoverTest's clone, whose disks are destroyed with the Guest. */
   readonly isTemporary: boolean;
 }
 
@@ -77,7 +77,7 @@ export const FILL = new StateFile<Fill>(
 
 export class GuestSources {
   readonly #options: GuestSourcesOptions;
-  /** By the uid of the Guest. */
+  /** By Guest uid: the progress of creating its disks from `spec.source`. */
   readonly #fills = new Map<string, Fill>();
 
   constructor(options: GuestSourcesOptions) {
@@ -94,7 +94,7 @@ export class GuestSources {
         }),
       ]);
     };
-    // A download may take hours, and ends when its Guest is deleted or moved.
+    // Downloading a backup may take hours, so cancel it when its Guest is deleted or bound to another node.
     const { caches, node } = this.#options;
     const cancels = (uid: string) =>
       !caches.guests().some(({ metadata, status }) => metadata.uid === uid && status?.nodeName === node);
@@ -107,7 +107,7 @@ export class GuestSources {
     );
   }
 
-  /** Call it before each start. @throws StartRefused while the guest's disks are being filled or restored */
+  /** Call it before each start. @throws StartRefused while the disks are being restored, or created from a source */
   async requireDisks(guest: Guest): Promise<void> {
     const { metadata, status } = guest;
     await requireNoRestore(this.#options.host, vmidOf(guest)).catch((error: unknown) => {
@@ -131,7 +131,7 @@ export class GuestSources {
     if (guest === undefined) return fill && this.#forget(fill);
     const isWanted = guest.status?.nodeName === node && lacksDisks(guest);
     if (fill?.isDone === false) await this.#undoUnfinished(fill);
-    // A user has removed the drill label to keep the clone.
+    // A user has removed the label that marks a FailoverTest's clone, to keep it. Its disks become permanent.
     else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
       await this.#keep({ ...fill, isTemporary: false });
     if (!isWanted || guest.status?.vmid === undefined) return;
@@ -149,12 +149,12 @@ export class GuestSources {
   }
 
   /**
-   * Records the filled volumes in the Guest's status. That makes it an ordinary stopped guest, whose disks count as its
-   * newest data and are replicated and moved.
+   * Records in the Guest's status that its disks were created from `spec.source`. That makes it an ordinary stopped
+   * guest, whose disks count as its newest data and are replicated and moved.
    */
   async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
     const guest = await this.#updateStatus(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
-    // The guest may have been bound to another node meanwhile, which fills its own disks.
+    // If the guest was bound to another node meanwhile, that node creates the disks from `spec.source` again.
     if (guest.status?.nodeName !== this.#options.node) return;
     const volumes = volumesOf(guest)
       .filter(({ name }) => filled.includes(name))
@@ -166,7 +166,7 @@ export class GuestSources {
     const { host, namespace, sets, fromBackup } = this.#options;
     const { name, uid = "", labels } = guest.metadata;
     const { volumes } = guestDefinition(guest, namespace);
-    // Imported disks are left out of the record, so that no cleanup ever destroys them.
+    // Imported disks existed before the Guest. Record no `volumes` for them, so that no cleanup ever destroys them.
     if (guest.spec.source?.importedFrom !== undefined) {
       const filled = await importDisks(guest, this.#options);
       return this.#keep({ name, uid, volumes: [], filled, from: [], isDone: true, isTemporary: false });
@@ -174,7 +174,7 @@ export class GuestSources {
     const missing = await this.#missing(guest, volumes);
     const isTemporary = labels?.[DRILL_LABEL] !== undefined;
     const begun = { name, uid, volumes: isTemporary ? volumes : missing, isDone: false, isTemporary };
-    // A Restore may reuse the vmid of a guest that was removed in the middle of a restore.
+    // A deleted guest with the same vmid may have left an unfinished restore's journal, which would block this one.
     await host.removeFile(journalFile(vmidOf(guest)));
     if (guest.spec.source?.backup !== undefined) {
       const fill = await this.#keep({ ...begun, filled: [], from: [] });
@@ -216,8 +216,9 @@ export class GuestSources {
   }
 
   /**
-   * Lists the volumes without a disk. An existing disk is never replaced: it may have been used, even if a restored
-   * status does not show that. One that a lost node completed on shared storage is reused if the source cannot differ.
+   * Lists the volumes whose disk must still be created from `spec.source`. An existing disk is never replaced: it may
+   * hold the guest's writes. One that another node created on shared storage is kept, if all disks are certain to come
+   * from the same snapshot or backup.
    * @throws QuorateError `NameTaken` for any other existing disk
    */
   async #missing({ metadata, spec: { source }, status }: Guest, volumes: readonly VolumeRef[]): Promise<VolumeRef[]> {
@@ -236,7 +237,7 @@ export class GuestSources {
     return missing;
   }
 
-  /** @throws QuorateError DataMissing */
+  /** Finds the snapshot on this node that the Guest's `spec.source` refers to. @throws QuorateError DataMissing */
   async #setOf({ spec: { source: { snapshotName, copyOf } = {} } }: Guest) {
     const { caches, client, namespace, node, sets, storages } = this.#options;
     const newest = async (volumes: VolumeRef[], what: string, name?: string) => {
@@ -278,16 +279,20 @@ export class GuestSources {
     const { client, drivers, namespace, guests } = this.#options;
     const guest = await client.get(GUESTS, { namespace, name: fill.name });
     const cloneRuns = () => fill.isTemporary && guests.listed().has(fill.name);
-    // Without its Guest, as after the deletion of the namespace, nothing else would stop the clone of a drill.
+    // Kill a FailoverTest's clone whose Guest is gone, as after deleting the namespace: nothing else would stop it.
     if (guest === undefined && cloneRuns()) await drivers.kill({ namespace, name: fill.name });
     if (guest?.metadata.uid === fill.uid || cloneRuns())
       throw new QuorateError("Locked", `Guest "${fill.name}" is not gone yet, so its disks stay`);
     if (fill.isTemporary) await forgetGuest(this.#options.host, namespace, fill.name);
-    // Another node may have completed the disks on a shared storage, and the guest may have run with them.
+    // Destroy a test clone's disks, and unfinished ones. Spare unfinished ones on shared storage: another node may have
+    // completed them, and the guest may have written to them.
     await (fill.isTemporary || !fill.isDone ? this.#undo(fill, { keepShared: !fill.isTemporary }) : this.#drop(fill));
   }
 
-  /** Undoes an interrupted fill. Shared volumes are destroyed only if the guest is bound here and never had disks. */
+  /**
+   * Destroys the disks left by an interrupted creation from `spec.source`. Those on shared storage are destroyed only
+   * if the guest is still bound here and never had disks, because another node may be using them.
+   */
   async #undoUnfinished(fill: Fill): Promise<void> {
     const { client, namespace, node } = this.#options;
     const guest = await client.get(GUESTS, { namespace, name: fill.name });
@@ -295,7 +300,7 @@ export class GuestSources {
     await this.#undo(fill, { keepShared: !isOurs });
   }
 
-  /** Destroys the disks of a fill. Call it only for disks that no guest has used, or for a drill's. */
+  /** Destroys the disks created from `spec.source`. Only for disks that were never used, or a FailoverTest's clone. */
   async #undo(fill: Fill, { keepShared }: { keepShared: boolean }): Promise<void> {
     for (const ref of fill.volumes) {
       const storage = this.#storage(ref);

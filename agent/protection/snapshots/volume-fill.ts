@@ -27,7 +27,7 @@ export interface VolumeOrder {
   readonly ref: GuestDefinition["volumes"][number];
   readonly source: VolumeSource;
   readonly signal: AbortSignal;
-  /** Called with the volumes of the source, before any data are read. @throws QuorateError if none of them fits */
+  /** Checks the backup's or snapshot's volumes before copying. @throws QuorateError if none fits the new volume */
   readonly check: (offered: readonly Offered[], areFileSystems: boolean) => void;
   readonly onProgress: (bytes: number, totalBytes: number) => void;
 }
@@ -46,7 +46,7 @@ export class VolumeTooSmall extends QuorateError {
   }
 }
 
-/** The volume's definition as it will be once the volume is filled. */
+/** The definition that a volume with a `source` will have once its data is copied. Until then, the guest omits it. */
 export function definitionOfVolume(guest: Guest, name: string, namespace: string): VolumeOrder["ref"] {
   const spec = { ...guest.spec, volumes: withoutSources(guest.spec.volumes ?? []) };
   const ref = guestDefinition({ ...guest, spec }, namespace).volumes.find(({ volume }) => volume === name);
@@ -54,7 +54,10 @@ export function definitionOfVolume(guest: Guest, name: string, namespace: string
   return ref;
 }
 
-/** @throws QuorateError DataMissing, NotSupported; VolumeTooSmall */
+/**
+ * Checks that the `source` has the named volume, of the right type and no larger than the new volume.
+ * @throws QuorateError DataMissing, NotSupported; VolumeTooSmall
+ */
 export function requireFit(
   { ref, source }: Pick<VolumeOrder, "ref" | "source">,
   offered: readonly Offered[],
@@ -73,7 +76,10 @@ function lacks({ volumeName }: VolumeSource, offered: readonly { name: string }[
   throw new QuorateError("DataMissing", `its source has no volume "${volumeName}"; choose one of ${names}`);
 }
 
-/** @param opening records the snapshot's volume before it is opened, so that it is closed after a crash too */
+/**
+ * Creates a volume's disk from the backup, recovery point or snapshot in its `source`.
+ * @param opening called before a snapshot is opened for reading, to record it for cleanup after a crash
+ */
 export async function fillVolume(
   parts: FillParts,
   order: VolumeOrder,
@@ -99,7 +105,7 @@ export function readerOf(guestUid: string): string {
   return `fill-${guestUid.slice(0, 8)}`;
 }
 
-/** @throws QuorateError StorageMissing */
+/** The driver of a storage on this node. @throws QuorateError StorageMissing */
 export function storageHere({ storages, node }: FillParts, name: string): StorageDriver {
   const storage = storages.of(name);
   if (storage !== undefined) return storage;
@@ -126,7 +132,7 @@ async function findSnapshot(
   );
 }
 
-/** Opens a recovery point and returns its path. `RecoveryPoints` keeps it until the fill ends, and then closes it. */
+/** Opens a recovery point for reading, and returns its path. Its own reconciler closes it once it has been copied. */
 async function openPoint(parts: FillParts, name: string): Promise<string> {
   const { client, namespace, node } = parts;
   const { location } = (await client.get(RECOVERY_POINTS, { namespace, name }))?.spec ?? {};
@@ -141,7 +147,7 @@ async function openPoint(parts: FillParts, name: string): Promise<string> {
 async function copy(parts: FillParts, order: VolumeOrder, image: string): Promise<void> {
   const { guest, ref, source, signal } = order;
   const { isFolder, bytes } = await measure(parts.host, image, signal);
-  // A folder has no nominal size, and may need more space on another storage, so suggest twice its usage.
+  // If a container's files exceed the new volume, ask for twice their size: another storage may need more space.
   const needed = isFolder && bytes > ref.sizeBytes ? 2 * bytes : bytes;
   order.check([{ name: source.volumeName ?? "", sizeBytes: needed }], isFolder);
   signal.throwIfAborted();

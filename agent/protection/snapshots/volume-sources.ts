@@ -1,6 +1,6 @@
 /**
- * Fills volumes from their `source` in the background. `volumesOf` omits a volume until it is reported as Filled on the
- * guest's node. After that, it is a new volume whose disk already exists.
+ * Creates the disks of volumes that have a `source` (a backup, snapshot or recovery point) in the background. The guest
+ * gets such a volume only once `status.volumeSources` reports it as Filled on the guest's node.
  */
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -33,13 +33,16 @@ import { SourcesStatus, type State, statusOf } from "./volume-status.ts";
 
 export type VolumeSourcesOptions = FillParts & Pick<SnapshotParts, "caches" | "clock" | "locks" | "log">;
 
-/** The host's record of a fill, kept until the guest has the volume. Cleanup destroys only disks with a record. */
+/**
+ * A file on the host that tracks the creation of a disk from a volume's `source`, until the guest uses the volume.
+ * Cleanup destroys only disks that have such a file.
+ */
 interface VolumeFill {
   readonly guest: string;
   readonly uid: string;
   readonly ref: VolumeRef;
   readonly source: VolumeSource;
-  /** The source volume, whose snapshot may still need closing. */
+  /** The volume being copied. Its snapshot is opened for reading, and must be closed even after a crash. */
   readonly from?: VolumeRef;
   readonly isDone: boolean;
 }
@@ -54,7 +57,7 @@ const PROGRESS_MS = 3_000;
 
 export class VolumeSources {
   readonly #options: VolumeSourcesOptions;
-  /** The records of fills, by file path. */
+  /** The progress of each disk that is created from a volume's `source`, by the path of its state file. */
   readonly #fills = new Map<string, VolumeFill>();
 
   constructor(options: VolumeSourcesOptions) {
@@ -92,7 +95,7 @@ export class VolumeSources {
     const cached = caches.guests().find(({ metadata }) => metadata.uid === uid);
     const isHere = (guest?: Guest): guest is Guest =>
       guest?.metadata.uid === uid && guest.status?.nodeName === node && guest.status.vmid !== undefined;
-    // The cache may not show the last status write, or a start of the guest.
+    // Read the Guest uncached: the cache may lack the last status write, or a start that put a volume to use.
     const guest = isHere(cached) ? await client.get(GUESTS, { namespace, name: cached.metadata.name }) : undefined;
     const failures: unknown[] = [];
     const attempt = (work: Promise<void>) => work.catch((error: unknown) => void failures.push(error));
@@ -126,8 +129,8 @@ export class VolumeSources {
   }
 
   /**
-   * Whether the volume already has a completely filled disk.
-   * @throws QuorateError `NameTaken` for a disk of unknown origin, which may hold data that a restored status omits
+   * Whether the volume's disk already exists with all the data of its `source`.
+   * @throws QuorateError `NameTaken` for a disk of unknown origin, which may hold the guest's writes
    */
   async #isFilled(guest: Guest, fill: VolumeFill): Promise<boolean> {
     const storage = storageHere(this.#options, fill.ref.storage);
@@ -150,11 +153,12 @@ export class VolumeSources {
   }
 
   /**
-   * Uses this node's copy as the volume's disk, after the guest moved while the volume awaited hot-plug. Nothing has
-   * written to it, so any copy equals the source.
+   * Turns this node's copy of a new volume into its disk, if the guest moved here before the volume was attached. The
+   * guest has never written to it, so the copy still equals the volume's `source`.
    */
   async #takeOver(guest: Guest, fill: VolumeFill, { versions }: VolumeState): Promise<void> {
-    // A start from copies would replace this disk if its run number differs from theirs.
+    // Wait until the guest has started here. That start would replace a disk whose run number differs from the guest's
+    // other copies.
     if (!isNewestOn(this.#options.node, guest, fill.ref.volume))
       throw new QuorateError("Locked", "its copy is used once the guest has started on this node");
     using _lock = await this.#lock(fill);
@@ -167,7 +171,8 @@ export class VolumeSources {
     const { caches, clock, locks } = this.#options;
     const { shared } = storageHere(this.#options, fill.ref.storage);
     using lock = await this.#lock(fill, order.signal);
-    // Copying cannot be interrupted, so release the lock early. Only a move on shared storage must wait for the copy.
+    // Copying the data cannot be interrupted, so release the guest's lock at once when another operation needs it. On
+    // shared storage only a start gets it early: a move must wait for the copying to end.
     lock.signal.addEventListener("abort", () => {
       if (!shared || locks.waiting(fill.guest).some(({ operation }) => operation === "Start")) lock.release();
     });
@@ -202,13 +207,15 @@ export class VolumeSources {
     await this.#keep({ ...fill, isDone: true });
   }
 
-  /** Forgets a fill that has ended, and destroys its disk unless a guest has used it or may do so. */
+  /**
+   * Cleans up after creating a disk from a volume's `source`. Destroys the disk unless the guest has used it, or may.
+   */
   async #tidy(fill: VolumeFill): Promise<void> {
     const { caches, client, host, namespace, node, sets } = this.#options;
     const { ref, uid } = fill;
     const cached = caches.guest(fill.guest);
     if (fill.isDone && this.#isWanted(fill, cached)) return;
-    // Lock out a start that read the spec while the volume was still in it.
+    // Lock the guest before destroying the disk: a start in progress may have read a spec that still had the volume.
     using _lock = cached?.status?.nodeName === node ? await this.#lock(fill) : undefined;
     const found = await client.get(GUESTS, { namespace, name: fill.guest });
     const guest = found?.metadata.uid === uid ? found : undefined;
@@ -217,14 +224,14 @@ export class VolumeSources {
     const wasAttached = guest !== undefined && !isNewVolume(guest, ref.volume);
     const isHere = guest?.status?.nodeName === node;
     const isPlainVolume = guest?.spec.volumes?.some(({ name, source }) => name === ref.volume && !source) === true;
-    // Keep the disk: a guest that returns before another node reports its own fill would start with it.
+    // Keep a finished disk that is still wanted, or that the status reports here: a returning guest would use it.
     if (fill.isDone && !wasAttached && (isFilledOn === node || this.#isWanted(fill, guest))) return;
     const storage = storageHere(this.#options, ref.storage);
     const [{ versions = [], stamp = undefined, replicaOf = undefined } = {}] = await storage.inspect([ref]);
     const isUntouched = versions.length === 0 && stamp === undefined && replicaOf === undefined;
-    // Another node's disk was attached instead, and replication needs this name for its copy.
+    // If another node created the volume's disk too, and that one counts, this one is in the way of its replica.
     const isSuperseded = !storage.shared && (isFilledOn ?? node) !== node;
-    // The status may list an unused volume before this node has finished filling it again.
+    // An unfinished disk of a never-used volume may be destroyed, even if the Guest's status already lists the volume.
     const isHalfMade = !fill.isDone && guest !== undefined && wasNeverUsed(guest, ref.volume);
     const isKept = fill.isDone && (guest === undefined || (isHere && isPlainVolume));
     const isUnused = wasAttached && !isHalfMade ? isSuperseded : !isKept && (isHere || !storage.shared);
@@ -241,7 +248,7 @@ export class VolumeSources {
     return isSame && wasNeverUsed(guest, ref.volume);
   }
 
-  /** Takes the guest's download lock, because an in-place restore downloads into the same folder. */
+  /** Locks the guest against an in-place Restore, which would download into the same scratch folder. */
   #lock({ guest, ref }: VolumeFill, signal?: AbortSignal) {
     return this.#options.locks.acquire(
       guest,

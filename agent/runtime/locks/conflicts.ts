@@ -25,7 +25,7 @@ export const OPERATIONS = {
   Synchronous: "synchronous replication",
 } as const;
 
-/** Guest states that block operations as a lock does. They derive from objects and journals, so survive a restart. */
+/** Guest states that block operations as a lock does. They derive from objects and files, so survive a restart. */
 export const STATES = {
   Arrival: "live migration",
   Departure: "migration",
@@ -38,7 +38,7 @@ export const STATES = {
 export type Operation = keyof typeof OPERATIONS;
 export type State = keyof typeof STATES;
 
-/** What a lock request does when it meets a holder. `Aborts` cancels the holder and waits for its release. */
+/** What happens to a lock request while another operation holds the guest. `Aborts` cancels that one, and waits. */
 export type Conflict = "Runs" | "Waits" | "Refused" | "Aborts";
 
 type Row = Partial<Record<Exclude<Conflict, "Runs">, readonly Operation[]>>;
@@ -46,20 +46,20 @@ type Row = Partial<Record<Exclude<Conflict, "Runs">, readonly Operation[]>>;
 /** Operations that take snapshots of the guest's disks. */
 const READERS = ["Replication", "Mirror", "Snapshot", "Backup"] as const;
 const RESTORES = ["RestoreDownload", "Restore"] as const;
-/** The slow phases of a migration's cutover, during which the guest still writes. */
+/** The late phases of a migration in which the guest still writes: copying its memory, or shutting it down. */
 const SHARED_CUTOVER = ["MigrationMemory", "MigrationShutdown"] as const;
 export const MIGRATION = ["MigrationTransfer", ...SHARED_CUTOVER, "MigrationCutover"] as const;
 /** Operations that need exclusive access to the disks. */
 const EXCLUSIVE = ["Restore", "MigrationCutover", "Promotion"] as const;
-/** Operations that abort a storage move, which restarts afterwards. */
+/** Operations that abort a volume's move to another storage. The move starts again afterwards. */
 const BEFORE_MOVE = ["Lineage", ...RESTORES, ...MIGRATION, "Promotion"] as const;
-/** The only operations during which a storage move may begin. */
+/** The only operations during which a volume's move to another storage may begin. */
 const BESIDE_MOVE: readonly string[] = ["Replication", "Mirror", "Backup", "BackupUpload", "VolumeChange"];
 const SWITCH: Row = {
   Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal", "VolumeChange", "VolumeMove"],
   Refused: ["Start", "Lineage", "RestoreDownload"],
 };
-/** The conflicts of a migration phase that lets replication and mirror runs continue, as the cutover can abort them. */
+/** What a migration's late phases block. Replication and mirror runs may continue: the cutover can abort them. */
 const ONLY_RUNS: Row = {
   Waits: ["Snapshot", "Backup", "Promotion", "VolumeChange"],
   Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"],
@@ -76,9 +76,9 @@ const OUT_OF_SYNC: readonly Operation[] = [
   "VolumeSwitch",
 ];
 
-/** By holder, what happens to each request. A request that is not listed runs. */
+/** For each operation that holds a guest's lock: which others wait, are refused, or abort it. The rest may overlap. */
 const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>> = {
-  // New snapshots wait, because a storage move copies the existing ones at its start.
+  // New snapshots wait while a volume moves to another storage, since only those that existed at the start move too.
   VolumeMove: { Waits: ["Snapshot", "VolumeMove"], Aborts: ["Start", ...BEFORE_MOVE] },
   VolumeMoveRestart: { Waits: ["Snapshot", "VolumeMove"], Refused: ["Start"], Aborts: BEFORE_MOVE },
   VolumeSwitch: SWITCH,
@@ -96,7 +96,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
     Refused: ["Start", "Lineage"],
   },
   MigrationTransfer: { Refused: [...RESTORES, "MigrationTransfer", "Removal", "VolumeChange"], Aborts: ["Promotion"] },
-  // The migration's target gets no further snapshots, so allow only the ones that the next replication run replaces.
+  // Snapshots and backups wait from this phase on, because the migration's target would not receive them.
   MigrationMemory: ONLY_RUNS,
   MigrationShutdown: ONLY_RUNS,
   MigrationCutover: {
@@ -109,7 +109,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
   },
   Removal: { Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal"] },
   Rewind: { Waits: ["BackupUpload"] },
-  // Jobs and mirrors continue, because a volume is hot-plugged only after a run has copied it.
+  // Replication and mirrors continue during a volume change: a new volume is attached only after they have copied it.
   VolumeChange: {
     Waits: ["Snapshot", "Backup", "Restore", ...MIGRATION, "Promotion", "VolumeChange"],
     Refused: ["Start"],
@@ -127,7 +127,7 @@ export interface Holder {
   readonly name?: string | undefined;
   /** The node to which the operation sends. Two transfers of a guest to one node never overlap. */
   readonly target?: string | undefined;
-  /** Marks a restore that repairs partly restored disks. It may run during a handover, which cannot end without it. */
+  /** The restore repairs half-restored disks. It may run during a planned promotion of the peer, which waits for it. */
   readonly isRepair?: boolean | undefined;
 }
 

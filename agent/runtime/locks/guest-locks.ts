@@ -13,11 +13,11 @@ export interface LockRequest extends Holder {
 export interface GuestLock extends Disposable {
   /** Aborts with the caller's signal, or when another operation needs the guest. The lock is held until released. */
   readonly signal: AbortSignal;
-  /** May be called more than once. */
+  /** Releases the lock. May be called more than once. */
   readonly release: () => void;
   /**
-   * Changes the lock to another operation, immediately and ahead of waiting requests. In `CONFLICTS`, the new operation
-   * must abort everything that the old one admits. Resolves when the aborted holders have released their locks.
+   * Switches the held lock to another operation, ahead of waiting requests. The new operation must be one that aborts
+   * whatever could run beside the old one. Resolves when those operations have released their locks.
    */
   readonly convert: (request: LockRequest) => Promise<void>;
 }
@@ -28,14 +28,14 @@ interface Entry {
   request: LockRequest;
   readonly abort: AbortController;
   readonly released: Promise<void>;
-  /** Set while the request waits. */
+  /** Grants the lock to this request. Set only while it waits. */
   grant?: (() => void) | undefined;
   waitsFor?: string;
 }
 
 /**
- * The locks of this node's guests. They exist only in memory, so none outlives the agent. Requests are served in order:
- * a waiting request blocks later ones, so overlapping runs cannot starve it. Stops and fencing take no lock.
+ * The locks of this node's guests. They exist only in memory, so none outlives the agent. Requests are served in order,
+ * so overlapping replication runs cannot starve a waiting one. Stops and fencing take no lock.
  */
 export class GuestLocks {
   /** The held and waiting requests of each guest, in order of arrival. */
@@ -47,12 +47,15 @@ export class GuestLocks {
     this.#clock = clock;
   }
 
-  /** Registers a function that reports a guest's blocking state. Call `refresh` when its result may have changed. */
+  /** Adds a source of guest states that block operations, such as being a standby. Call `refresh` when they change. */
   addState(stateOf: StateOf): void {
     this.#states.push(stateOf);
   }
 
-  /** @throws QuorateError Locked or NotPrimary if refused; Aborted if another operation ends the wait */
+  /**
+   * Waits until no conflicting operation holds the guest, and locks it.
+   * @throws QuorateError Locked or NotPrimary if refused; Aborted if another operation ends the wait
+   */
   async acquire(guest: string, request: LockRequest, signal?: AbortSignal): Promise<GuestLock> {
     signal?.throwIfAborted();
     this.check(guest, request);
@@ -103,7 +106,7 @@ export class GuestLocks {
     return holder && refusal(guest, holder).message;
   }
 
-  /** The guest's states, and the operations that hold its lock. */
+  /** The operations that hold the guest's lock, and its states that act like one, such as being a mirror's standby. */
   holders(guest: string): Holder[] {
     const held = (this.#entries.get(guest) ?? []).filter(({ grant }) => grant === undefined);
     return [...this.#statesOf(guest), ...held.map(({ request }) => request)];
@@ -125,7 +128,7 @@ export class GuestLocks {
     return [...this.#entries.keys()];
   }
 
-  /** Checks the waiting requests against the present states. */
+  /** Reevaluates waiting lock requests after a blocking guest state, such as an incoming migration, has changed. */
   refresh(): void {
     for (const guest of this.guests()) this.#grant(guest);
   }
@@ -134,7 +137,7 @@ export class GuestLocks {
     const released = Promise.withResolvers<void>();
     const entry: Entry = { request, abort: new AbortController(), released: released.promise };
     this.#entries.set(guest, [...(this.#entries.get(guest) ?? []), entry]);
-    // `AbortSignal.any` would keep a record of each lock on a signal that lives as long as the agent.
+    // Forward the abort by hand: `AbortSignal.any` would leak memory per lock on the agent's long-lived signal.
     const forward = () => entry.abort.abort(signal?.reason);
     if (signal?.aborted) forward();
     signal?.addEventListener("abort", forward);
@@ -175,12 +178,12 @@ export class GuestLocks {
     }
   }
 
-  /** The first state, holder or earlier request that conflicts with the request, in the given way if specified. */
+  /** The first guest state, lock holder or earlier request that blocks `request`. `conflict` selects one kind. */
   #blocker(guest: string, request: LockRequest, conflict?: Conflict, own?: Entry): Holder | undefined {
     const entries = this.#entries.get(guest) ?? [];
     const states = this.#statesOf(guest);
     const place = own === undefined ? entries.length : entries.indexOf(own);
-    // A request blocked by a state does not block later ones, because one of them may be needed to end that state.
+    // A request that waits for a guest state, such as a migration, lets later ones pass: they may be what ends it.
     const isAhead = (entry: Entry, i: number) =>
       i < place && states.every((state) => conflictOf(state, entry.request) === "Runs");
     const others = entries.filter((entry, i) => entry !== own && (entry.grant === undefined || isAhead(entry, i)));

@@ -18,8 +18,8 @@ interface Shown {
 }
 
 /**
- * The values of `Guest.status.lock`, most important first. The CRM of each release removes these after a fence. Runs
- * of jobs and mirrors are too frequent to be shown.
+ * The `Guest.status.lock` value of each operation, most important first. It uses only values that every version of the
+ * CRM clears after a fence. Replication and mirror runs are too frequent to be shown.
  */
 const SHOWN: readonly (readonly [Holder["operation"], string])[] = [
   ["MigrationCutover", "Migrate"],
@@ -39,7 +39,7 @@ const SHOWN: readonly (readonly [Holder["operation"], string])[] = [
 /** Publishes the locks of this node's guests in their status, for information only. */
 export class LockStatus {
   readonly #options: LockStatusOptions;
-  /** The holders' messages at the previous call of `report`. */
+  /** The locks seen by the previous `report`, as messages. Only a lock that is seen twice is published. */
   #previous = new Set<string>();
 
   constructor(options: LockStatusOptions) {
@@ -69,7 +69,7 @@ export class LockStatus {
       const holder = holders.find((each) => each.operation === operation);
       if (holder !== undefined) return { lock, message: `${name} is busy: ${describeHolder(holder)}` };
     }
-    // A holder that is normally hidden, such as a replication run, is named while it delays a visible operation.
+    // Replication runs are normally not shown, but are named while they delay an operation such as a backup.
     for (const [operation] of SHOWN) {
       const request = locks.waiting(name).find((each) => each.operation === operation);
       if (request !== undefined) return { message: `${request.message}; ${describeHolder(request)} waits` };
@@ -80,15 +80,16 @@ export class LockStatus {
   #write(guest: Guest, holder: Shown | undefined): Promise<void> | undefined {
     const { lock: shown, lockHolder } = guest.status ?? {};
     if (holder === undefined && lockHolder === undefined) return undefined;
-    // Set no lock while agent versions differ: an older agent would never start a guest that arrives with one.
+    // Leave `status.lock` unset during an upgrade: an older agent would never start a guest that moves to it with one.
     const versions = new Set(this.#options.caches.nodes().flatMap(({ status }) => status?.agent?.version ?? []));
     const manual = manualLock(guest);
-    // An older CRD drops `lockHolder`, and a lock without that field would persist as if an administrator had set it.
+    // Set `status.lock` only once `status.lockHolder` has been stored. An older CRD drops that field, and the lock
+    // would then look like an administrator's, and never be cleared.
     const own = manual === undefined && versions.size <= 1 && lockHolder !== undefined ? holder?.lock : undefined;
     const lock = manual ?? own;
     if (lock === shown && holder?.message === lockHolder?.message) return undefined;
     const status = { lock: lock ?? null, lockHolder: holder ? { lock: own ?? null, message: holder.message } : null };
-    // An administrator may have set a lock meanwhile. After a conflict, the next call decides again.
+    // Write only if the Guest is unchanged, so as not to overwrite an administrator's new lock. The next call retries.
     return patchStatus(this.#options, GUESTS, guest, status, guest.metadata).catch((error: unknown) => {
       if (!(error instanceof ConflictError)) throw error;
     });

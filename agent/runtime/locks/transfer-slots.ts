@@ -1,8 +1,8 @@
-/** `Full` is a first copy, which may take hours. `Final` is the final sync of a stopped or moving guest. */
+/** `Full` creates a new copy, which may take hours. `Final` sends the last writes of a stopped or moving guest. */
 export type TransferKind = "Incremental" | "Full" | "Migration" | "Final";
 
 export interface TransferSlot extends Disposable {
-  /** May be called more than once. */
+  /** Frees the slot for another transfer. May be called more than once. */
   readonly release: () => void;
 }
 
@@ -10,7 +10,7 @@ export interface TransferSlot extends Disposable {
 export class TransferSlots {
   readonly #limit: () => number;
   readonly #taken = new Set<{ readonly kind: TransferKind }>();
-  /** The retry callbacks of pending `take` calls. They are offered a freed slot before the subscribers. */
+  /** One callback per transfer that waits in `take`. They get a freed slot before any scheduler is notified. */
   readonly #waiting = new Set<() => void>();
   readonly #schedulers = new Set<() => void>();
 
@@ -55,8 +55,8 @@ export class TransferSlots {
   }
 
   /**
-   * Whether a transfer may start. Long transfers leave one slot for incremental runs. During a migration, one
-   * incremental run may exceed the limit. A final sync always may.
+   * Whether a transfer may start. Full copies and migrations leave one slot for incremental replication. During a
+   * migration, one incremental run may exceed the limit. Sending a stopped guest's last writes always may.
    */
   isFree(kind: TransferKind): boolean {
     const count = (of: TransferKind) => [...this.#taken].filter((entry) => entry.kind === of).length;
