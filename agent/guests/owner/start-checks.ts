@@ -1,10 +1,10 @@
 /**
  * The checks of a guest's start, in the order in which `GuestOwner.start` runs them:
  *
- * 1. `StartChecks.beforeRead`: the Cluster object has adopted this host.
+ * 1. `StartChecks.beforeRead`: the Cluster object is the one that configured this host.
  * 2. `StartPermit.confirm`: quorum reads show that the command is current, and that the guest is bound here.
  * 3. `StartChecks.beforeRecords`: no older Guest has the same vmid.
- * 4. `StartChecks.beforeDisks`: the disks are not being filled or restored, and this site may write to them.
+ * 4. `StartChecks.beforeDisks`: the disks are not being cloned or restored, and this site may write to them.
  * 5. `StartChecks.beforeTakeOver`: the disks hold the data that the command names.
  * 6. `StartPermit.announce`, `confirm` and `recordStart`: the start is recorded, and check 2 still holds.
  * 7. `StartChecks.beforeLaunch`: checks 1 and 3 still hold.
