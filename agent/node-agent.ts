@@ -62,7 +62,7 @@ export class NodeAgent {
     this.#context.locks.refresh();
     this.#parts.guest.moves.poke();
     this.#parts.cluster.fencing.reconcile();
-    // The "ledger" loop retries the save and logs failures.
+    // Save the guests' run numbers on the host, to detect an etcd restore later. A periodic task retries a failure.
     if (guest !== undefined) this.#parts.host.ledger.save().catch(() => undefined);
   }
 

@@ -44,7 +44,7 @@ export class GuestPoll {
   #askedAt = Number.NEGATIVE_INFINITY;
   /** Guests that are being started. After `endedAt`, the next poll of the host removes the entry. */
   readonly #expected = new Map<string, { since: string; endedAt?: number }>();
-  /** Guests whose start `GuestWatch.recordStart` has already counted, so that their new process is not counted again. */
+  /** Guests whose run number was raised before their start. Finding their new process must not raise it again. */
   protected readonly intended = new Set<string>();
   protected readonly hangs = new Hangs();
   readonly #killing = new Set<string>();

@@ -200,7 +200,7 @@ export class GuestRecords {
     return stored?.uids[0] === uid ? (stored?.generation ?? 0) : 0;
   }
 
-  /** This Guest's record. Ignores the record of another guest of the same name, whose vmid or uid differs. */
+  /** What this host has saved about the Guest. Ignores an earlier guest of that name with another vmid or uid. */
   async #of({ metadata, status }: Guest): Promise<HostGuestRecord | undefined> {
     const stored = await this.#read(metadata.name);
     const uids = [metadata.uid, ...(status?.adoptedFrom ?? [])];

@@ -259,7 +259,7 @@ export class GuestWatch extends GuestPoll {
       state,
       // Where the guest runs, or ran last. That node's disks hold the newest data.
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
-      // A node that takes over the guest uses the start time to detect that it has run elsewhere meanwhile.
+      // A node that prepared its copies for a failover compares `startTime` to detect that the guest has run since.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
       ...this.#run(guest, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),

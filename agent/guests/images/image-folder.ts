@@ -16,7 +16,7 @@ export interface FolderFile {
   readonly key?: string;
 }
 
-/** The prefix shared by the store keys of all revisions of an image file. */
+/** The name prefix under which the converted copies of an image file are stored, one for each version of it. */
 export function keyPrefixOf(name: string): string {
   return `file-${short(name)}-`;
 }

@@ -110,7 +110,7 @@ export interface Mechanics {
   needs(guest: Guest): Promise<Needs>;
   offer(guest: Guest): Promise<Offer>;
 
-  /** Sends a request to the target's `LiveMigrations`, authenticated as this node. Rejects with the target's error. */
+  /** Sends a request to the target's agent, authenticated as this node. Rejects with the target's error. */
   ask(request: Request, route: Route, signal: AbortSignal): Promise<void>;
   /** The addresses at which a node accepts requests, according to the cached objects. */
   addressesOf(node: string): readonly string[];

@@ -28,9 +28,10 @@ export interface StartDisksOptions extends Pick<NodeContext, "node" | "namespace
 }
 
 /**
- * Takes over copies, and creates an empty disk for each new volume. Any other missing disk is reported as data loss.
- * @param requested the Guest, whose status must list every volume that it is known to have used
- * @param chosen set if the CRM chose the local data for this start, even if they are from an earlier run
+ * Prepares a guest's disks for a start. After a failover or move, the local copies become its disks. New volumes get
+ * new disks, and any other missing disk is an error.
+ * @param requested the Guest. A volume that its status does not list counts as new
+ * @param chosen set if the CRM picked this node's data, even if outdated. `verify` checks that they are still there
  * @returns whether the guest starts from copies
  * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`
  */

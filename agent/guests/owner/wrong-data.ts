@@ -21,7 +21,7 @@ export async function dataHere(guest: Guest, inventory: LocalInventory): Promise
   );
 }
 
-/** Checks that the local disks have the data that the CRM chose. If not, reports them anew and throws WrongData. */
+/** Throws WrongData, after updating the node's disk report, unless its disks have the data that the CRM chose. */
 export async function requireChosen(
   guest: Guest,
   chosen: ChosenData,

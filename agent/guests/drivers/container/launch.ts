@@ -48,7 +48,7 @@ export async function launchContainer(
   await unplug(host, vethsOf(guest));
   await options.beforeLaunch?.();
   options.signal?.throwIfAborted();
-  // This writes to the volumes, so it must follow `options.launch`, which records the new guest run.
+  // This writes to the volumes, so it must follow `options.beforeLaunch`, which records the new guest run.
   const problems = await prepareVolumes(host, guest, mounts);
   await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();

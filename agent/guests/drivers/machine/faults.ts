@@ -46,7 +46,7 @@ export class Faults {
     else this.#overQuota.delete(guestId(key));
   }
 
-  /** @param runState QEMU's run state */
+  /** The machine's current fault, such as a full disk or a panic. @param runState from QEMU's `query-status` */
   async of(key: GuestKey, runState: string): Promise<GuestFault | undefined> {
     if (runState === "io-error") return this.#writeFault(key);
     const retried = this.#retried.get(guestId(key));
@@ -72,7 +72,7 @@ export class Faults {
     });
   }
 
-  /** If QEMU's run state `said` is fatal, such as a panic, saves it and calls `end`. Otherwise returns it. */
+  /** If QEMU's run state is fatal, such as a panic, saves it and calls `end`. Otherwise returns it. */
   async endIfFailed(key: GuestKey, runState: string, end: () => Promise<void>): Promise<string | undefined> {
     if (!FAILURES.has(runState)) return runState;
     await this.#host.writeFileAtomic(mark(key), runState, { mode: 0o600, untilReset: true });

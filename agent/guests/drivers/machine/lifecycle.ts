@@ -153,7 +153,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   }
 
   async #start(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void> {
-    // Clean up first: an interrupted start may have left the permit file, and an exited machine other state.
+    // An interrupted start may have left the file that allows the machine to start.
     await this.host.removeFile(this.permitFileOf(guest));
     if (await this.isStarted(guest, options)) return;
     await this.#cleanUp(guest);
