@@ -35,17 +35,17 @@ export interface ApplyContext extends StatusContext {
   readonly namespace: string;
   /** False once another replica may be the leader. Checked immediately before each irreversible write. */
   readonly mayAct: () => boolean;
-  /** Evaluates the fence gate again, with freshly read Leases. */
+  /** Checks again, with freshly read Leases, that the node is proven to be off. */
   readonly confirmFence: (node: string, leases: readonly Lease[]) => FenceConfirmation;
   readonly fences: Map<string, ProvenFence>;
   readonly signal: AbortSignal;
 }
 
 /**
- * Carries out the effects of one CRM step, in order. Stops at the first that fails: the caller then begins again from
- * the objects, never from a state that was not written.
- * @param onFailure gets the effects that were carried out before
- * @returns whether a Lease was taken or released, so that the caller steps again at once.
+ * Executes the writes that `crmStep` decided, in order, and stops at the first failure. The caller must then rebuild
+ * its state from the API objects, because its memory holds decisions that were never stored.
+ * @param onFailure receives the effects that succeeded before the failure
+ * @returns whether a Lease was taken or released, in which case the caller runs `crmStep` again at once
  */
 export async function applyCrmEffects(
   effects: readonly CrmEffect[],
@@ -112,7 +112,7 @@ async function take(
   }
   const { confirmedBy, rebooted, reasons: why, proof } = await confirm(node, context);
   requireMayAct(context);
-  // A compare-and-swap on the revision that the gate judged. If the agent has renewed since, the agent wins.
+  // Take the Lease only if it is unchanged since the node was proven off. If its agent has renewed it, this fails.
   const annotations = { [GUESTS_ANNOTATION]: confirmedBy === undefined ? survivors(lease, objects, remaining) : "{}" };
   const claim = { holder: CRM_HOLDER, durationSeconds: 3600, annotations };
   await takeLease(context.client, lease, claim, { clock: context.clock, signal: context.signal });
@@ -124,7 +124,10 @@ async function take(
   context.log.warn({ node, why }, "lease taken: the node is fenced");
 }
 
-/** Guests that are not recovered may outlive a fence by time, because the host's watchdog may have been closed. */
+/**
+ * The guests that stay listed as running in a fenced node's Lease: those that HA does not recover. The host's watchdog
+ * may not have been armed for them, so a timeout does not prove that they stopped.
+ */
 function survivors({ metadata }: Lease, { resources }: ClusterObjects, remaining: readonly string[]): string {
   const named = new Map(parseRunningGuests(metadata.annotations?.[GUESTS_ANNOTATION]));
   for (const resource of resources)
@@ -152,8 +155,9 @@ function requireMayAct({ mayAct }: ApplyContext): void {
 
 /**
  * Writes the binding and run number after a live migration in one update, so that the Guest is never bound to the
- * target while its newest data appears to be on the source. Rereads the Guest, which the record of a guest without HA
- * has just modified. @throws QuorateError BindingChanged
+ * target while its newest data appears to be on the source. Rereads the Guest first, because the CRM may just have
+ * written its `status.lifecycle`.
+ * @throws QuorateError BindingChanged
  */
 async function recordArrival(
   { guest: name, node, run: number }: Extract<CrmEffect, { type: "recordArrival" }>,

@@ -3,7 +3,7 @@ import type { KubeApi, Write } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "../runtime/index.ts";
 
-/** Executes writes sequentially without blocking the CRM's rounds. A later round plans failed writes again. */
+/** Executes writes one by one without blocking HA decisions. A failed write is only logged: the CRM plans it again. */
 export class BackgroundWriter {
   readonly #client: KubeApi;
   readonly #log: Logger;

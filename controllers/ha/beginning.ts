@@ -1,4 +1,4 @@
-/** The state with which a leader begins, rebuilt from the objects. Pure. */
+/** Rebuilds the CRM's in-memory state from the API objects, for a new leader or after a failed write. Pure. */
 
 import { type HAResource, resourcesOf } from "../../crds/index.ts";
 import { isEarlierVersion } from "../../lib/kube/index.ts";
@@ -8,7 +8,7 @@ import { guestRecordOf, nodeStateOf } from "./records.ts";
 import { type CrmState, initialCrmState, type Milliseconds } from "./step/index.ts";
 import { storeWentBackOf } from "./store-went-back.ts";
 
-/** The CRM state that no API object stores. It must survive the rebuild after a failed write. */
+/** The part of the CRM's state that no API object stores. It is carried over when the rest is reloaded. */
 export type VolatileState = Pick<CrmState, "left" | "settledReturns" | "settledAt">;
 
 /** Rebuilds the CRM's state. `objects` must come directly from the API server, not from a cache. */

@@ -50,25 +50,22 @@ export interface ClusterCrmOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly events: EventRecorder;
-  /** The cached objects. Undefined if the namespace has no adopted Cluster, or the caches are stale. */
+  /** The cached objects. Undefined if no Cluster in the namespace controls its hosts yet, or the caches are stale. */
   readonly objects: () => ClusterObjects | undefined;
-  /** Resolves when the caches hold lists that began after this call. */
+  /** Reloads all watch caches from the API server, and resolves once they are at least as recent as this call. */
   readonly relist: () => Promise<void>;
-  /** See CrmOptions. */
+  /** How often agents renew their Leases. Default: 2000. */
   readonly leaseRenewalMilliseconds?: number;
   readonly randomBytes?: (size: number) => Buffer;
 }
 
 const ROUND_MS = 1_000;
-/** A quiet cluster still has a round this often, for decisions that depend on time alone. All of those take minutes. */
+/** How often the CRM evaluates a cluster in which nothing changes, for timers that expire. Those all take minutes. */
 const QUIET_ROUND_MS = 5_000;
 /** How long a new leader observes Leases before it reports an agent as unresponsive. */
 const SETTLE_MS = 10_000;
 const STEPS_A_ROUND = 8;
-/**
- * After this many failed rounds in a row, the next ones wait. Before that, each failed round is repeated at once: a
- * conflict or two is normal in a failover.
- */
+/** How many consecutive failures the CRM retries without delay. A write conflict or two is normal in a failover. */
 const FAILURES_AT_ONCE = 3;
 const roundSteps = histogram(
   "quorate_crm_round_steps",
@@ -78,8 +75,8 @@ const roundSteps = histogram(
 );
 
 /**
- * The CRM of one cluster. `observe` runs in every replica and only tracks Leases. `round` runs in the leader: it builds
- * the view, calls `crmStep` and applies the effects.
+ * The CRM of one cluster. `observe` runs in every controller replica, and only tracks Leases. `round` runs in the
+ * leader: it makes the HA decisions with `crmStep`, and writes them.
  */
 export class ClusterCrm {
   readonly #options: ClusterCrmOptions;
@@ -102,10 +99,10 @@ export class ClusterCrm {
   #listensSince: Milliseconds = Number.NEGATIVE_INFINITY;
   #lastRound: Milliseconds = Number.NEGATIVE_INFINITY;
   #lastRead: Milliseconds = Number.NEGATIVE_INFINITY;
-  /** Rounds in a row that ended with an error. */
+  /** Consecutive calls of `round` that threw. */
   #failures = 0;
   #changes = 0;
-  /** The change count and membership at the last idle round, used to skip rounds while neither changes. */
+  /** The count of object changes and the membership when the CRM last had nothing to do. It idles while both match. */
   #quiet: { readonly changes: number; readonly verdict: string } | undefined;
 
   constructor(options: ClusterCrmOptions) {
@@ -117,14 +114,14 @@ export class ClusterCrm {
     this.#fenceOrders = new FenceOrders(options.randomBytes);
   }
 
-  /** An object changed, so a round is needed. The mere renewal of a Lease does not count. */
+  /** Notes that an object changed, so the CRM must evaluate the cluster again. Not called for mere Lease renewals. */
   changed(): void {
     this.#changes += 1;
   }
 
   /**
-   * Whether a round is due: work is pending, an object or the membership has changed, or the idle interval has passed.
-   * Call it after each `observe`.
+   * Whether the CRM should evaluate the cluster: work is pending, an object or the membership has changed, or
+   * `QUIET_ROUND_MS` has passed. Call it after each `observe`.
    */
   needsRound(): boolean {
     const quiet = this.#quiet;
@@ -133,7 +130,7 @@ export class ClusterCrm {
     return this.#options.clock.elapsedMs() - this.#lastRound >= QUIET_ROUND_MS;
   }
 
-  /** Whether a proof waits for the next renewal of a Lease. */
+  /** Whether the next Lease renewal by a surviving node could complete the proof that a lost node is off. */
   get waitsForRenewals(): boolean {
     return this.#watch.observer.isProofClosing(this.#options.clock.elapsedMs());
   }
@@ -159,8 +156,9 @@ export class ClusterCrm {
   }
 
   /**
-   * Runs steps until no more Leases are taken or released. After a failed write, the next round rebuilds the state.
-   * @throws QuorateError if an effect could not be applied
+   * Makes and writes the HA decisions, and repeats that as long as they take or release a Lease. After a failed write,
+   * the next call reloads the state from the API server.
+   * @throws QuorateError if a decision could not be written
    */
   async round(leadership: Leadership): Promise<void> {
     let steps = 0;
@@ -177,7 +175,7 @@ export class ClusterCrm {
         const cached = this.#options.objects();
         if (cached === undefined) this.#listensSince = this.#options.clock.elapsedMs();
         if (cached === undefined || leadership.signal.aborted || !leadership.mayAct()) return;
-        // The caches may lag behind what the previous leader wrote.
+        // Take the fencing delays from the uncached objects: the caches may lag behind the previous leader's writes.
         if (read !== undefined) this.#watch.takeTimings(read.cluster, read.nodes);
         steps += 1;
         this.#quiet = undefined;
@@ -198,13 +196,13 @@ export class ClusterCrm {
     }
   }
 
-  /** Runs one step, and writes its decisions before any informational status. */
+  /** Calls `crmStep` once. Writes its decisions first, and statuses that are only informational afterwards. */
   async #step(objects: ClusterObjects, leadership: Leadership): Promise<{ leasesChanged: boolean; quiet: boolean }> {
     const { clock } = this.#options;
     const { signal } = leadership;
     const now = clock.elapsedMs();
     const wallMs = clock.wallMs();
-    // Only full rounds accept requests, so a new Migration forces one.
+    // Move requests are normally read once per `ROUND_MS`. A new Migration skips that wait.
     const isAsked = objects.migrations.some(({ status }) => status?.observedGeneration === undefined);
     const sameRound = !isAsked && now - this.#lastRound < ROUND_MS;
     if (!sameRound) this.#lastRound = now;
@@ -215,7 +213,8 @@ export class ClusterCrm {
     const context = this.#context(objects, view, leadership, now);
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
-    // Withdraw power-off confirmations before recording the etcd restore: a later leader would not do it.
+    // An etcd restore may bring back outdated confirmations that a host is off. Remove them before setting the
+    // condition StoreWentBack, because a new leader that finds the condition set skips the removal.
     const nodes = wentBack ? await this.#withdrawConfirmations(signal) : objects.nodes;
     const leasesChanged = await applyCrmEffects(result.effects, { ...objects, nodes }, context, (applied) =>
       this.#report(recordedEvents(before, result, applied), objects),
@@ -242,7 +241,7 @@ export class ClusterCrm {
       this.#state = undefined; // all objects are being read again
       return { leasesChanged: true, quiet: false };
     }
-    // This was no full round, so the work of full rounds is still to be done.
+    // With `sameRound`, move requests and status updates were skipped, so the cluster cannot count as idle yet.
     return { leasesChanged, quiet: !sameRound && isWritten && view.quorate && isIdle(result) };
   }
 
@@ -251,7 +250,10 @@ export class ClusterCrm {
     for (const event of events) emitEvent(event, objects, this.#options);
   }
 
-  /** Withdraws power-off confirmations. Returns the reread nodes, since stale ones would write a proof back. */
+  /**
+   * After an etcd restore, removes all stored confirmations that a host is off. Returns freshly read ClusterNodes,
+   * because a status write based on cached ones would bring a removed fence proof back.
+   */
   async #withdrawConfirmations(signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
     const { client, namespace } = this.#options;
     this.#fences.clear();
@@ -275,7 +277,7 @@ export class ClusterCrm {
       sameRound,
       observations: observer.observations(this.#observed(objects, now.wallMs), now.elapsedMs),
       requests,
-      // A leader that has not observed the node yet counts the age of data up to now.
+      // If this leader has not observed the node yet, assume that the guest ran until now: the worst-case data loss.
       ranUntil: (node, guest) => wallAt(now, observer.runTimes.until(node, guest) ?? now.elapsedMs),
       wallMs: now.wallMs,
       spentResults: this.#spentResults,
@@ -287,11 +289,11 @@ export class ClusterCrm {
     return { ...observerInput(objects, wallMs), confirmedOff: this.#fenceOrders.confirmed(objects.nodes), requested };
   }
 
-  /** Keeps a step's state for the next step, once its effects are applied. */
+  /** Keeps the state that `crmStep` returned for its next call. Call it only after the decisions are written. */
   #keep(before: CrmState, { state }: CrmStepResult): void {
     const { left = {}, settledReturns = [], settledAt } = state;
     this.#remembered = { left, settledReturns, ...(settledAt === undefined ? {} : { settledAt }) };
-    // The cached Cluster may not show yet that the etcd restore is settled.
+    // The etcd restore is handled. Drop its evidence now, without waiting for the cached Cluster to show that.
     if (before.storeWentBack !== undefined && state.storeWentBack === undefined) this.#watch.observer.forgetReturns();
     this.#state = state;
   }
@@ -338,7 +340,7 @@ export class ClusterCrm {
   }
 
   /**
-   * Executes writes whose failure does not invalidate the CRM's state. The next round retries them.
+   * Executes writes whose failure is only logged, because the CRM plans them again at its next evaluation.
    * @returns whether all succeeded
    */
   async #tryAll(writes: readonly Write[], signal: AbortSignal): Promise<boolean> {
@@ -355,7 +357,7 @@ export class ClusterCrm {
     return isWritten;
   }
 
-  /** Reads the objects uncached when the state must be rebuilt, and in every step while an etcd restore is handled. */
+  /** Reads the objects uncached if the CRM must rebuild its state or is handling an etcd restore; else undefined. */
   async #reread({ incarnation, signal }: Leadership): Promise<OnRecord | undefined> {
     const { client, clock, namespace, relist } = this.#options;
     const cached = this.#options.objects();
@@ -368,7 +370,7 @@ export class ClusterCrm {
     return read;
   }
 
-  /** Repeated failures must not cause a read of all objects four times a second. */
+  /** Whether to delay reloading the CRM's state, so that repeated failures do not list all objects every 250 ms. */
   #waitsToBegin(): boolean {
     return this.#failures >= FAILURES_AT_ONCE && this.#options.clock.elapsedMs() - this.#lastRead < ROUND_MS;
   }
@@ -381,8 +383,8 @@ export class ClusterCrm {
     if (this.#state !== undefined && !this.#mustBegin(incarnation)) return this.#state;
     if (this.#incarnation !== incarnation) this.#listensSince = now;
     this.#incarnation = incarnation;
-    // Each rebuilt state numbers its commands from 1. Results outlive the Cluster, the process and the election Lease,
-    // so UIDs need a random part.
+    // Command numbers restart at 1 here. The random prefix keeps an agent's old result, which can outlive the Cluster
+    // and the election Lease, from matching a new command's UID.
     const { randomBytes = systemRandomBytes } = this.#options;
     this.#beginning = `${incarnation}-${randomBytes(6).toString("hex")}`;
     this.#spentResults = spentResults(resourcesOf(objects));

@@ -14,14 +14,14 @@ import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import type { DisarmMode, DisarmRecord } from "./step/index.ts";
 
 /**
- * Reads the disarm record from the Cluster's status. Agents close their watchdogs only when the condition Armed has the
- * reason `DisarmAgreed` or `Disarmed`.
+ * Reads how far `spec.ha.disarm` (suspending HA and its watchdogs) has progressed; undefined if HA is armed. Agents
+ * close their watchdogs only when the condition Armed has the reason `DisarmAgreed` or `Disarmed`.
  */
 export function disarmOf(cluster: Cluster): DisarmRecord | undefined {
   if (cluster.status?.disarm !== undefined) return cluster.status.disarm;
   const armed = findCondition(cluster, ARMED);
   if (armed === undefined || armed.status === "True") return undefined;
-  // An earlier version of the controllers wrote the mode only into the message.
+  // Older controllers did not write `status.disarm`, so take the mode from the spec.
   const mode: DisarmMode = cluster.spec.ha.disarm ?? "Freeze";
   switch (armed.reason) {
     case "Disarming":
@@ -47,13 +47,13 @@ export interface CrmStatus {
   readonly leader: string;
   readonly disarm: DisarmRecord | undefined;
   /**
-   * The longest watchdog time-out that the fence delay covers, in seconds. Undefined: there are no valid timings, so
-   * nothing is fenced.
+   * The longest watchdog timeout, in seconds, that the CRM waits out before it fences a node. Undefined if the
+   * cluster's timeouts are unknown or unsafe, which disables fencing.
    */
   readonly awaited: number | undefined;
-  /** Nodes whose guests are not recovered when they are lost. */
+  /** Nodes that cannot be fenced, because they require a fence device and theirs do not work. */
   readonly unrecoverable: readonly string[];
-  /** A fresh agent reports a quorate membership. */
+  /** At least one agent has recently reported that corosync has quorum. */
   readonly quorate: boolean;
 }
 

@@ -17,13 +17,13 @@ import {
 } from "./step/index.ts";
 import { storeWentBackOf } from "./store-went-back.ts";
 
-/** The fence gate's final verdict before a Lease is taken. */
+/** The result of the last check that a node is off, made just before the CRM takes its Lease. */
 export interface FenceConfirmation extends FenceVerdict {
   /** The evidence to store. Present only if the fence is proven. */
   readonly proof?: FenceProof;
 }
 
-/** Observes one cluster's Leases under its current timings. Runs in every replica, not only the leader. */
+/** Tracks one cluster's Leases and fencing delays. Runs in every controller replica, not only the leader. */
 export class ClusterWatch {
   readonly observer = new LeaseObserver();
   readonly copyTimes = new CopyTimes();
@@ -31,7 +31,7 @@ export class ClusterWatch {
   /** Whether the Cluster's condition StoreWentBack (an etcd restore) was True when last observed. */
   #showsReturn = false;
   #awaitedWatchdog: number | undefined;
-  /** The objects from which the current timings were derived. */
+  /** The objects from which the fencing delays were last computed. */
   #timedBy: Pick<ClusterObjects, "cluster" | "nodes"> | undefined;
 
   constructor(leaseRenewalMilliseconds: number | undefined) {
@@ -64,7 +64,7 @@ export class ClusterWatch {
     else this.observer.setTimings(common, ownTimings(timings));
   }
 
-  /** Asks the gate about one node, with Leases that were just read. */
+  /** Checks with freshly read Leases that a node is proven off and, if so, builds the evidence to store. */
   confirm(node: string, input: ObserverInput, now: Milliseconds, wallMs: number): FenceConfirmation {
     const { question, ...verdict } = this.observer.confirm(node, input, now);
     if (!verdict.proven || question === undefined || this.#timedBy === undefined) return verdict;
@@ -91,8 +91,8 @@ export function observerInput({ cluster, nodes, resources, leases }: ClusterObje
 }
 
 /**
- * Nodes that may still run a quorum override. That is all nodes if the status lags the spec by two generations, because
- * an override may have been set and removed unrecorded.
+ * Nodes that may still apply `spec.quorumOverride`, and so be quorate alone. That is all nodes if the status lags the
+ * spec by two generations, because an override may have been set and removed unrecorded.
  */
 function mayRunOverride(
   { metadata, status }: ClusterObjects["cluster"],
@@ -103,18 +103,17 @@ function mayRunOverride(
   return status?.config?.overrideRisk?.nodeNames ?? [];
 }
 
-/** The timings of each node. A host may stay alive for longer than the common timings assume. */
+/** The fencing delays of each node. Some hosts need longer to reset than the cluster-wide delays assume. */
 function ownTimings(input: TimingsInput): OwnTimings {
   const own = input.nodes.map(({ metadata: { name } }) => name);
   return new Map(own.map((name) => [name, parametersBy(timingsOfNode(timingsToFenceBy, input, name))]));
 }
 
-/** @returns undefined when the timings are refused. Then nothing can be proven. */
+/** The delays to wait before fencing a node. Undefined for unsafe settings, which disables fencing. */
 function parametersBy(result: TimingsResult): GateParameters | undefined {
   return result.ok ? gateParameters(result.timings) : undefined;
 }
 
-/** Node -> its Lease. */
 function leaseFacts(leases: readonly Lease[]): Map<string, LeaseFacts> {
   return new Map(
     leases.flatMap((lease) => {

@@ -9,7 +9,7 @@ export interface Complaint {
   readonly message: string;
 }
 
-/** Caches the result, which each round needs for both its decisions and its status writes. */
+/** Caches the result of `complaints`, which the CRM needs twice: for its decisions and for its status writes. */
 const found = new WeakMap<ClusterObjects, readonly Complaint[]>();
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Dates copies on this replica's own clock. A snapshot is stamped by its source host, so a clock that is ahead there,
- * or behind here, would hide its age. A correction only ever makes a copy older.
+ * Corrects the timestamps of replicated copies for clock skew. They come from the source host's clock, and if that is
+ * ahead of the controller's, a copy looks fresher than it is. A correction only ever makes a copy older.
  */
 import { type DiskInventory, type DiskReport, isAgentOf, isInFuture, nodeOfLease } from "../../crds/index.ts";
 import { leaseHolder, rfc3339 } from "../../lib/kube/index.ts";
@@ -11,13 +11,15 @@ import type { Milliseconds } from "./step/index.ts";
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 type Objects = Pick<ClusterObjects, "guests" | "inventories" | "leases">;
 
-/** Stamps have whole seconds, so a smaller error is not corrected. */
+/** Snapshot timestamps are rounded to seconds, so clock skew below this is not corrected. */
 const TOLERATED_MS = 2_000;
 
 export class CopyTimes {
-  /** Node -> its last Lease renewal, and a lower bound on its clock's offset from `elapsedMs`. */
+  /** Node -> its Lease's last `renewTime`, and a lower bound on its wall clock minus this process's monotonic clock. */
   readonly #clocks = new Map<string, { readonly renewTime: string; readonly offsetMs: number }>();
-  /** `keyOf(disk)` -> its snapshot's timestamp, and the latest `elapsedMs` at which that can have been taken. */
+  /**
+   * For each replicated snapshot: its timestamp, and the latest local monotonic time at which it can have been taken.
+   */
   #stamps = new Map<string, { readonly stampMs: number; readonly at: Milliseconds }>();
   #inventories: Objects["inventories"] | undefined;
 
@@ -39,7 +41,7 @@ export class CopyTimes {
     }
   }
 
-  /** The inventories, with each `dataTime` that is too late replaced. */
+  /** The DiskInventories, with each copy's `dataTime` moved back if its source host's clock was ahead. */
   corrected(objects: Objects, now: Now): readonly DiskInventory[] {
     this.observe(objects, now);
     const times = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** What a guest with local disks loses when its node is lost, and who may accept that. Pure. */
+/** Computes how much data a failover of a guest with local disks would lose, and whether that is allowed. Pure. */
 import {
   DATA_LOSS_ANNOTATION,
   type DataSources,
@@ -69,8 +69,8 @@ export function dataOf(
 }
 
 /**
- * Finds a volume that was removed, then added again after the guest had moved. Only the old node has all volumes, and a
- * start there would roll the others back. Pending volumes are ignored, because no start needs them.
+ * Finds a volume that was removed from the spec, and added again after the guest had moved. Its disk is still on the
+ * old node, and starting there would roll the other volumes back. Only volumes needed for a start are checked.
  */
 function volumeLeftBehind(guest: Guest, required: readonly GuestVolume[]): Data["leftBehind"] {
   for (const { name } of required) {
@@ -80,7 +80,9 @@ function volumeLeftBehind(guest: Guest, required: readonly GuestVolume[]): Data[
   return undefined;
 }
 
-/** A failover accepts a copy that lags the peer's by this time plus two replication intervals. */
+/**
+ * A mirrored guest fails over to a copy at most this much, plus two replication intervals, older than its standby's.
+ */
 const BEHIND_PEER_SECONDS = 300;
 
 /** Limits the data age for a mirrored guest: a failover to a much older copy would roll the peer's copy back too. */
@@ -91,7 +93,7 @@ function limitByPeer(mirror: GuestMirror | undefined, guest: Guest, jobs: readon
   return { oldestData: Date.parse(sent.dataTime) - (BEHIND_PEER_SECONDS + 2 * period) * 1000 };
 }
 
-/** Caches the period of each immutable job spec, because every round needs it. */
+/** Caches the longest gap in each ReplicationJob's schedule, in seconds, to avoid parsing it at each evaluation. */
 const periods = new WeakMap<ReplicationJob["spec"], number>();
 
 /** The longest gap between a job's scheduled runs, in seconds. 0 if the schedule is invalid. */
@@ -120,7 +122,7 @@ function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number
   if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");
-  // Ignore a halted state that predates the guest's last start.
+  // Use the time at which the guest halted on the storage failure, unless it has been started again since.
   if (isHalted(guest.status?.state, ready?.reason) && since >= Date.parse(guest.status?.startTime ?? "")) return since;
   const suspended = used.map((storage) => Date.parse((storage?.state === "Suspended" && storage.failureTime) || ""));
   return Math.max(...suspended) || undefined;

@@ -11,9 +11,9 @@ import { type Lease, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
 
 /** The confirmation by fence devices that a host is powered off. */
 export interface ConfirmedOff {
-  /** Names of the devices. */
+  /** The names of the fence devices that powered the host off. */
   readonly by: string;
-  /** The node's Lease as it was before the devices were used. */
+  /** Identifies the boot of the host that was powered off: `leaseTerm` of its Lease at that time. */
   readonly boot: string;
   readonly renewTime: string;
 }
@@ -26,7 +26,10 @@ export function isStillOff({ boot, renewTime }: ConfirmedOff, lease: Lease | und
   return !isMember && lease !== undefined && leaseTerm(lease) === boot && lease.spec?.renewTime === renewTime;
 }
 
-/** The node's effective fencing mode. With `afterFailure: None`, `Both` becomes `Hardware` once all devices failed. */
+/**
+ * The node's effective `spec.fencing.mode`. With `afterFailure: None`, the watchdog is no fallback once all fence
+ * devices have failed, so `Both` becomes `Hardware`.
+ */
 export function fencingInForce({ spec: { fencing }, status }: ClusterNode, lease: Lease | undefined): FencingMode {
   const order = status?.fence?.order;
   const haveFailed = lease !== undefined && order?.boot === leaseTerm(lease) && order.failures > 0;
@@ -35,7 +38,7 @@ export function fencingInForce({ spec: { fencing }, status }: ClusterNode, lease
 
 export interface HostObservation {
   readonly isMember: boolean;
-  /** The agent has not renewed the Lease for as long as a report counts as fresh. */
+  /** The agent has not renewed its Lease for three renewal intervals. */
   readonly isSilent: boolean;
   readonly quorumOverride: boolean;
   /** A user requested the fence. */
@@ -54,8 +57,8 @@ export function fenceRequest(
 }
 
 /**
- * Whether fence devices may power the host off. It must have both left the membership and stopped renewing a Lease that
- * its agent still holds. Under a quorum override, two partitions could power each other off, so a user must request it.
+ * Whether fence devices may power the host off. It must have left the membership and stopped renewing its Lease. With
+ * `spec.quorumOverride`, two quorate partitions could power each other off, so a user must also request it.
  */
 export function maySwitchOff({ spec }: ClusterNode, lease: Lease | undefined, host: HostObservation): boolean {
   const { mode, devices = [] } = spec.fencing;

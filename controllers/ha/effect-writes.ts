@@ -1,4 +1,4 @@
-/** Turns the effects of a step into writes. Each write has a precondition on what the step saw. Pure. */
+/** Turns the CRM's decisions into API writes, each with a precondition on the object that it was based on. Pure. */
 import { CLUSTER_NODES, type FenceRecord, HA_RESOURCES, MANAGERS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { applyStatus, identityOf, rfc3339, type Write } from "../../lib/kube/index.ts";
@@ -13,7 +13,7 @@ import { type FailoverNotes, guestStatus, nodeStatus } from "./records.ts";
 import type { CrmEffect, DisarmRecord, GuestRecord, NodeRecord } from "./step/index.ts";
 import { storeWentBackWrite } from "./store-went-back.ts";
 
-/** Effects that write objects. The others write Leases, or need a read first. */
+/** The CRM decisions that map directly to a status write. The others change a Lease, or need further I/O. */
 type RecordedEffect = Exclude<
   CrmEffect,
   { type: "takeLease" | "releaseLease" | "removeLock" | "recordArrival" | "fenceHardware" }
@@ -26,15 +26,15 @@ export type ProvenFence = Omit<FenceRecord, "fenceTime">;
 export interface StatusContext {
   readonly observed: (guest: string, node: string) => GuestObservation;
   readonly notes: (guest: string, record: GuestRecord, now: Now) => FailoverNotes | undefined;
-  /** Node -> the evidence of this leader's fence, kept from taking the Lease for the write of the node's status. */
+  /** Node -> the proof with which this leader fenced it, kept for `ClusterNode.status.fence.lastFence`. */
   readonly fences: ReadonlyMap<string, ProvenFence>;
-  /** Builds the CRM's part of Cluster.status for the given disarm record. */
+  /** Builds the CRM's fields of Cluster.status, given the progress of `spec.ha.disarm`. */
   readonly word: (disarm: DisarmRecord | undefined) => CrmStatus;
 }
 
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 
-/** @returns undefined when nothing is to be written. @throws QuorateError BindingChanged */
+/** The API write that stores a CRM decision, or undefined if none is needed. @throws QuorateError BindingChanged */
 export function writeOf(
   effect: RecordedEffect,
   objects: ClusterObjects,
@@ -68,7 +68,7 @@ export function writeOf(
       return clusterStatusWrite(objects.cluster, known.word(effect.disarm), wall);
     case "setStoreWentBack":
       return storeWentBackWrite(objects.cluster, effect.record, wall);
-    // These effects need no write.
+    // Dropping a guest or a node changes only the CRM's memory.
     case "dropGuest":
     case "forgetNode":
       return undefined;
@@ -89,7 +89,7 @@ function bindingWrite(
       `Guest "${name}" is bound to ${owner ?? "no node"}, not to ${from}; its move to ${node} is decided again`,
     );
   }
-  // Older agents ignore status.lifecycle, and start the guest when they see `migrationUid`.
+  // Find the Migration for `Guest.status.migrationUid`, which older agents need in order to start the moved guest.
   const migration = migrations.find(
     ({ spec, status }) => spec.guestName === name && spec.targetNodeName === node && !status?.completionTime,
   );

@@ -12,7 +12,7 @@ export function emitEvent(
   { events, log }: { readonly events: EventRecorder; readonly log: Logger },
 ): void {
   log.info({ class: event.class, kind: event.kind, subject: event.subject, ...event.data }, event.message);
-  // This transition adds nothing to the preceding request event and the agent's start event.
+  // RequestStart -> Started gets no Kubernetes Event: the request and the agent's start already have their own.
   const isImplied = event.kind === "guest.state" && event.data.from === "RequestStart" && event.data.to === "Started";
   if (event.class === "role" || isImplied) return;
   const objects = { guest: [...resources, ...guests], node: nodes, cluster: [] }[event.about];
@@ -28,8 +28,8 @@ export function emitEvent(
 }
 
 /**
- * Selects the events of a partly applied step whose decisions were stored. The next step repeats the other decisions,
- * and emits their events then.
+ * After a write failed midway, selects the events of the CRM decisions that were stored. The other decisions are made
+ * again, and emit their events then.
  */
 export function recordedEvents(
   before: CrmState,
@@ -37,7 +37,7 @@ export function recordedEvents(
   applied: readonly CrmEffect[],
 ): HaEvent[] {
   const recorded = new Set(applied.map(recordOf));
-  // The next step completes the fence again if any of its guests is still stored in state `Fence`.
+  // Omit a fenced node's events while one of its guests is still stored in state `Fence`: the retry emits them.
   for (const effect of effects.slice(applied.length)) {
     const old = effect.type === "setResource" ? named(before.guests, effect.guest) : undefined;
     if (old?.state === "Fence") recorded.delete(`node ${old.node}`);

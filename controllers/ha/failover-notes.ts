@@ -1,4 +1,4 @@
-/** Details of a failover for people. No decision depends on them. Pure. */
+/** Computes the times and the data loss shown in `HAResource.status.lastFailover`. Informational only. Pure. */
 import { isInFuture } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
@@ -6,8 +6,8 @@ import type { FailoverNotes } from "./records.ts";
 import type { GuestRecord, Milliseconds } from "./step/index.ts";
 
 /**
- * @param ranUntil until when the guest may have run on a node, on the clock that never steps
- * @param wroteUntil see `GuestView`
+ * @param ranUntil until when the guest may have run on a node, on the monotonic clock
+ * @param wroteUntil when a storage failure stopped the guest's writes, in ms since the Unix epoch
  */
 export function failoverNotes(
   { failover, command: { data } }: GuestRecord,

@@ -25,7 +25,7 @@ import {
   nextFenceOrder,
 } from "./step/index.ts";
 
-/** How long a new leader keeps its predecessor's fence orders, while it learns which agents are unresponsive. */
+/** How long a new leader keeps its predecessor's orders to power hosts off, while it learns which agents are down. */
 const SETTLE_MS = 10_000;
 
 /**
@@ -55,8 +55,8 @@ export class FenceOrders {
   }
 
   /**
-   * Issues the fence orders that a step requests, and withdraws all others.
-   * @returns the writes and events. A failed write is returned again after the next step.
+   * Orders agents to power off the hosts that the CRM or a user wants fenced, and withdraws all other such orders.
+   * @returns the writes and events. A write that failed is returned again by the next call.
    */
   follow(
     objects: ClusterObjects,
@@ -80,7 +80,7 @@ export class FenceOrders {
       const request = requests.get(name);
       const isAsked = lost.has(name) || request !== undefined;
       if (before === undefined && !isAsked && !isSettled) return [];
-      // Keep the order that proved the fence until the cache shows that the Lease was taken.
+      // Keep the successful power-off order, which is the fence's proof, until the cache shows the Lease as taken.
       const kept = taken.has(name) ? before?.order : undefined;
       const order = isAsked ? this.#orderFor(node, objects, view, now, !lost.has(name)) : kept;
       if (order === undefined) this.#given.delete(name);
@@ -91,8 +91,8 @@ export class FenceOrders {
   }
 
   /**
-   * The node's current fence order. For a manual fence of a host that may be alive, the result is no proof: the host
-   * must leave the membership first.
+   * The order that tells another node's agent to power this node off.
+   * @param isThere a user requested it, and the host may still be a member; success then does not count as a fence
    */
   #orderFor(
     node: ClusterNode,
@@ -109,7 +109,7 @@ export class FenceOrders {
     const written = node.status?.fence?.order;
     const isWritten = written?.boot === boot && written.renewTime === renewTime;
     const before = this.#given.get(name);
-    // Do not repeat a previous leader's finished order if no proof is needed: a user may be powering the host on.
+    // A new leader repeats a completed power-off only if a failover needs the proof: a user may be booting the host.
     const isDone = isWritten && answerTo(written, objects.nodes)?.outcome === "Off";
     const isEnough = isThere
       ? isDone || (isWritten && written.failures > 0)
@@ -150,7 +150,7 @@ export function fenceRequests({ nodes, leases }: ClusterObjects, wallMs: number)
   );
 }
 
-/** The events for a change from one fence order to the next. */
+/** The events when the order to power a node off changes: the previous attempt's failure, and the new attempt. */
 function orderEvents(
   node: string,
   before: GivenOrder | undefined,
@@ -161,7 +161,7 @@ function orderEvents(
   if (now === undefined || now === before) return [];
   const events: HaEvent[] = [];
   const answer = before && answerTo(before.order, nodes);
-  // The last level's failure was already reported before the retry pause.
+  // With `isLast`, the failure of the last fence device was already reported, before the pause between retries.
   if (answer?.outcome === "Failed" && before?.isLast !== true)
     events.push(haEvent("fence.failed", node, { by: before?.order.nodeName ?? "", error: answer.message }));
   const { uid, nodeName: by, level } = now.order;
@@ -176,13 +176,13 @@ function orderEvents(
   return events;
 }
 
-/** The result of a fence order, accepted only from the agent that received the order. */
+/** The result of an order to power a host off, accepted only from the agent that received the order. */
 function answerTo({ uid, nodeName }: FenceOrder, nodes: readonly ClusterNode[]): FenceAnswer | undefined {
   const asked = nodes.find(({ metadata }) => metadata.name === nodeName);
   return asked?.status?.fenceAnswers?.find((answer) => answer.uid === uid);
 }
 
-/** The node's fence levels, ascending, except those with a device found to control another host. */
+/** The `level`s (order of use) of the node's fence devices, except levels with a device that controls another host. */
 function levelsOf(node: ClusterNode, nodes: readonly ClusterNode[], agents: readonly string[]): number[] {
   const checks = nodes
     .filter(({ metadata }) => agents.includes(metadata.name))
@@ -196,8 +196,8 @@ function levelsOf(node: ClusterNode, nodes: readonly ClusterNode[], agents: read
 }
 
 /**
- * The agent whose periodic check has reached the node's devices. It also has the fence agent's metadata, which saves a
- * call.
+ * A node whose periodic check of this node's fence devices succeeded. It is asked first to power the node off, since it
+ * already has the fence program's metadata, which saves a call.
  */
 function checkerOf(name: string, nodes: readonly ClusterNode[], agents: readonly string[]): string | undefined {
   return nodes.find(
@@ -220,7 +220,7 @@ function agentsBeside(name: string, { nodes }: CrmView): string[] {
   return others.map(([other]) => other).sort();
 }
 
-/** Sets or removes the node's fence order. Omits an empty `fence`, which the API server rejects (see `nodeStatus`). */
+/** Sets or removes `ClusterNode.status.fence.order`. Omits an empty `fence`, which the API server rejects. */
 function orderWrite(node: ClusterNode, order: FenceOrder | undefined): Write {
   const status = order === undefined ? {} : { fence: { order } };
   return applyStatus(CLUSTER_NODES, { metadata: identityOf(node), status }, MANAGERS.haFence);

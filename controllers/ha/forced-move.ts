@@ -34,15 +34,15 @@ export interface ForceFacts {
 }
 
 export interface ForcedVerdict extends MigrationVerdict {
-  /** The guest may be recovered, only on the target. An HA guest still awaits its fence; others move immediately. */
+  /** The forced Migration may start the guest on its target. An HA guest still waits until its node is fenced. */
   readonly recovers?: true;
 }
 
 /** The highest `acceptDataAgeSeconds`. It accepts a copy of unknown age, too. */
 const ANY_AGE_SECONDS = 315_360_000;
 /**
- * The start of a guest without HA has failed when it does not run after this time: its agent may be gone, or too old to
- * answer.
+ * A forced Migration of a guest without HA fails if the guest is not running after this long. The target's agent may be
+ * down, or too old to report a result.
  */
 const START_MS = 300_000;
 
@@ -58,13 +58,14 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   if (guest === undefined || source === undefined)
     return failed("GuestNotBound", `"${name}" has no node to be taken from; see its condition Ready`);
   if (source === target) return arrival(migration, facts);
-  // Without a record, the node is from a cache, which may not show the move yet.
+  // A Running Migration whose guest is still on the source has failed. Conclude that only from the CRM's own state
+  // (`record`), because the cached Guest may not show the move yet.
   const isBack = record !== undefined && migration.status?.state === "Running";
   if (source !== (migration.status?.sourceNodeName ?? source) || isBack)
     return failed("MoveFailed", `"${name}" went to ${source} meanwhile; see kubectl quorate why ${name}`);
   if (!settled || !view.quorate || state.storeWentBack !== undefined)
     return waits("ClusterNotReady", "it begins when the cluster is quorate, and the controllers know what runs");
-  // A member that has lost the disks has refused the start, so the guest does not run there.
+  // Force is allowed from an online node that lost the guest's disks: its agent has refused to start the guest.
   const lacksData = record?.state === "Recovery" && dataOn(source, guest, facts)?.is !== "Newest";
   const { member, abandoned } = named(view.nodes, source) ?? {};
   if (member === true && abandoned?.includes(name) !== true && !lacksData)
@@ -126,7 +127,7 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
     "Accepted",
     `the age of the copy is accepted, and "${name}" is taken from ${source} once that is off`,
   );
-  // Store the source and the age first, because they cannot be determined after the move.
+  // Wait until the Migration's status has the source node and the copy's age, which are unknown after the move.
   if (status?.ageOfDataSeconds === undefined) return accepted;
   const unproven = (node: string) =>
     waits(
@@ -134,8 +135,8 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
       `"${name}" may still run on ${node}. Make sure that the host is off, then: kubectl quorate confirm-off ${node} -n ${metadata.namespace}`,
     );
   if (resource !== undefined) return { ...unproven(source), recovers: true };
-  // `Recovery` means that the agent refused the start. That proves the guest stopped only while the agent keeps
-  // reporting, because the guest could be started manually.
+  // In state `Recovery`, the source's agent has refused to start the guest. A user could still start it by hand, so it
+  // counts as stopped only while that agent is alive and does not list it.
   const { member, agentAlive, guests } = named(facts.view.nodes, source) ?? {};
   const isRefused = named(state.guests, name)?.state === "Recovery" && member && agentAlive && !guests?.has(name);
   const isOff = isRefused || isConfirmedOff(source, name, facts);
@@ -157,15 +158,15 @@ function isAgentDown(node: string, { view }: ForceFacts): boolean {
 }
 
 /**
- * Whether a user or fence device confirmed that the host is off, and it has not held its Lease since. Neither a timed
- * fence nor a released Lease suffices, because guests without HA can survive both.
+ * Whether a user or fence device confirmed that the host is off, and it has not held its Lease since. A watchdog
+ * timeout or a released Lease is not enough, because guests without HA can keep running through both.
  */
 function isConfirmedOff(node: string, guest: string, { objects, view }: ForceFacts): boolean {
   const seen = named(view.nodes, node);
   const lease = leaseOf(node, objects.leases);
   if (seen === undefined || lease === undefined || seen.lease === "agent" || seen.spokeAt !== undefined) return false;
   if (seen.fence.confirmedOff === true) return true;
-  // The fence increments the Lease's epoch, which invalidates the confirmation. Use the fence record then.
+  // A power-off confirmation expires when the CRM takes the Lease. After that, `status.fence.lastFence` has it.
   const { by, proof } = objects.nodes.find(({ metadata }) => metadata.name === node)?.status?.fence?.lastFence ?? {};
   return confirmsOff(by) && proof?.lease.epoch === leaseEpoch(lease) - 1 && guestsIn(lease)?.has(guest) !== true;
 }

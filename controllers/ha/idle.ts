@@ -2,7 +2,7 @@ import type { CrmStepResult, GuestRecord } from "./step/index.ts";
 
 const IDLE_STATES: ReadonlySet<GuestRecord["state"]> = new Set<GuestRecord["state"]>(["Started", "Stopped"]);
 
-/** The step decided nothing, and nothing is under way that waits for a proof, an answer or the end of a pause. */
+/** Whether the CRM decided nothing, all nodes are online, and no guest is changing state or waiting to retry. */
 export function isIdle({ effects, events, state }: CrmStepResult): boolean {
   const { nodes, guests, disarm, storeWentBack } = state;
   return (

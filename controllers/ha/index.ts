@@ -1,7 +1,7 @@
 /**
- * The cluster resource manager (CRM): observes Leases, builds the view for the pure decisions in step/, and applies
- * their effects in order. Invariant: only the leader writes, it verifies each fence against freshly read Leases, and it
- * rebuilds its state from the API objects after a failed effect.
+ * The cluster resource manager (CRM): observes Leases, calls the pure decision logic in step/, and writes its decisions
+ * in order. Invariant: only the leader writes, it verifies each fence against freshly read Leases, and it rebuilds its
+ * state from the API objects after a failed write.
  */
 import {
   CLUSTER_UID,
@@ -72,8 +72,8 @@ interface Entry {
 }
 
 /**
- * The HA part (CRM) of all clusters. `start` watches; `lead` acts, from the moment this replica leads until the
- * leadership's signal aborts. A cluster whose round fails does not hold up the others.
+ * Runs the CRM of every cluster. `start` begins to watch; `lead` makes decisions while this replica is the leader. A
+ * failure in one cluster does not delay the others.
  */
 export class Crm {
   readonly #options: CrmOptions;
@@ -183,7 +183,7 @@ export class Crm {
     this.#changed(namespace);
   }
 
-  /** Marks the cluster as changed and, in the leader, starts a round immediately. */
+  /** Marks the cluster as changed. The leader then evaluates it immediately. */
   #changed(namespace: string): void {
     const entry = this.#entry(namespace);
     if (entry === undefined) return;
@@ -202,7 +202,7 @@ export class Crm {
     return entry;
   }
 
-  /** Schedules a round if this replica leads. A cluster's rounds never overlap. */
+  /** Schedules an evaluation of the cluster if this replica leads. Evaluations of one cluster never overlap. */
   #act(namespace: string, entry: Entry): void {
     if (this.#leadership === undefined) return;
     entry.due = true;
@@ -260,7 +260,7 @@ export class Crm {
     const caches = this.#caches;
     if (!caches.synced || caches.leases.lastSeenAgeMs() > STALE_MS) return undefined;
     const cluster = this.#cluster(namespace);
-    // After objects are restored, the guests' locations are unknown until the Cluster has adopted its hosts.
+    // A recreated Cluster does not know where guests run until it has taken over its hosts, so decide nothing.
     if (cluster === undefined || !isAdopted(cluster)) return undefined;
     return {
       cluster,

@@ -1,4 +1,4 @@
-/** Parses the nodes' Leases into the samples that the fence gate takes. */
+/** Parses each node's Lease into its holder, heartbeat and corosync membership, the input of fencing decisions. */
 
 import {
   BEAT_ANNOTATION,
@@ -18,7 +18,7 @@ import type { LeaseSample, MembershipReport } from "./step/index.ts";
 
 export interface SampleInput {
   readonly nodes: readonly ClusterNode[];
-  /** The HAResources. Guests without one do not affect a fence. */
+  /** Used to tell which guests in a Lease are under HA. Only those matter for fencing. */
   readonly resources: readonly HAResource[];
   readonly leases: readonly Lease[];
 }
@@ -28,7 +28,7 @@ interface Samples {
   readonly samples: LeaseSample[];
 }
 
-/** Cached for each list of Leases. The cache makes a new list with each change. */
+/** The parsed Leases, keyed by the watch cache's array, which is replaced whenever a Lease changes. */
 const sampled = new WeakMap<readonly Lease[], { readonly of: readonly ClusterNode[]; readonly is: Samples }>();
 
 /** Parses the Lease of each ClusterNode. The result is cached. */
@@ -84,7 +84,7 @@ function sample(
   return { node, token, holder, runsGuests, beat, ...(report === undefined ? {} : { report: named(report, names) }) };
 }
 
-/** The age assumed for a membership report from an older agent that omits it. Such agents report nothing older. */
+/** Older agents do not say how old their corosync membership data is. It is never older than this. */
 const UNKNOWN_AGE_MS = 3_000;
 
 /**

@@ -1,11 +1,11 @@
-/** What the CRM writes into a Guest about its lifecycle. Pure. */
+/** Writes `Guest.status.lifecycle`, where the CRM keeps the state and command of a guest without HA. Pure. */
 import { GUESTS, type Guest, MANAGERS, parseRequest, REQUEST_ANNOTATION } from "../../crds/index.ts";
 import { applyStatus, identityOf, patch, type Write } from "../../lib/kube/index.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { recordStatus } from "./records.ts";
 import type { GuestRecord } from "./step/index.ts";
 
-/** Stores the record of a guest without an HAResource in Guest.status.lifecycle. */
+/** Stores the CRM's state and command for a guest without an HAResource in `Guest.status.lifecycle`. */
 export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string): Write {
   const requested = record.desiredState && { requestedState: record.desiredState };
   const lifecycle = { ...recordStatus(record, guest.status?.lifecycle, wall), ...requested };
@@ -13,8 +13,8 @@ export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string):
 }
 
 /**
- * Removes processed request annotations, and lifecycle records that an HAResource has superseded. Otherwise they would
- * take effect again when the HAResource is deleted.
+ * Removes a Guest's start/stop request annotation once it is processed, and its `status.lifecycle` once it has an
+ * HAResource. Otherwise they would take effect again when the HAResource is deleted.
  */
 export function spentLifecycles({ guests, resources }: ClusterObjects): Write[] {
   const underHa = new Map(resources.map((resource) => [resource.metadata.name, resource]));

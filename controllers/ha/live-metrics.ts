@@ -1,10 +1,10 @@
-/** What the sources of live migrations report, as metrics. */
+/** Exports the progress and downtime of live migrations, as reported by their source nodes, as metrics. */
 import { counter, gauge, histogram, type Lease } from "../../lib/kube/index.ts";
 import { reportsIn } from "./live-moves.ts";
 
 type Reports = ReturnType<typeof reportsIn>;
 
-/** Namespace -> the last migration reports that the leader has counted. */
+/** Namespace -> the live migration progress already added to the counters. */
 const seen = new Map<string, Reports>();
 
 /** Adds the progress since the last call to the metrics. A new leader's first call only sets the baseline. */

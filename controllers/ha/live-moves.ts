@@ -1,4 +1,4 @@
-/** What the agents report of live migrations, for the step and for Migrations. Pure. */
+/** Interprets the state of live migrations, which the source's and target's agents publish in their Leases. Pure. */
 import {
   type Guest,
   isAgentOf,
@@ -32,7 +32,7 @@ const reportsOf = onceForEach((lease: Lease): Report[] | undefined => {
   return moves && [...moves].map(([guest, report]) => ({ ...report, guest, node, isHeld }));
 });
 
-/** All live migration reports, even from stale or taken Leases, because a handover is irreversible. */
+/** The live migrations listed in all Leases. Stale Leases count too: a switch to the target is never undone. */
 export const reportsIn = onceForEach((leases: readonly Lease[]): readonly Report[] =>
   leases.flatMap((lease) => reportsOf(lease) ?? []),
 );
@@ -40,7 +40,7 @@ export const reportsIn = onceForEach((leases: readonly Lease[]): readonly Report
 /** The live migrations of a cluster at one moment. */
 export class LiveMigrationView {
   readonly #objects: Objects;
-  /** Guest -> the reports of its unfinished live migrations. */
+  /** Guest -> what the source's and target's Leases say about its unfinished live migrations. */
   readonly #reports: ReadonlyMap<string, readonly Report[]>;
 
   constructor(objects: Objects) {
@@ -49,23 +49,27 @@ export class LiveMigrationView {
     this.#reports = Map.groupBy(open, ({ guest }) => guest);
   }
 
-  /** Whether the guest's process on the node is paused: a target before it resumes, or a source after handover. */
+  /** Whether a live migration keeps the guest paused on the node: a target not yet resumed, or a source it has left. */
   standsStill(guest: string, node: string): boolean {
     const report = this.#reports.get(guest)?.find((each) => each.node === node);
     if (report === undefined) return false;
     return report.source === node ? this.#isHandedOver(report) || this.#isPast(report) : report.phase !== "Resumed";
   }
 
-  /** The guest's pending handover and receiving nodes. `runsOn` lists the nodes that report it running. */
+  /**
+   * `arrival`: a live migration has switched the guest to its target, but the Guest does not show that yet.
+   * `incomingOn`: the nodes that are still receiving it.
+   * @param runsOn the nodes that report the guest running
+   */
   ofGuest({ metadata, status }: Guest, runsOn: readonly string[] = []): Pick<GuestView, "arrival" | "incomingOn"> {
     const reports = this.#reports.get(metadata.name);
     if (reports === undefined) return {};
     const waiting = reports.filter(({ phase, isHeld }) => isHeld && (phase === "Incoming" || phase === "Complete"));
     const incoming = waiting.length > 0 && { incomingOn: waiting.map(({ node }) => node) };
-    // Only the bound node can hand a guest over.
+    // Trust only a live migration whose source is the node that the guest is bound to.
     const sent = reports.find(({ node, source }) => node === source && node === status?.nodeName);
     const isNew = sent !== undefined && sent.guestUid === metadata.uid && !this.#isPast(sent);
-    // A Lease restored from a backup may report an obsolete handover.
+    // Ignore the migration if the guest runs anywhere but on its target: the Lease may be from an etcd backup.
     if (!isNew || !this.#isHandedOver(sent) || runsOn.some((node) => node !== sent.target)) return { ...incoming };
     const { source, target, run } = sent;
     return { ...incoming, arrival: { source, target, run, armed: this.#at(target, sent)?.armed === true } };
@@ -82,7 +86,7 @@ export class LiveMigrationView {
     return lease !== undefined && reportsOf(lease) !== undefined;
   }
 
-  /** Whether a timed fence of the reporting node proves that the migrating guest does not run there. */
+  /** Whether a live-migrating guest surely does not run on `report.node` once that node's watchdog timeout is over. */
   #isLeft(report: Report): boolean {
     const { node, source, armed } = report;
     if (node === source) return this.#isPast(report);
@@ -100,7 +104,7 @@ export class LiveMigrationView {
     return (status?.run?.number ?? 0) >= run;
   }
 
-  /** The given node's report of the same migration attempt. */
+  /** What `node` says in its Lease about the same live migration attempt as `report`. */
   #at(node: string, report: Report): Report | undefined {
     return this.#reports.get(report.guest)?.find((other) => other.node === node && isSameMove(other, report));
   }
@@ -112,7 +116,7 @@ export function insistsOnLive({ spec }: Migration): boolean {
 
 type Figures = Pick<MigrationStatus, "phase" | "progress" | "downtimeMilliseconds">;
 
-/** A Migration's phase, progress and downtime from the source's report. The last two persist after it is removed. */
+/** A live Migration's phase, progress and downtime. The last two are kept after the source stops reporting them. */
 export function figuresOf(report: MoveReport | undefined, before: MigrationStatus | undefined): Figures {
   const { phase, bytes, total = 0, bytesPerSecond } = report ?? {};
   const downtimeMilliseconds = report?.downtimeMilliseconds ?? before?.downtimeMilliseconds;

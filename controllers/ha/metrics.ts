@@ -13,8 +13,8 @@ import {
 } from "./step/index.ts";
 
 /**
- * The decisions of the CRM as metrics. All of them are read here, from the results of the pure step. Only the leading
- * replica has them. A step counts once its effects are written, so that a repeated decision is not counted twice.
+ * Exports the CRM's decisions as metrics, in the leader only. A decision is counted after it is written, so that a
+ * retry is not counted twice.
  */
 export class CrmMetrics {
   readonly #namespace: string;
@@ -26,12 +26,12 @@ export class CrmMetrics {
     this.#namespace = namespace;
   }
 
-  /** @param cutAt when a node was last seen as a member, on the clock of `step` */
+  /** Updates the counters. @param cutAt when a node was last seen as a corosync member, on the monotonic clock */
   count(events: readonly HaEvent[], cutAt: (node: string) => Milliseconds | undefined): void {
     for (const event of events) this.#count(event, events, cutAt);
   }
 
-  /** Updates the gauges and recovery times. Call it after `count` for the same step. */
+  /** Updates the gauges and recovery times from a result of `crmStep`. Call `count` with its events first. */
   step(result: CrmStepResult, view: CrmView, now: Milliseconds): void {
     const namespace = this.#namespace;
     if (!shown.has(namespace)) for (const outcome of ["Fenced", "Cancelled"]) fences.inc({ namespace, outcome }, 0);
@@ -45,7 +45,7 @@ export class CrmMetrics {
     shownResources.set(this.#namespace, resources);
   }
 
-  /** This replica no longer leads, or the cluster is gone. The last values no longer hold. */
+  /** Removes the cluster's gauges, when this replica stops leading or the cluster is deleted. */
   forget(): void {
     shown.delete(this.#namespace);
     shownResources.delete(this.#namespace);
@@ -78,7 +78,7 @@ export class CrmMetrics {
         break;
       }
       case "guest.recover.no-target":
-        // This event repeats in every step, but is counted once per recovery.
+        // The event repeats for as long as no node can take the guest. Count it once per failover.
         if (!this.#stranded.has(subject)) refused.inc({ namespace, reason: "NoRecoveryNode" });
         this.#stranded.add(subject);
         break;
@@ -123,7 +123,7 @@ interface Shown {
   readonly rulesDropped: number;
 }
 
-/** What each cluster was like after the last step, for the gauges. */
+/** Namespace -> the CRM's latest state, which the gauges read at scrape time. */
 const shown = new Map<string, Shown>();
 const shownResources = new Map<string, readonly HAResource[]>();
 const shownGuests = new Map<string, readonly Guest[]>();

@@ -26,7 +26,7 @@ export interface MigrationVerdict {
 export interface MigrationFacts {
   readonly objects: ClusterObjects;
   readonly state: CrmState;
-  /** The requests refused by the step that produced `state`. */
+  /** The move requests that the CRM has just refused. */
   readonly refused: readonly RefusedRequest[];
 }
 
@@ -108,7 +108,7 @@ function atItsTurn(
   return waits("SourceNotReady", `it begins when the cluster is quorate and ${record.node} is online`);
 }
 
-/** A migration that must be live waits for a machine that is starting, as in a restart, until the start fails. */
+/** Whether a Migration that must be live has to wait for its virtual machine to start. A failed start ends the wait. */
 export function awaitsStart(migration: Migration, record: GuestRecord, { guests }: ClusterObjects): boolean {
   const { state, command, processed } = record;
   if (!insistsOnLive(migration) || state !== "Started" || processed === `${command.uid}/Failed`) return false;
@@ -116,7 +116,7 @@ export function awaitsStart(migration: Migration, record: GuestRecord, { guests 
   return spec?.machine !== undefined && (status?.state === "Stopped" || status?.state === "Starting");
 }
 
-/** No Migration moves a guest in Error. */
+/** The failure of a Migration whose guest is in the HA state Error, in which it is never moved. */
 export function inError(guest: string): MigrationVerdict {
   return failed(
     "GuestInError",
@@ -135,7 +135,7 @@ function underWay(migration: Migration, record: GuestRecord | undefined, objects
   const { node, state, command } = record;
   if (command.request === uidOf(migration)) {
     const lock = manualLockMessage(objects.guests.find(({ metadata }) => metadata.name === guest));
-    // A lock does not interrupt a transfer that has begun.
+    // A user's lock on the Guest delays the move only if the transfer has not begun.
     return lock !== undefined && migration.status?.progress === undefined
       ? runs("Moving", `"${guest}" waits on ${node}: ${lock}`)
       : runs("Moving", `"${guest}" moves from ${node} to ${target}; to cancel, delete this Migration`);
@@ -175,7 +175,7 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
       "MoveFailed",
       `${lost} failed before the move ended. HA has recovered "${guest}" on ${target}, where it may lack its last writes; see status.lastFailover of its HAResource`,
     );
-  // Failback may begin in the round after a handover, before the target's agent has answered.
+  // The live migration succeeded even if HA is already moving the guest on, such as back to its preferred node.
   if (migration.status?.mode === "Live" && record.target !== undefined && record.triedNodes.at(-1) !== target)
     return arrived(`"${guest}" arrived on ${target}, and HA is moving it to ${record.target}`);
   switch (record.state) {
@@ -200,8 +200,8 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
 }
 
 /**
- * Like `atTarget`, for a guest without HA. Older agents start it without writing a result, and a failed start leaves it
- * stopped.
+ * Evaluates a Migration whose guest has no HA and is already bound to the target. It also reads the Guest's status,
+ * because older agents write no command result, and a failed start merely leaves such a guest stopped.
  */
 export function arrivedWithoutHa(
   migration: Migration,

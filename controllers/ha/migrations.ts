@@ -1,4 +1,4 @@
-/** Migrations: moves that people ask for. Each guest has one at a time. */
+/** Processes Migration objects, the moves that users request. A guest's Migrations run one at a time. */
 import {
   byAge,
   type Condition,
@@ -50,8 +50,8 @@ export function spentStarts({ guests, migrations }: ClusterObjects): Write[] {
 }
 
 /**
- * The leader's handling of Migrations. Their state is derived from the objects and the CRM's records. Only final
- * statuses are kept in memory until the cache shows them, so that a lagging cache or failed write never repeats a move.
+ * Turns Migration objects into move requests for the CRM, and computes their statuses. A final status is kept in memory
+ * until the cache shows it, so that a lagging cache or a failed write never repeats a move.
  */
 export class Migrations {
   readonly #ended = new Map<string, MigrationStatus>();
@@ -64,7 +64,9 @@ export class Migrations {
     return [...cancelRequests(objects, state), ...begin];
   }
 
-  /** Returns the view with `forcedTo` set for each guest whose forced Migration may proceed. */
+  /**
+   * Returns the CRM's input with `forcedTo` (the target node) set for each guest whose forced Migration may proceed.
+   */
   steer(facts: ForceFacts): CrmView {
     let { view } = facts;
     for (const [{ spec }, { recovers }] of this.#forced(facts)) {
@@ -81,7 +83,7 @@ export class Migrations {
     return new Map(firsts.map((migration) => [migration, forcedVerdict(migration, facts)]));
   }
 
-  /** The status writes of unfinished Migrations that changed. `refused` comes from the step just run. */
+  /** The status updates of unfinished Migrations. `refused` lists the move requests that the CRM has just refused. */
   writes(facts: ForceFacts, refused: readonly RefusedRequest[]): Write[] {
     const { objects, state } = facts;
     const forced = this.#forced(facts);
@@ -123,7 +125,10 @@ export class Migrations {
   }
 }
 
-/** How long a finished Migration waits for its downtime figure. Rounding of `completionTime` can take 1 s off. */
+/**
+ * How long a finished live Migration waits for the source to report the downtime. It counts from `completionTime`,
+ * which has whole seconds, so the wait can be 1 s shorter.
+ */
 const DOWNTIME_WITHIN_MS = 3_000;
 
 const OWNED = [
@@ -139,7 +144,7 @@ const OWNED = [
   "downtimeMilliseconds",
 ] as const;
 
-/** What the source reports of the live migration that is under way, or else of the one that has arrived. */
+/** The progress in the source node's Lease: of the running live migration if `isMoving`, else of the completed one. */
 function sourceReport({ sourceNodeName }: MigrationStatus, { spec }: Migration, facts: ForceFacts, isMoving: boolean) {
   const record = named(facts.state.guests, spec.guestName);
   return reportsIn(facts.objects.leases)
@@ -182,7 +187,7 @@ function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { vie
   return conditionsOf([finding], status?.conditions, metadata.generation, rfc3339(wallMs));
 }
 
-/** The failure of a forced Migration whose target placement has rejected. */
+/** The failure of a forced Migration whose guest may not be placed on the target, for example because of an HARule. */
 function barred({ spec: { guestName, targetNodeName } }: Migration): MigrationVerdict {
   return failed(
     "TargetNotAllowed",

@@ -35,24 +35,21 @@ import type { NodeObservation } from "./view.ts";
 
 export interface ObserverInput extends SampleInput {
   readonly quorumOverride: boolean;
-  /**
-   * Nodes whose hosts may still run a quorum override. They may be quorate alone for ever, and then no watchdog resets
-   * them.
-   */
+  /** Nodes that may still apply `spec.quorumOverride`. They can stay quorate alone, so no watchdog resets them. */
   readonly mayRunOverride?: readonly string[];
   readonly votes: VotesInForce;
-  /** What fence devices have confirmed to this leader, by node. */
+  /** The nodes that fence devices have powered off on this leader's orders. */
   readonly confirmedOff?: ReadonlyMap<string, ConfirmedOff>;
   /** Nodes for which a user has requested a fence. */
   readonly requested?: ReadonlySet<string>;
 }
 
-/** Node -> its own timings, where they differ from those of all others. Undefined: the node must not be fenced. */
+/** Node -> the delays to wait before fencing it, overriding the cluster's. Undefined: it must not be fenced. */
 export type OwnTimings = ReadonlyMap<string, GateParameters | undefined>;
 
-/** Three renewals. After a longer silence, the agent's last report no longer counts. */
+/** An agent's notice of an etcd restore is ignored once it has not renewed its Lease for this long (three renewals). */
 const REPORT_MAX_AGE_MS = 6_000;
-/** How long a host may be back without its agent before its guests are recovered. Safety does not depend on it. */
+/** How long a rebooted host may run without its agent before its guests fail over. Safety does not depend on it. */
 const ABANDONED_MS = 180_000;
 
 /**
@@ -64,14 +61,14 @@ export class LeaseObserver {
   #parameters: GateParameters | undefined;
   #own: OwnTimings = new Map();
   #observations: FenceObservations = {};
-  /** The observations for fence proofs. A quorum override resets them, because time under it proves nothing. */
+  /** The Lease history used for fencing. Cleared during `spec.quorumOverride`, when a cut-off host may not reset. */
   #gate: FenceObservations = {};
   /** When a node was last seen as a member, by this replica. */
   readonly #lastMember = new Map<string, Milliseconds>();
-  /** Node -> since when it is known to be a member that has rebooted without an agent. */
+  /** Node -> since when it is known to have rebooted and rejoined corosync without its agent starting. */
   #vacantSince = new Map<string, Milliseconds>();
   #overriddenAt: Milliseconds | undefined;
-  /** Node -> when it was last seen in `mayRunOverride`. Time before that proves nothing about it. */
+  /** Node -> when it may last have applied `spec.quorumOverride`. Only absence after that counts towards a fence. */
   readonly #overriddenUntil = new Map<string, Milliseconds>();
   #verdict = "";
   readonly #beats = new Map<string, LeaseBeat>();
@@ -121,7 +118,7 @@ export class LeaseObserver {
     this.#verdict = [quorate, [...members], [...confirmed], [...alive], this.returns, abandoned].join("|");
   }
 
-  /** See `NodeView.abandoned`. */
+  /** If the host rebooted and has had no agent for `ABANDONED_MS`: the guests known to have stopped. Else undefined. */
   #abandoned(node: string, leases: readonly Lease[], now: Milliseconds): readonly string[] | undefined {
     if (now - (this.#vacantSince.get(node) ?? now) < ABANDONED_MS) return undefined;
     return vacatedIn(leaseOf(node, leases)) ?? (this.#isVacant(node, this.#gate, now) ? [] : undefined);
@@ -137,7 +134,7 @@ export class LeaseObserver {
     return [...this.#wentDown.values(), ...this.#reportedReturns];
   }
 
-  /** Discards the observed evidence of an etcd restore once the leader has settled it. */
+  /** Discards the evidence of an etcd restore, once the leader has corrected the guests' locations. */
   forgetReturns(): void {
     this.#wentDown.clear();
   }
@@ -177,7 +174,7 @@ export class LeaseObserver {
     return this.#verdict;
   }
 
-  /** Some node is close to being proven gone: the next report may complete the proof. */
+  /** Whether a lost node's fencing delay has just run out, so that the next Lease renewal may prove it off. */
   isProofClosing(now: Milliseconds): boolean {
     const isClosing = (forMs: number, delay: number | undefined) =>
       delay !== undefined && forMs >= delay && forMs < delay + CLOSING_MS;
@@ -190,7 +187,7 @@ export class LeaseObserver {
     );
   }
 
-  /** When a quorum override was last seen to be active; undefined: never. */
+  /** When `spec.quorumOverride` was last seen to be active; undefined if never. */
   get overriddenAt(): Milliseconds | undefined {
     return this.#overriddenAt;
   }
@@ -205,7 +202,7 @@ export class LeaseObserver {
     return this.#lastMember.get(node);
   }
 
-  /** Evaluates the fence gate with uncached Leases, because watches can lag. Leaves the observations unchanged. */
+  /** Checks with uncached Leases, since watches can lag, whether the node is proven off. Changes no state. */
   confirm(node: string, input: ObserverInput, now: Milliseconds): Judgement {
     const found = input.nodes.find(({ metadata }) => metadata.name === node);
     const parameters = this.#parameters;
@@ -241,7 +238,7 @@ export class LeaseObserver {
             quorumOverride: input.quorumOverride,
             isRequested: input.requested?.has(name) === true,
           }),
-          // A manual power-off confirmation overrides `afterSuccess: None`.
+          // With `afterSuccess: None`, a fenced node's guests do not fail over, unless a user confirmed that it is off.
           guestsWait: node.spec.fencing.afterSuccess === "None" && fence.confirmedBy !== BY_HAND,
         };
         return [name, spoke === undefined ? observed : { ...observed, spokeAt: spoke }];
@@ -253,7 +250,7 @@ export class LeaseObserver {
     return this.#own.has(node) ? this.#own.get(node) : this.#parameters;
   }
 
-  /** No renewal by its agent was seen for as long as a report counts as fresh. */
+  /** Whether the node's Lease has been unchanged for three renewal intervals (`reportFreshness`). */
   #isSilent(node: string, now: Milliseconds): boolean {
     const seen = this.#observations[node];
     const { reportFreshness = Number.POSITIVE_INFINITY } = this.#parameters ?? {};
@@ -308,7 +305,7 @@ export class LeaseObserver {
   }
 }
 
-/** A fence verdict with the gate's arguments. `question` is absent if the gate was not evaluated. */
+/** Whether a node is proven off. `question` holds the arguments of `fenceGate`, if that was called. */
 export interface Judgement extends FenceVerdict {
   readonly question?: GateQuestion;
 }
@@ -332,8 +329,8 @@ const UNSAFE: FenceVerdict = {
 };
 
 /**
- * The minimum vote total for a fence majority. To be safe, it includes QDevice votes that agents report before the
- * Cluster's status does. Those are capped by the settings, so that one agent cannot make a majority unreachable.
+ * A lower bound on the cluster's total votes, of which a fence needs a majority. It includes QDevice votes that agents
+ * report before the Cluster's status does, capped so that one faulty agent cannot put a majority out of reach.
  */
 function leastTotal({ byNode, leastTotal: known, qdeviceAtMost }: VotesInForce, seen: FenceObservations): number {
   const reported = Math.max(0, ...Object.values(seen).map(({ report }) => report?.qdeviceVotes ?? 0));

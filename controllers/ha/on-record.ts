@@ -1,4 +1,4 @@
-/** Builds a step's input without observing Leases, for initial placement and the plugin's explanations. Pure. */
+/** Builds the CRM's input from stored statuses alone, for placing new guests and for the kubectl plugin. Pure. */
 import {
   type ClusterNode,
   findCondition,
@@ -13,13 +13,13 @@ import type { ClusterObjects } from "./objects.ts";
 import type { CrmState, CrmView } from "./step/index.ts";
 import { crmView, type NodeObservation } from "./view.ts";
 
-/** Derives the CRM's state and view from the objects. Includes guests without a node or an HAResource. */
+/** Derives the arguments of `crmStep` from stored statuses. Includes guests without a node or an HAResource. */
 export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmState; view: CrmView } {
   const resources = new Map(resourcesOf(stored).map((resource) => [resource.metadata.name, resource]));
   const objects = {
     ...stored,
     nodes: stored.nodes.map(withMaintenance),
-    // The Leases' guest lists are unusable without knowing whether they are fresh.
+    // Ignore the Leases: a single read cannot tell whether their lists of running guests are current.
     leases: [],
     guests: stored.guests.map((guest) => ({ ...guest, status: { nodeName: "", ...guest.status } })),
     resources: stored.guests.map((guest) => resources.get(guest.metadata.name) ?? unplaced(guest)),

@@ -4,7 +4,7 @@ import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import type { CrmState, CrmView, Milliseconds, NodeState } from "./step/index.ts";
 
-/** The minimum interval between writes of a node's proof reasons, whose millisecond counts change constantly. */
+/** Rate limit for writing `ClusterNode.status.fence.proofReasons`, whose millisecond counts change constantly. */
 const SHOWN_EVERY_MS = 2_000;
 const REASONS_LIMIT = 16;
 const REASON_LIMIT = 512;
@@ -13,10 +13,9 @@ const GUESTS_WAIT =
 const WAITS_FOR_PROOF: ReadonlySet<NodeState> = new Set<NodeState>(["Unknown", "Fence", "Maintenance"]);
 
 /**
- * Writes ClusterNode.status.fence.proofReasons of one node: of all nodes whose reasons have changed, the one that was
- * written longest ago. It is only shown, so nothing waits for this write.
- * @param nodes as the cache holds them, with the reasons that are shown now
- * @param triedAt when each node's was last written, or tried to be
+ * Updates `status.fence.proofReasons`, the fencing progress shown to users, of one ClusterNode: the outdated one that
+ * was written longest ago. No decision waits for this write.
+ * @param triedAt node -> the time of the last attempt to write it
  */
 export function proofWrite(
   nodes: readonly ClusterNode[],
@@ -33,7 +32,7 @@ export function proofWrite(
     .sort((a, b) => (tried(a) < tried(b) ? -1 : 1));
   if (due === undefined) return undefined;
   const reasons = proofReasons(due.metadata.name, state, view);
-  // An empty map would be refused, see nodeStatus; what is left out is removed.
+  // Omit `fence` to clear the reasons: the API server refuses an empty object in place of a filled one.
   const status = reasons.length === 0 ? {} : { fence: { proofReasons: [...reasons] } };
   const write = applyStatus(CLUSTER_NODES, { metadata: identityOf(due), status }, MANAGERS.haProof);
   return { node: due.metadata.name, write };

@@ -1,4 +1,4 @@
-/** The status of an HAResource whose guest the CRM has not adopted yet. Pure. */
+/** Writes the status of HAResources in state Queued, whose guests the CRM does not manage yet. Pure. */
 import { findCondition, HA_RESOURCES, type HAResource, isJustCreated, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
@@ -16,7 +16,7 @@ export function isQueued({ status }: Pick<HAResource, "status">): boolean {
 
 /**
  * Status writes that explain why guests are not under HA yet.
- * @param state the latest step's state, which the objects do not show yet
+ * @param state the CRM's in-memory state, which may be ahead of the cached objects
  */
 export function queuedWrites(objects: ClusterObjects, state: CrmState, quorate: boolean, wall: string): Write[] {
   const lacking = new Map(complaints(objects).map((complaint) => [complaint.resource.metadata.name, complaint]));
@@ -41,8 +41,8 @@ function waiting(quorate: boolean): Pick<Finding, "reason" | "message"> {
 }
 
 /**
- * Writes the state Queued, or returns undefined if nothing changed. The resourceVersion precondition protects a record
- * that a leader may have written since.
+ * Sets an HAResource's state to Queued; undefined if nothing changed. The resourceVersion precondition keeps it from
+ * overwriting a command that the CRM has written since.
  */
 export function queuedWrite(resource: HAResource, ready: Finding, wall: string): Write | undefined {
   const { status, metadata } = resource;

@@ -1,4 +1,4 @@
-/** Whether a guest under HA is in the wanted state, by the answers and reports of its agent. */
+/** Computes an HAResource's condition Ready: whether the agent confirms that the guest is in its requested state. */
 
 import {
   type Guest,
@@ -16,7 +16,7 @@ import type { ClusterObjects } from "./objects.ts";
 import { nodesThatRun } from "./running.ts";
 import { answerOf, type CrmEffect, type CrmStepResult, type CrmView, type GuestRecord, rulesOf } from "./step/index.ts";
 
-/** What is known of a guest in addition to its record. */
+/** The observed state of a guest, from which its HAResource's conditions are computed. */
 export interface GuestObservation {
   /** The Guest, or undefined if it was deleted. */
   readonly guest: Guest | undefined;
@@ -30,12 +30,12 @@ export interface GuestObservation {
   readonly isStandby?: boolean;
   /** Why the agent would refuse to start the guest. */
   readonly hold?: Pick<Finding, "reason" | "message">;
-  /** Computes the HAResource's condition Fresh. */
+  /** Computes the HAResource's condition Fresh: whether another node has a copy recent enough for a failover. */
   readonly fresh?: (resource: HAResource, record: GuestRecord) => Finding | undefined;
 }
 
 /**
- * Returns a lookup of each guest's observed state for one round.
+ * Returns a function that looks up a guest's observed state.
  * @param settled the leader has observed Leases long enough to identify unresponsive agents
  */
 export function observationOf(
@@ -64,7 +64,7 @@ export function observationOf(
     if (isStandby(mirrors.get(name), guest)) return { guest, runsOn, heard, lost, isStandby: true };
     const hold = guest && missingRecordHold(guest, mirrors.get(name), epochOf(guest));
     if (hold) return { guest, runsOn, heard, lost, hold, fresh: () => ({ type: FRESH, status: "False", ...hold }) };
-    // Before its first start there is nothing to copy.
+    // A guest that has never had disks needs no copy yet, so it gets no condition Fresh.
     const data = (guest !== undefined && hadDisks(guest) && named(view.guests, name)) || {};
     const fresh: GuestObservation["fresh"] = (resource, record) =>
       freshness(resource, record, data, mayTake(name), updatedNodes(jobs.get(name) ?? []));
@@ -72,7 +72,7 @@ export function observationOf(
   };
 }
 
-/** The highest epoch of a mirror on the disks with which each guest last ran. */
+/** Returns a lookup of the highest mirror epoch on a guest's disks, on the node where it last ran; 0 if none. */
 function mirrorEpochs({ inventories }: ClusterObjects): (guest: Guest) => number {
   const mirrored = inventories.flatMap(({ metadata, status }) =>
     (status?.disks ?? []).flatMap((disk) => (disk.mirrorEpoch === undefined ? [] : { ...disk, node: metadata.name })),
@@ -147,8 +147,8 @@ function stopped(
 type SetResource = Extract<CrmEffect, { type: "setResource" }>;
 
 /**
- * Rewrites unchanged records whose conditions or `observedGeneration` are stale. That happens when a guest's observed
- * state or its spec changes without causing a decision.
+ * The status writes for HAResources whose conditions or `observedGeneration` are stale, although the CRM decided
+ * nothing new for them.
  * @param findings the current condition of each type. Undefined removes the condition.
  */
 export function outdated(

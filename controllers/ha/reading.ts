@@ -3,7 +3,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 import type { ClusterObjects } from "./objects.ts";
 
-/** The objects from which the CRM rebuilds its records, and which it rereads after an etcd restore. */
+/** The objects in whose statuses the CRM stores its state. A new leader, or an etcd restore, rereads them. */
 export type OnRecord = Pick<ClusterObjects, "cluster" | "nodes" | "guests" | "resources">;
 
 /**
@@ -28,7 +28,7 @@ export async function readOnRecord(
   return { cluster, nodes: nodes.items, guests: guests.items, resources: resources.items };
 }
 
-/** The nodes' reports of their disks, from the API server itself. */
+/** Lists the DiskInventories, bypassing the cache. */
 export async function readInventories(
   { client, namespace }: { readonly client: Pick<KubeApi, "list">; readonly namespace: string },
   signal: AbortSignal,

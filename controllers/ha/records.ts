@@ -15,8 +15,8 @@ import { type GuestObservation, readiness } from "./readiness.ts";
 import { answerOf, type GuestRecord, type Milliseconds, type NodeRecord, type NodeState } from "./step/index.ts";
 
 /**
- * Rebuilds a guest's record from HAResource.status. Undefined for a queued or ignored guest, which is later adopted as
- * unguarded. `since` restarts at `now`, because other hosts' timestamps are not trusted.
+ * Loads the CRM's state of a guest from HAResource.status. Undefined for a Queued or Ignored guest, which the CRM later
+ * treats as new. `since` restarts at `now`, because timestamps from other clocks are not trusted.
  */
 export function guestRecordOf(
   resource: AnyResource,
@@ -54,7 +54,7 @@ export function guestRecordOf(
   };
 }
 
-/** HAResource -> the UID of its result, if that does not belong to its current command. */
+/** HAResource name -> the command UID in `status.result`, where that result is left over from an earlier command. */
 export function spentResults(resources: readonly HAResource[]): ReadonlyMap<string, string> {
   return new Map(
     resources.flatMap(({ metadata, status }) => {
@@ -90,9 +90,9 @@ export function nodeStateOf(node: ClusterNode): NodeState | undefined {
 }
 
 /**
- * All that the CRM owns of ClusterNode.status. `fence` is left out while it is empty: if an earlier apply had filled
- * it, the API server would store null for the empty map and refuse the write.
- * @param fence the fence of this leadership; without it the one on record is kept.
+ * The CRM's fields of ClusterNode.status. An empty `fence` is omitted: if an earlier apply had filled it, the API
+ * server would turn it into null and refuse the write.
+ * @param fence the new `lastFence`, if this leader fenced the node; otherwise the stored one is kept
  */
 export function nodeStatus(
   node: ClusterNode,
@@ -109,7 +109,7 @@ export function nodeStatus(
   };
 }
 
-/** Details of a failover that are not in the record: wall times and the age of the data. For people only. */
+/** The times and the data loss shown in `HAResource.status.lastFailover`. No decision depends on them. */
 export interface FailoverNotes {
   readonly reason?: string;
   readonly cutTime?: string;
@@ -118,7 +118,7 @@ export interface FailoverNotes {
   readonly lossless?: boolean;
 }
 
-/** The fields of a guest's record that both HAResource.status and Guest.status.lifecycle store. */
+/** Serializes a guest's state, node and command, for either HAResource.status or Guest.status.lifecycle. */
 export function recordStatus(record: GuestRecord, before: HAResourceStatus | undefined, wall: string): GuestLifecycle {
   const moved = before?.state !== record.state || before.nodeName !== record.node;
   return {
@@ -183,7 +183,6 @@ export function guestStatus(
   };
 }
 
-/** The Ready condition that `guestStatus` writes. */
 export function readyOf(resource: HAResource, record: GuestRecord, observed: GuestObservation): Finding {
   return readiness(resource, record, observed, describe(resource, record));
 }
@@ -257,12 +256,12 @@ function isRecorded(
   const isSameFence =
     failover.fenceTime === notes?.fenceTime &&
     (notes?.fenceTime !== undefined || (nodeName === record.node && !isJustRecovered));
-  // The time of the fence is derived from two clocks, so it can differ between two writes.
+  // `fenceTime` can vary between writes, so a status that shows the guest recovered also means "same failover".
   const showsNewNode = nodeName !== failover.sourceNodeName && state !== "Fence" && state !== "Recovery";
   return isSameFence || showsNewNode;
 }
 
-/** Corrects the target and the loss of a failover whose planned start has failed, or was refused. */
+/** Corrects the target node and the data loss in `lastFailover`, if the guest did not start as first planned. */
 function corrected(failover: Failover, { node, state, command }: GuestRecord): Failover {
   const { lossless, ageOfDataSeconds: _, ...lossy } = failover;
   const isAtTarget = failover.targetNodeName === node && state !== "Recovery";
@@ -283,7 +282,7 @@ function withStart(
   const failover = corrected(planned, record);
   const isStarting = failover.targetNodeName === record.node && record.state === "Started";
   if (!isStarting || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
-  // A guest that was recovered while it was stopped has its data chosen only with its start.
+  // If the guest was stopped when it failed over, its copy is chosen only at this start, so compute the loss now.
   const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");
   return { ...(ageMs >= 0 && { ageOfDataSeconds: Math.round(ageMs / 1000) }), ...failover, startTime: wall };
 }

@@ -157,7 +157,7 @@ function isThere({ name }: NodePriority, { nodes }: ClusterObjects): boolean {
   return nodes.some(({ metadata }) => metadata.name === name);
 }
 
-/** Other dropped rules that share a guest with this one. Rules that contradict each other are dropped together. */
+/** The HARules that may conflict with this one: they share a guest with it, and are not enforced either. */
 function conflicting(rule: ResolvedRule, objects: ClusterObjects, dropped: readonly DroppedRule[]): string[] {
   const gone = new Set(dropped.map((entry) => entry.rule));
   const resources = new Set(guestsOfRule(rule));

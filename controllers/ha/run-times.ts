@@ -1,4 +1,6 @@
-/** Until when a guest may have run on a node. The age of its copies counts up to that time. */
+/**
+ * Tracks until when a guest may have run on a lost node. A failover loses the writes between its copy and that time.
+ */
 import { nodeOfLease } from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
 import { guestsIn } from "./running.ts";
@@ -11,7 +13,7 @@ interface NodeTimes {
   outSince?: Milliseconds | undefined;
   /** The node lacked quorum until its watchdog fired. Its guests cannot restart without the API server. */
   isDown?: boolean;
-  /** The node was last seen under a quorum override, so it may be quorate alone. */
+  /** The node was last seen while `spec.quorumOverride` was active, so it may be quorate alone. */
   readonly hadOverride: boolean;
   /** Guest -> when the node's Lease last listed it while the host was isolated. */
   readonly guests: Map<string, Milliseconds>;
@@ -21,7 +23,6 @@ export interface Seen {
   readonly membership: MembershipView;
   readonly observations: FenceObservations;
   readonly leases: readonly Lease[];
-  /** Node -> its votes. */
   readonly votes: Readonly<Record<string, number>>;
   /** The total votes, including the QDevice's. */
   readonly totalVotes: number;
@@ -57,7 +58,7 @@ export class RunTimes {
     }
   }
 
-  /** @returns undefined if this replica has not observed the node yet */
+  /** The latest time at which the guest may have run on the node; undefined if the node was never observed. */
   until(node: string, guest: string): Milliseconds | undefined {
     const times = this.#nodes.get(node);
     return times && Math.max(times.until, times.guests.get(guest) ?? times.until);
@@ -65,7 +66,8 @@ export class RunTimes {
 }
 
 /**
- * Whether a live agent reports quorum, and whether those that report none leave too few votes for any other partition.
+ * `hasQuorum`: a live agent reports quorum. `blocksQuorum`: the live agents without quorum hold at least half of the
+ * votes, so no unreachable partition can be quorate.
  */
 function reported({ membership, observations, votes, totalVotes }: Seen) {
   let hasQuorum = false;

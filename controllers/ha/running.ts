@@ -14,15 +14,15 @@ const namesIn = onceForEach(({ metadata }: Lease) => {
 });
 
 /**
- * The guests that a reboot has stopped, from `VACATED_ANNOTATION` of a Lease that no agent holds. An empty guest list
- * would not prove that: a fence writes one too, and unguarded guests may keep running.
+ * The guests that a host's reboot has stopped, from `VACATED_ANNOTATION` of a Lease that no agent holds. An empty list
+ * of running guests would not prove that: a fence writes one too, though guests may survive if no watchdog was armed.
  */
 export function vacatedIn(lease: Lease | undefined): readonly string[] | undefined {
   const isFree = lease !== undefined && ["", CRM_HOLDER].includes(leaseHolder(lease));
   return isFree ? parseVacated(lease.metadata.annotations) : undefined;
 }
 
-/** Nodes whose Leases name the guest, however old they are, sorted. */
+/** The nodes whose Leases list the guest as running, including stale Leases. Sorted. */
 export function nodesThatRun(guest: string, leases: readonly Lease[]): string[] {
   const nodes = leases.flatMap((lease) => (guestsIn(lease)?.has(guest) ? [nodeOfLease(lease.metadata.name)] : []));
   return nodes.filter((node) => node !== undefined).sort();

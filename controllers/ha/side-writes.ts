@@ -1,4 +1,4 @@
-/** Writes that follow from the objects and the decisions, but are no effects of the step. Pure. */
+/** The CRM's status updates and cleanups, which are written after its decisions. Pure. */
 import { rfc3339, type Write } from "../../lib/kube/index.ts";
 import type { Moment } from "../runtime/index.ts";
 import { clusterStatusWrite } from "./cluster-status.ts";
@@ -15,7 +15,7 @@ import type { CrmStepResult } from "./step/index.ts";
 
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 
-/** Writes that the round waits for, in this order. */
+/** The updates of the Cluster, HAResources and Guests that the CRM completes, in order, before it decides again. */
 export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known: StatusContext, now: Now): Write[] {
   const wall = rfc3339(now.wallMs);
   const haStatus = known.word(result.state.disarm);
@@ -33,7 +33,7 @@ export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known
   ];
 }
 
-/** Writes that no round waits for. */
+/** The informational status updates and cleanups that the CRM writes in the background. */
 export function writesBeside(
   objects: ClusterObjects,
   { droppedRules }: CrmStepResult,

@@ -11,14 +11,14 @@ import {
 import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import type { Milliseconds, StoreWentBackRecord } from "./step/index.ts";
 
-/** Reads an unsettled etcd restore from the Cluster, and restarts its timer. */
+/** The etcd restore that the Cluster's condition shows as still being handled, if any. Its wait restarts at `now`. */
 export function storeWentBackOf(cluster: Cluster, now: Milliseconds): StoreWentBackRecord | undefined {
   return findCondition(cluster, STORE_WENT_BACK)?.status === "True"
     ? { since: now, waitsFor: "all objects are being read again" }
     : undefined;
 }
 
-/** Updates the condition StoreWentBack. An undefined `record` marks an existing condition as settled. */
+/** Sets the Cluster's condition StoreWentBack while an etcd restore (`record`) is handled, and to False afterwards. */
 export function storeWentBackWrite(
   cluster: Cluster,
   record: StoreWentBackRecord | undefined,

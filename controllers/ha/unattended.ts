@@ -1,4 +1,4 @@
-/** Reports on objects that the CRM ignores because their namespace has no adopted Cluster. */
+/** Explains in their conditions why HA objects are ignored: their Cluster is missing, or controls no hosts yet. */
 import {
   CLUSTER_UID,
   type Cluster,
@@ -17,7 +17,7 @@ import { awaitsAgent, initialReadyWrite } from "./guest-status.ts";
 import { isEnded } from "./migrations.ts";
 import { isQueued, queuedWrite } from "./queued.ts";
 
-/** Sets conditions on HA objects while there is no adopted Cluster. Stored guest records are preserved. */
+/** Sets conditions on HA objects while no Cluster controls their hosts. Guests' stored states and commands are kept. */
 export function unattendedController(): Controller<never, Record<never, never>> {
   return {
     name: "unattended",
@@ -62,7 +62,7 @@ export function planUnattended(
   };
 }
 
-/** The condition Ready of an object whose Cluster is missing or not adopted. */
+/** The condition Ready of an object whose Cluster is missing, or does not control its hosts yet. */
 export function unattended(namespace: string, cluster: Cluster | undefined): Finding {
   const type = "Ready";
   if (cluster === undefined) {

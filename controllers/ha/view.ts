@@ -49,13 +49,13 @@ export interface NodeObservation {
   readonly member: boolean;
   readonly agentAlive: boolean;
   readonly fence: FenceVerdict;
-  /** When the newest renewal by its agent was seen, if that is fresh. */
+  /** When the node's agent last updated its Lease; absent unless that was recent. */
   readonly spokeAt?: Milliseconds;
-  /** The node's fence delay, if known. */
+  /** If the node is absent from corosync for this long, its watchdog has reset it. Undefined if that is unknown. */
   readonly fenceTime?: Milliseconds;
   /** Fence devices may power the host off. */
   readonly maySwitchOff?: boolean;
-  /** See NodeView. */
+  /** The node's guests do not fail over automatically, because of `spec.fencing.afterSuccess: None`. */
   readonly guestsWait?: boolean;
   readonly memberInDoubt?: boolean;
   readonly abandoned?: readonly string[];
@@ -68,17 +68,14 @@ export interface ViewInput {
   readonly sameRound: boolean;
   readonly observations: ReadonlyMap<string, NodeObservation>;
   readonly requests: readonly GuestRequest[];
-  /** See DataPlaces. */
+  /** Until when a guest may have run on a node, in milliseconds since the Unix epoch. */
   readonly ranUntil: DataPlaces["ranUntil"];
   readonly wallMs: number;
-  /**
-   * HAResource -> uid of a result that did not answer the current command when this CRM began. It never counts as an
-   * answer.
-   */
+  /** HAResource name -> the uid of a command result that was already stale when this leader began. It is ignored. */
   readonly spentResults?: ReadonlyMap<string, string>;
   /** Includes HAResources with unmet prerequisites, such as a missing HAGroup. */
   readonly withIncomplete?: true;
-  /** See CrmView. */
+  /** Messages that describe the evidence of an etcd restore, if there is any. */
   readonly storeWentBack?: readonly string[];
   readonly strangers?: readonly string[];
   readonly overriddenAt?: Milliseconds | undefined;
@@ -160,8 +157,8 @@ function nodeView(name: string, input: ViewInput): NodeView {
 }
 
 /**
- * A join changes the configuration. If a restore has erased it, the members report a later version than the Cluster,
- * until `overrideRisk` records that versions were missed.
+ * Whether a node without a Lease may have joined the cluster anyway, in a corosync.conf that an etcd restore erased.
+ * The signs are members that run a later version than the Cluster shows, or missed versions noted in `overrideRisk`.
  */
 function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: ClusterObjects): boolean {
   const { version = 0, overrideRisk } = cluster.status?.config ?? {};
@@ -181,8 +178,8 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
 }
 
 /**
- * The views of all bound guests. Unmet prerequisites exclude only queued HAResources, so that deleting an HAGroup does
- * not end HA for its guests.
+ * The CRM's input for each bound guest. A missing prerequisite, such as an HAGroup, excludes only guests that are not
+ * under HA yet, so that deleting an HAGroup does not end HA for its guests.
  */
 function guestViews(
   { objects, spentResults, ranUntil, wallMs, withIncomplete }: ViewInput,
@@ -324,7 +321,7 @@ function guestView(resource: HAResource, guest: Guest, owner: string, spentUid: 
   };
 }
 
-/** The spelling that the step uses: `SnapshotDelete` of the API becomes `snapshot-delete`. */
+/** Converts a Guest's lock name to the CRM's spelling: `SnapshotDelete` becomes `snapshot-delete`. */
 export function lockOf(lock: string): string {
   return lock.replace(/(?<=[a-z])(?=[A-Z])/g, "-").toLowerCase();
 }

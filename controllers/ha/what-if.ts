@@ -1,4 +1,4 @@
-/** Plays the loss or the drain of hosts through the CRM's step, with agents that carry out every command. Pure. */
+/** Predicts what losing or draining hosts would do, by running the CRM's logic with simulated agents. Pure. */
 import { bytesOf, NEWEST, UNKNOWN_TIME } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { ClusterObjects } from "./objects.ts";
@@ -47,7 +47,7 @@ export interface NodeMemory {
 export interface Forecast {
   readonly quorate: boolean;
   readonly guests: readonly GuestOutcome[];
-  /** The nodes that get guests, and have less memory than their guests are defined with. */
+  /** The nodes that would receive guests, and then have less memory than their guests are configured with. */
   readonly overcommitted: readonly NodeMemory[];
 }
 
@@ -56,11 +56,11 @@ interface Moment {
   readonly view: CrmView;
 }
 
-/** Bounds the simulation. A recovery, a failback and the partners' moves need fewer steps. */
+/** The most `crmStep` calls in one prediction. A failover and all the moves that follow it need fewer. */
 const MOST_STEPS = 64;
 const STEP_MS = 10_000;
 
-/** Predicts the effect of losing or draining nodes. `present` is the result of `onRecord`. */
+/** Predicts the effect of losing or draining nodes. `present` is the CRM's current state, from `onRecord`. */
 export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hypothesis, wallMs: number): Forecast {
   const quorate = keepsQuorum(objects, hypothesis.lose, present.view);
   const { ages, ...end } = play({
@@ -121,7 +121,7 @@ function applyHypothesis(view: CrmView, { lose, drain }: Hypothesis): CrmView {
   return { ...view, policy, nodes: Object.fromEntries(nodes) };
 }
 
-/** Runs steps until the cluster is stable. `ages` has the timestamp of each recovered guest's data. */
+/** Simulates the CRM until nothing changes. `ages` has the timestamp of the copy that each failed-over guest uses. */
 function play({ state, view }: Moment): Moment & { ages: Map<string, number> } {
   const ages = new Map<string, number>();
   for (let step = 1; step <= MOST_STEPS; step++) {

@@ -1,4 +1,4 @@
-/** Creates and drops the CRM's guest records as Guests and HAResources are created and deleted. */
+/** Starts and ends the CRM's tracking of guests, as Guests and HAResources are created and deleted. */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, Drop } from "./change.ts";
@@ -6,7 +6,7 @@ import { haEvent } from "./events.ts";
 import type { GuestRecord, GuestView, LeftBehind } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** Gives a record to the guests that have none yet. */
+/** Starts tracking the guests that the CRM does not know yet, except `Ignored` ones. */
 export function adoptNew(world: World): readonly AnyChange[] {
   const unknown: string[] = [];
   for (const id in world.view.guests) if (world.guests.get(id) === undefined) unknown.push(id);
@@ -16,7 +16,7 @@ export function adoptNew(world: World): readonly AnyChange[] {
   });
 }
 
-/** Updates the records of guests whose objects were deleted, recreated or set to `Ignored`. */
+/** Drops or resets the CRM's state of guests whose objects were deleted, recreated or set to `Ignored`. */
 export function followObjects(world: World): readonly AnyChange[] {
   const changes: AnyChange[] = [];
   for (const id of world.guests.ids) {
@@ -34,8 +34,7 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
   }
   if (!view) return guestIsAway(id, record, world) ?? [leaveHa(id, "deleted", leftBehind(record))];
   if (view.requested === "Ignored") return [leaveHa(id, "ignored")];
-  // The HAResource was recreated between two steps. It counts as a new guest: its status is empty, and its agent has no
-  // command.
+  // The HAResource was deleted and recreated, which lost its status and command. Treat the guest as new.
   if (record.uid !== undefined && view.uid !== undefined && record.uid !== view.uid) {
     const left = leftBehind(record);
     return [
@@ -53,8 +52,8 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
 const NOTHING: readonly AnyChange[] = [];
 
 /**
- * A guest runs on when its Guest object is deleted, and a new Guest object may name another node. So the record of
- * where it runs must outlive the Guest. It ends only with the HAResource.
+ * Keeps tracking a guest whose Guest object is gone while its HAResource remains. It may still be running, and a
+ * recreated Guest may name another node, so the CRM must remember where it is.
  */
 function guestIsAway(id: string, { node }: GuestRecord, world: World): readonly AnyChange[] | undefined {
   if (world.view.withoutGuest?.has(id) !== true) return undefined;
@@ -69,7 +68,7 @@ function drop(id: string, reason: "deleted" | "ignored", left?: LeftBehind): Dro
   return { dropped: id, left, events: [haEvent("guest.drop", id, { reason })] };
 }
 
-/** The node on which a dropped guest may still be running. Undefined if the guest was stopped. */
+/** The node on which a guest may still run after its HAResource is deleted. Undefined if it was stopped. */
 function leftBehind({ state, node, guestUid }: GuestRecord): LeftBehind | undefined {
   if (state === "Stopped") return undefined;
   return { node, ...(guestUid === undefined ? {} : { guestUid }) };
@@ -93,7 +92,7 @@ function adopt(id: string, view: GuestView, left: LeftBehind | undefined): reado
   return [{ adopted: id, record: { ...objects, node: last, state: "Error" }, events: [adopted, elsewhere] }];
 }
 
-/** Records the guest's observed state, so that it is started or stopped only if its run strategy requires that. */
+/** Starts tracking a guest without HA in its current state, running or not, without commanding a start or stop. */
 function adoptWithoutHa(id: string, view: GuestView, objects: Pick<GuestRecord, "uid" | "guestUid">): AnyChange {
   const state = view.running ? "Started" : "Stopped";
   return {

@@ -18,8 +18,8 @@ export function isDone({ processed, command }: Pick<GuestRecord, "processed" | "
 }
 
 /**
- * Whether the result proves that the guest is guarded. Moves and stops may begin without an armed watchdog, so the
- * result itself must state that the watchdog was armed.
+ * Whether a command's result proves that the guest's host has an armed watchdog, so that a timeout can fence it. The
+ * result must say so explicitly, because agents may move and stop guests without arming.
  */
 export function guards({ outcome, armed }: CommandResult): boolean {
   return armed === true && (outcome === "Ok" || outcome === "Failed");
@@ -28,7 +28,7 @@ export function guards({ outcome, armed }: CommandResult): boolean {
 /** Maps a command's outcome to a change of the guest, or to undefined for no change. */
 type Consequence = (outcome: CommandResult["outcome"], guest: Case, world: World) => Change | undefined;
 
-/** Builds a rule that applies `consequence` to the current command's result. A final result is applied once. */
+/** Builds a state machine rule that reacts to the agent's result for the current command, once if it is final. */
 export function onAnswer(consequence: Consequence): Rule {
   return (guest, world) => {
     const { record, view } = guest;

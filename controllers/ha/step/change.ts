@@ -1,4 +1,4 @@
-/** Decisions as plain data. Only `Draft.take` applies them, so a decision that throws changes nothing. */
+/** The CRM's decisions as plain data. They are applied afterwards, so a rule that throws changes nothing. */
 import type { ChosenData } from "../../../crds/index.ts";
 import type { EventData } from "./event-data.ts";
 import type {
@@ -13,39 +13,36 @@ import type {
 } from "./types.ts";
 import type { ClusterRecords } from "./world.ts";
 
-/** The events, effects and refusals that accompany a change. */
+/** What a CRM decision produces besides new state: events, API writes, and refusals of users' requests. */
 interface ChangeOutput {
   readonly events?: readonly HaEvent[];
   readonly effects?: readonly CrmEffect[];
   readonly refused?: readonly RefusedRequest[];
 }
 
-/** A rule's change to one guest. */
+/** What one rule of the guest state machine decides for a guest. */
 export interface Change extends ChangeOutput {
   /** The state to enter or re-enter. This issues a new command, and discards queued requests and earlier results. */
   readonly to?: DecidedState;
-  /** Fields to set in the guest's record. `undefined` removes a field. */
+  /** Fields to set in the CRM's state of the guest. `undefined` removes a field. */
   readonly record?: RecordFields;
   /** Issues a new command without changing the guest's state. */
   readonly reissuesCommand?: true;
-  /** The change only records an observed state, so the new command has the action `None`. */
+  /** The guest is already in the new state, so its agent gets a command with the action `None`. */
   readonly observed?: true;
   /** The time-out of a stop command. Absent: the driver's own limit. */
   readonly stopTimeoutSeconds?: number | undefined;
-  /** The request that the new command carries out. */
+  /** The uid of the Migration that the new command carries out. */
   readonly request?: string | undefined;
   /** The disk data from which a start command must start the guest. Default: the newest. */
   readonly data?: ChosenData | "Any" | undefined;
-  /**
-   * The node that the guest is bound to. A step may decide this several times, when that node turns out to be lost too.
-   * The last decision counts.
-   */
+  /** The node to bind the guest to. If one `crmStep` call binds it several times, only the last node is written. */
   readonly bind?: string;
-  /** Further data for the event of the new state. */
+  /** Extra fields for the `guest.state` event that announces the state change. */
   readonly shown?: Omit<EventData["guest.state"], "from" | "to">;
-  /** Marks that this step has tried to move the guest off a node in maintenance. A step tries only once. */
+  /** Notes an attempt to move the guest off a node in maintenance, so that this `crmStep` call makes no second one. */
   readonly leftMaintenance?: true;
-  /** Later rules are evaluated too. By default, the first change ends the guest's pass. */
+  /** Also evaluate the guest's remaining state machine rules. By default, the first rule that applies is the last. */
   readonly continues?: true;
 }
 
@@ -57,15 +54,15 @@ export interface GuestChange extends Change {
   readonly guest: string;
 }
 
-/** Creates the record of a guest. */
+/** The CRM starts tracking a guest. */
 export interface Adoption extends ChangeOutput {
   readonly adopted: string;
   readonly record: Pick<GuestRecord, "state" | "node" | "uid" | "guestUid" | "desiredState" | "withoutHa">;
-  /** See `Change`. */
+  /** The guest is already in its initial state, so its agent gets a command with the action `None`. */
   readonly observed?: true;
 }
 
-/** Removes the record of a guest. */
+/** The CRM stops tracking a guest. */
 export interface Drop extends ChangeOutput {
   readonly dropped: string;
   /** Where the guest may still be running. */
@@ -74,7 +71,7 @@ export interface Drop extends ChangeOutput {
 
 export interface NodeChange extends ChangeOutput {
   readonly node: string;
-  /** Fields to set in the node's record. `undefined` deletes the record. */
+  /** Fields to set in the CRM's state of the node. `undefined` makes the CRM forget the node. */
   readonly record: Partial<NodeRecord> | undefined;
 }
 
@@ -82,13 +79,12 @@ export interface ClusterChange extends ChangeOutput {
   readonly cluster: Partial<ClusterRecords>;
 }
 
-/** Every kind of change that a part of the step can decide. */
 export type AnyChange = GuestChange | Adoption | Drop | NodeChange | ClusterChange | ChangeOutput;
 
 /** Leaves the guest unchanged and skips its remaining rules. */
 export const WAIT: Change = {};
 
-/** The record after a change. Its command is still the old one. */
+/** Applies a change to the CRM's state of a guest. The caller must still issue the new command, if there is one. */
 export function recordAfter(record: GuestRecord, change: Change, now: Milliseconds): GuestRecord {
   const { to, record: fields = {} } = change;
   const after: Record<string, unknown> = { ...record };
@@ -103,7 +99,7 @@ export function recordAfter(record: GuestRecord, change: Change, now: Millisecon
   }
   if (to !== undefined) {
     delete after.queued;
-    // `moveBlockedBy` survives only a retry of the live migration from the same node.
+    // Forget why a live migration was blocked once the guest stops running or changes node.
     const isUp = to === "Started" || to === "Migrate";
     if (!isUp || after.node !== record.node) delete after.moveBlockedBy;
     after.state = to;

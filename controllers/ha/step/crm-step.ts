@@ -1,10 +1,10 @@
 /**
- * One pure step of the CRM: no clock, I/O or randomness. Each phase reads the draft of the next state and returns
- * changes, which are applied before the next phase. Guests are evaluated until no state changes, so Fence -> Recovery
- * -> Started can happen in one step.
+ * The CRM's decision function: maps its state and the observed cluster to a new state and a list of writes, without
+ * clock, I/O or randomness. Guests are evaluated until none changes state, so one call can take a guest from Fence
+ * through Recovery to Started.
  *
- * Effects must be applied in order (see `CrmEffect`). The step never assumes that `takeLease` succeeded: it waits until
- * a later view shows that.
+ * The writes must be applied in order (see `CrmEffect`). A `takeLease` is never assumed to succeed: recovery waits
+ * until a later call sees the Lease taken.
  */
 
 import { named } from "../../../lib/named.ts";
@@ -47,7 +47,7 @@ export const DEFAULT_CRM_PARAMETERS: CrmParameters = {
   moveRetryDelay: 10_000,
 };
 
-/** The state of a new leader: records rebuilt from API objects, and all in-memory timers started at `now`. */
+/** A new leader's CRM state: the stored states of guests and nodes, with all timers started at `now`. */
 export function initialCrmState(
   guests: Readonly<Record<string, GuestRecord>>,
   nodes: Readonly<Record<string, NodeRecord["state"]>>,
@@ -85,14 +85,14 @@ export function crmStep(state: CrmState, view: CrmView, now: Milliseconds, param
   return resultOf(draft, state, rules.dropped);
 }
 
-/** Builds the `World` needed to call `place` outside a step. */
+/** Builds the context that `place` needs to choose a guest's node, for callers outside `crmStep`. */
 export function worldOf(state: CrmState, view: CrmView): World {
   const draft = new Draft(state, view, rulesOf(view).compiled, DEFAULT_CRM_PARAMETERS, 0);
   draft.recount();
   return { ...draft, policy: draft.policy, owner: (id) => draft.owner(id) };
 }
 
-/** Without quorum, absent nodes go unreported, so the wait for them after an etcd restore restarts. */
+/** Restarts the wait for absent nodes after an etcd restore: time without quorum does not prove that they are off. */
 function withoutQuorum(state: CrmState, now: Milliseconds): CrmState {
   return state.storeWentBack === undefined
     ? state
@@ -124,7 +124,7 @@ function decideOn(id: string, decision: () => readonly GuestChange[]): readonly 
   }
 }
 
-/** A guest's state can change at most this often in one step. More would be an endless loop of rules. */
+/** The most state changes of one guest in one `crmStep` call. It guards against rules that loop forever. */
 const PASSES = 16;
 
 function decideGuests(draft: Draft): void {
@@ -153,7 +153,7 @@ function decideEach(draft: Draft): boolean {
   return changed;
 }
 
-/** Ends the step: counts the rounds, and forgets nodes that have been gone for long. */
+/** Builds the result of `crmStep`, after updating the idle counter and forgetting long-removed nodes. */
 function resultOf(draft: Draft, before: CrmState, droppedRules: RuleSet["dropped"]): CrmStepResult {
   const { newRound, now, parameters, guests } = draft;
   const idleRounds = guests.ids.some((id) => !guests.get(id)?.withoutHa) ? 0 : before.idleRounds + (newRound ? 1 : 0);
@@ -172,13 +172,10 @@ function resultOf(draft: Draft, before: CrmState, droppedRules: RuleSet["dropped
   };
 }
 
-/**
- * Rules change rarely, and there are many steps. So the compiled rules are kept until something that they depend on
- * changes.
- */
+/** Caches the compiled HARules, which change far less often than `crmStep` runs. */
 const compiled = new WeakMap<CrmView["rules"], { key: string; groups: CrmView["groups"]; rules: RuleSet }>();
 
-/** Compiles the view's HARules and HAGroups for placement. The result is cached. */
+/** Compiles the HARules and HAGroups into lookup tables for placement. The result is cached. */
 export function rulesOf(view: CrmView): RuleSet {
   const groups = groupsOf(view);
   const nodes = Object.keys(view.nodes).length;

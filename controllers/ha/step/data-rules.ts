@@ -7,18 +7,18 @@ import type { Case } from "./guest-case.ts";
 import { place } from "./placement.ts";
 import { isOnline, type World } from "./world.ts";
 
-/** After a move, the target has reported its disks within this time. */
+/** How long after a guest's move the target's DiskInventory may still lack its disks. */
 const ARRIVAL_GRACE = 30_000;
 
-/** Recovers a guest whose agent refused to start it. The refusal is final, so no fence is needed. */
+/** Finds a new node for a guest whose agent refused to start it for lack of data. It is not running, so no fence. */
 export function placeAgain({ id, record: { node }, view }: Case): Change {
   const events = [haEvent("guest.data.refused", id, { node, message: view.result?.message ?? "" })];
   return { events, to: "Recovery" };
 }
 
 /**
- * Recovers a stopped guest instead of starting it, if it has since run on another node's disks. The local agent sees
- * only its own disks, and would assume that they are the newest.
+ * Sends a stopped guest to `Recovery` instead of starting it, if another node has disks from a later guest run. The
+ * local agent sees only its own disks, and would start from the outdated ones.
  */
 export function avoidOutdatedData({ id, record: { node }, view }: Case, world: World): Change | undefined {
   const data = dataOn(id, node, world);
@@ -30,14 +30,14 @@ export function avoidOutdatedData({ id, record: { node }, view }: Case, world: W
 }
 
 /**
- * Stops a guest whose storage has failed, but only if another node can run it: on a full pool, it would resume once
- * space is freed. The agent then refuses the next start, which triggers the recovery.
+ * Stops a guest whose storage has failed. Its agent then refuses the restart, which triggers a failover. If no other
+ * node can run the guest, it is left alone, since it may resume when a full pool gets space.
  */
 export function leaveFailedStorage({ id, record, view }: Case, world: World): Change | undefined {
   const { node } = record;
   const data = dataOn(id, node, world);
   if (!view.running || data?.is !== "StorageFailed") return undefined;
-  // A guest that still works on a full pool would lose its latest writes for nothing.
+  // Do not fail over a guest that is still healthy on a full pool: it would lose its unreplicated writes.
   if (data.isFull && !view.isUnready) return undefined;
   if (place(id, record, "recover", world).node === undefined) return undefined;
   return { events: [haEvent("guest.storage.failed", id, { node })], to: "RequestStop", stopTimeoutSeconds: 0 };

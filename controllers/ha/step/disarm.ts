@@ -1,6 +1,6 @@
 /**
- * Disarms the cluster for network maintenance: guests are frozen or ignored, and agents close their watchdogs.
- * Disarming waits for fences, moves and starts in progress, but not for offline nodes.
+ * Implements `spec.ha.disarm`, which suspends HA for network maintenance: the CRM leaves guests as they are, and agents
+ * close their watchdogs. It waits for fences, moves and starts in progress, but not for offline nodes.
  */
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
@@ -10,7 +10,7 @@ import type { World } from "./world.ts";
 
 const UNDER_WAY = new Set<DecidedState>(["Fence", "Recovery", "Migrate", "Relocate", "RequestStartBalance"]);
 
-/** Advances disarming or re-arming, before guests are evaluated. Returns undefined if HA stays armed. */
+/** Suspends or resumes HA as `spec.ha.disarm` asks. Returns undefined if HA is active and stays so. */
 export function followDisarm(world: World): readonly AnyChange[] | undefined {
   const { disarm } = world.cluster;
   const wanted = world.view.policy.disarm;
@@ -23,7 +23,7 @@ export function followDisarm(world: World): readonly AnyChange[] | undefined {
 
 function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   const isDisarming = disarm.phase === "Disarming";
-  // Once `agreed` is set, agents begin no more commands, so a wait for their results would never end.
+  // Once told to close their watchdogs (`agreed`), agents begin no commands, so stop waiting for busy guests.
   const waits = isDisarming && !(world.policy.disarmSuspendsAll && disarm.agreed);
   const busy = waits ? world.guests.ids.find((id) => isUnderWay(id, world)) : undefined;
   if (busy !== undefined) {
@@ -38,8 +38,8 @@ function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
 }
 
 /**
- * Whether disarming must wait for the guest. That includes a starting guest: if frozen, it would stay down until HA is
- * armed again.
+ * Whether suspending HA must wait for the guest's failover, move or start. An interrupted start would leave it down
+ * until HA resumes.
  */
 function isUnderWay(id: string, world: World): boolean {
   const record = world.guests.get(id);
@@ -50,12 +50,12 @@ function isUnderWay(id: string, world: World): boolean {
   return world.policy.disarmHeedsAgents && isStarting && world.placeable.includes(record.node);
 }
 
-/** Whether any agent has answered the current command. That agent stays armed until it gets a new command. */
+/** Whether the guest's current command has a result. Its agent then keeps the watchdog armed until the next command. */
 function isAnswered(id: string, { command }: GuestRecord, world: World): boolean {
   return named(world.view.guests, id)?.result?.uid === command.uid;
 }
 
-/** Whether disarming has suspended all decisions about HA guests. */
+/** Whether `spec.ha.disarm` has taken effect, so that the CRM decides nothing about HA guests. */
 export function isSuspended({ cluster, policy }: World): boolean {
   return cluster.disarm !== undefined && suspends(cluster.disarm, policy.disarmSuspendsAll);
 }
@@ -64,15 +64,15 @@ function suspends({ agreed, mode }: DisarmRecord, all: boolean): boolean {
   return agreed && (mode === "Ignore" || all);
 }
 
-/** Freezes or suspends the guest, so that its agent can close the watchdog. */
+/** Suspends HA for one guest without stopping it, so that its agent can close the watchdog. */
 function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);
   if (!record || record.withoutHa) return [];
   if (mode === "Freeze" && mayFreeze(record, world))
     return [{ guest: id, to: "Freeze", record: { guarded: false }, shown: { cause: "disarm" } }];
   const suspended = mode === "Ignore" && !agreed ? [haEvent("guest.suspended", id, { cause: "disarm" })] : [];
-  // The watchdog will be closed while the guest runs. The agent closes it only after a new command that it has not
-  // answered.
+  // Mark the guest as not covered by a watchdog, and reissue its command: an agent keeps the watchdog armed as long as
+  // a command that it has answered is current.
   const counts = record.guarded !== false || isAnswered(id, record, world);
   if (world.policy.disarmHeedsAgents && counts && isReporting(record.node, world))
     return [{ guest: id, events: suspended, record: { guarded: false }, reissuesCommand: true }];
@@ -80,8 +80,7 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
 }
 
 /**
- * Only guests whose agent can be reached are frozen. A guest on a lost node is fenced and recovered when HA is armed
- * again.
+ * Whether the guest may enter `Freeze`, where HA leaves it alone. Not on a lost node: it must still fail over later.
  */
 function mayFreeze({ state, node }: GuestRecord, world: World): boolean {
   if (state === "Freeze" || state === "Error" || UNDER_WAY.has(state)) return false;

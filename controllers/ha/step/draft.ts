@@ -1,4 +1,4 @@
-/** The CRM's next state during a step. Decisions read it as a `World` and return changes, which `take` applies. */
+/** The mutable working copy of the CRM's state during one `crmStep` call. Rules read it, and `take` changes it. */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { answerOf, guards } from "./answers.ts";
@@ -40,7 +40,7 @@ export class Draft implements World {
   loads: Usage;
   armed: ReadonlySet<string> = new Set();
   readonly leftMaintenance = new Set<string>();
-  /** Guest -> the node that this step has bound it to. */
+  /** Guest -> its newly decided node, not yet written to `Guest.status.nodeName`. */
   readonly bound = new Map<string, string>();
   readonly effects: CrmEffect[] = [];
   readonly events: HaEvent[] = [];
@@ -76,7 +76,6 @@ export class Draft implements World {
     return this.bound.get(id) ?? named(this.view.guests, id)?.owner;
   }
 
-  /** Applies the changes in order. */
   take(changes: readonly AnyChange[]): void {
     for (const change of changes) {
       if (change.events) this.events.push(...change.events);
@@ -90,7 +89,7 @@ export class Draft implements World {
     }
   }
 
-  /** For guests that run on demand, overrides `requested` in the view with the record's `desiredState`. */
+  /** For non-HA guests that users start and stop manually, uses the CRM's `desiredState`: the cached Guest may lag. */
   applyDesiredStates(ids: readonly string[] = this.guests.ids): void {
     const changed = ids.flatMap((id) => {
       const view = named(this.view.guests, id);
@@ -101,7 +100,7 @@ export class Draft implements World {
       this.view = { ...this.view, guests: { ...this.view.guests, ...Object.fromEntries(changed) } };
   }
 
-  /** Recomputes `placeable`, `loads` and `armed`. Call it after node states or commands have changed. */
+  /** Recomputes which nodes accept guests, their loads, and which have armed watchdogs. Call it after state changes. */
   recount(): void {
     this.placeable = [...this.nodes]
       .filter(([name, { state }]) => {
@@ -122,7 +121,7 @@ export class Draft implements World {
     this.armed = armed;
   }
 
-  /** The state for the next step, without the counters of rounds. */
+  /** The state to pass to the next `crmStep` call. The caller adds the omitted fields. */
   state(): Omit<CrmState, "idleRounds" | "lastRoundAt" | "goneSince"> {
     const { disarm, storeWentBack, settledReturns, settledAt, imbalancedRounds } = this.cluster;
     return {
@@ -179,7 +178,7 @@ export class Draft implements World {
       this.events.push(haEvent("node.state", name, { from: old.state, to: record.state }));
   }
 
-  /** The only place that makes uids of commands. */
+  /** Builds the agent's command for a guest's new state. All command uids are generated here. */
   #command(
     id: string,
     { state, target, node, withoutHa }: Pick<GuestRecord, "state" | "target" | "node" | "withoutHa">,
@@ -188,8 +187,8 @@ export class Draft implements World {
   ): GuestCommand {
     this.#commandCount += 1;
     const found = named(this.view.guests, id)?.data;
-    // A guest without HA may start at boot under any command. So the choice of an older copy is carried over until the
-    // guest has run from it.
+    // A guest without HA may start at host boot, whatever its command is. So if it was told to use an older copy, each
+    // new command repeats that until the guest has run from the copy.
     const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
     const data = chosen ?? (keepsChoice ? old.command.data : undefined) ?? { newest: true };
     const namesData = (state === "Started" || (withoutHa && !target)) && data !== "Any" && found !== undefined;

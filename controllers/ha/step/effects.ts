@@ -1,10 +1,10 @@
-/** Derives a step's effects from its draft, in the order in which they must be applied. */
+/** Derives the CRM's API writes from its old and new state, in the order in which they must be applied. */
 import { named } from "../../../lib/named.ts";
 import type { Draft } from "./draft.ts";
 import { byPriority } from "./priority.ts";
 import type { CrmEffect, CrmState, GuestRecord } from "./types.ts";
 
-/** @param before the state that the step was given. Records that differ from it are written. */
+/** Lists the writes for everything that differs between the CRM's old state (`before`) and its new one (`draft`). */
 export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] {
   const { disarm, storeWentBack } = draft.cluster;
   return [
@@ -14,17 +14,17 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
     ...bindings(draft),
     ...draft.effects.filter(({ type }) => type === "removeLock"),
     ...records(before, draft),
-    // Agents close their watchdogs in response to this write, so their guests must be recorded as unguarded first.
+    // This write makes agents close their watchdogs, so the guests' statuses must already say `guarded: false`.
     ...(disarm === before.disarm ? [] : [{ type: "setDisarm", disarm } as const]),
-    // Agents resume when an etcd restore is marked as settled, so all corrected records must be written first.
+    // Agents start guests again once an etcd restore is marked as handled, so the guests' statuses must come first.
     ...(storeWentBack === before.storeWentBack ? [] : [{ type: "setStoreWentBack", record: storeWentBack } as const]),
     ...draft.effects.filter(({ type }) => type !== "removeLock"),
   ];
 }
 
-/** The writes of changed guest records, highest priority first, because each write issues a command. */
+/** The status writes of changed guests. They carry the commands, so guests with a higher priority go first. */
 function records(before: CrmState, { guests, view }: Draft): CrmEffect[] {
-  // A stopped guest without HA that never had a request needs no stored record. It often gets an HAResource soon.
+  // Skip `status.lifecycle` for a new, stopped guest without HA: it is implied, and an HAResource often follows.
   const isImplied = (id: string, { withoutHa, state, requestId }: GuestRecord): boolean =>
     withoutHa === true &&
     state === "Stopped" &&
@@ -46,7 +46,7 @@ function changedNodes(before: CrmState, { nodes }: Draft): CrmEffect[] {
   });
 }
 
-/** One write for each guest that gets another node than the one in the view. */
+/** The writes of `Guest.status.nodeName`, one for each guest whose node has changed. */
 function bindings({ bound, view, policy, guests }: Draft): CrmEffect[] {
   return [...bound].flatMap(([guest, node]) => {
     const { owner: from, withoutHa, forcedTo } = named(view.guests, guest) ?? {};

@@ -2,7 +2,6 @@
 import type { Refusal } from "./refusals.ts";
 import type { DecidedState, MoveMode, NodeState } from "./states.ts";
 
-/** An event without data. */
 type Nothing = Readonly<Record<never, never>>;
 type Node = { readonly node: string };
 type Move = { readonly op: "move"; readonly mode: MoveMode; readonly target: string };

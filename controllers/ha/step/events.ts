@@ -271,7 +271,7 @@ const NEXT: Readonly<Record<NextAfterFailure, string>> = {
   error: "its retries are exhausted",
 };
 
-/** Explains states that no user asked for, and what comes next. */
+/** Text appended to a guest's state-change event, for the HA states that need explaining. */
 const MEANINGS: Readonly<Partial<Record<DecidedState, string>>> = {
   Fence: "its node is lost; it starts elsewhere as soon as that node is proven off",
   Recovery: "its node is fenced, or lacks its data; it gets another node now",

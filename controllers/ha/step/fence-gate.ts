@@ -4,13 +4,13 @@ import type { FenceVerdict, Milliseconds } from "./types.ts";
 /** Recorded instead of a fence device's name when a user confirmed that the host is off. */
 export const BY_HAND = "ByHand";
 
-/** Recorded instead of a fence device's name when the host rebooted without an agent. */
+/** Stored as `lastFence.by` when the proof is that the host rebooted, and its agent has not run since. */
 export const REBOOTED = "Rebooted";
 
 export interface GateInput {
   readonly observations: FenceObservations;
   readonly node: string;
-  /** Votes of every node in the configuration, present or not. A node that is in no configuration has none. */
+  /** Node -> its corosync votes, whether it is online or not. A node that has not joined has none. */
   readonly votes: Readonly<Record<string, number>>;
   /** The QDevice's configured votes, or 0. Caps the QDevice votes that reports claim. */
   readonly qdeviceVotes: number;
@@ -67,17 +67,14 @@ export function fenceGate(input: GateInput, now: Milliseconds, parameters: GateP
 
 type Check = (input: GateInput, now: Milliseconds, parameters: GateParameters) => string | undefined;
 
-/**
- * Each condition returns why it forbids the fence, or nothing. All are checked, so that a person sees everything that
- * is missing.
- */
+/** The preconditions for fencing by timeout. Each returns why it is unmet, and users are shown all unmet ones. */
 const CHECKS: readonly Check[] = [
   ({ fencing, node }) =>
     fencing === "Hardware"
       ? `node ${node} is fenced by hardware only; no device has confirmed that it is off`
       : undefined,
 
-  // With an overridden quorum two partitions can both be quorate: reports prove nothing.
+  // With `spec.quorumOverride`, a cut-off host can stay quorate, so its absence does not prove a watchdog reset.
   ({ quorumOverride }) =>
     quorumOverride ? "a quorum override is active; only a fence device can prove that the node is off" : undefined,
 
@@ -107,15 +104,15 @@ export function totalVotes({ votes, qdeviceVotes, leastTotal = 0 }: GateInput): 
   return Math.max(Object.values(votes).reduce((sum, each) => sum + each, 0) + qdeviceVotes, leastTotal);
 }
 
-/** Whether hosts with a majority of the votes have received nothing from the node for the silence delay. */
+/** Whether hosts with a majority of the votes have had no packet from the node for so long that it must have reset. */
 export function isProvenSilent(input: GateInput, now: Milliseconds, parameters: GateParameters): boolean {
   return votesOfSilence(input, now, parameters) * 2 > totalVotes(input);
 }
 
 /**
- * Sums the votes of hosts that have received nothing from the node for the silence delay. A host that reaches no
- * majority stops petting within `contactAge + quorumProofAge`, and any two majorities overlap. The QDevice is excluded,
- * because it may be voting for the node.
+ * Sums the votes of hosts that have had no packet from the node for `silence.delay`. If they are a majority, the node
+ * cannot have reached one itself, so its keeper has stopped petting the watchdog. The QDevice (an external vote) is
+ * excluded, because it may be voting for the node.
  */
 function votesOfSilence(input: GateInput, now: Milliseconds, parameters: GateParameters): number {
   const { silence } = parameters;
@@ -126,7 +123,7 @@ function votesOfSilence(input: GateInput, now: Milliseconds, parameters: GatePar
   return sum;
 }
 
-/** Reporter -> how long its host has provably received nothing from the node. Omits stale and invalid reports. */
+/** For each other node with a current Lease: how long it has provably received no corosync packet from `node`. */
 export function silentFor(
   { observations, node }: GateInput,
   now: Milliseconds,
@@ -139,7 +136,7 @@ export function silentFor(
   for (const [reporter, { renewed, changedAt, begunAt, saidAfter, lacking, report }] of Object.entries(observations)) {
     if (reporter === node || !renewed || now - changedAt > reportFreshness || lacking[node] === undefined) continue;
     if (saidAfter === undefined || saidAfter < lost.changedAt + leaseDuration) continue;
-    // Silence before this observation began is ignored: a quorum override or other timeouts may have applied.
+    // Count only silence since the CRM began watching: earlier, the lost host may have had other quorum settings.
     found.set(reporter, Math.min(report?.silences?.[node] ?? 0, saidAfter - begunAt));
   }
   return found;
@@ -162,12 +159,12 @@ function votesWithout(
     // The QDevice gives its votes to one partition. They count once, and only as far as these reports show them.
     device = Math.max(device, Math.min(qdeviceVotes, observations[reporter]?.report?.qdeviceVotes ?? 0));
   }
-  // The progress message also includes reports from before the Lease expired.
+  // For the progress message only, also count agents whose last report predates the expiry of the lost node's Lease.
   const durations = [...missingFor(input, now, { ...parameters, leaseDuration: 0 }).values()];
   return { votes: sum + device, longest: durations.length === 0 ? undefined : Math.max(...durations) };
 }
 
-/** Reporter -> how long the node was provably absent from its quorate membership. Omits stale and invalid reports. */
+/** For each other node with a current Lease: how long `node` was provably absent from its quorate membership. */
 export function missingFor(
   { observations, node }: GateInput,
   now: Milliseconds,
@@ -193,7 +190,7 @@ function disagreements(observations: FenceObservations, now: Milliseconds, param
     .filter(([, seen]) => seen.renewed && now - seen.changedAt <= parameters.reportFreshness)
     .flatMap(([node, { report }]) => (report?.ringId === undefined || report.hasUnnamed ? [] : [{ node, report }]))
     .sort((a, b) => (a.node < b.node ? -1 : 1));
-  // Reports that agree with the first of their ring agree with each other. This runs for each node in each round.
+  // Compare each member list only with the first of its corosync ring. That is enough, and this is a hot path.
   for (const [one, ...others] of Map.groupBy(reports, ({ report }) => report.ringId).values()) {
     for (const other of others) {
       if (one === undefined || isSameList(one.report.members, other.report.members)) continue;

@@ -1,44 +1,45 @@
 /**
- * Chooses the agent and the level of fence devices that power a lost node off.
+ * Chooses which agent powers a lost node off, and with which level (fallback group) of its fence devices.
  *
- * One order is active at a time. A failed level is followed by the next, and an unresponsive agent by another. Powering
- * a host off twice is harmless, so an order with an unknown outcome is repeated.
+ * One attempt is active at a time. A failed level is followed by the next, and an unresponsive agent by another.
+ * Powering a host off twice is harmless, so an attempt with an unknown outcome is repeated.
  */
 import type { FenceOrder, FenceOutcome } from "../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";
 
-/** Another agent is asked after this time without a result. An agent's own timeout for one level is shorter. */
+/** How long an agent gets to power a host off before another is asked. The agent's own timeout is shorter. */
 const ANSWER_MS = 45_000;
-/** When all levels have failed, they are tried again after this time. */
+/** When all of a node's fence devices have failed, they are tried again after this time. */
 const PAUSE_MS = 15_000;
 
 export interface GivenOrder {
   readonly order: FenceOrder;
   readonly since: Milliseconds;
-  /** This order was for the last level, and failed. The next order follows after a pause. */
+  /** The node's last fallback fence device has failed too. The next attempt starts over after `PAUSE_MS`. */
   readonly isLast?: true;
 }
 
-/** A request to power a host off during one boot, with the device levels and agents that can do it. */
+/** A request to power a host off, valid for one boot of it, with the fence devices and agents that can do it. */
 export interface FenceNeed {
   readonly boot: string;
   /** The last renewal of the lost node's Lease. Absent for a manual fence, where the host may be alive. */
   readonly renewTime?: string;
-  /** The levels of the node's fence devices, ascending. */
+  /** The `level` values of the node's fence devices, ascending, which is the order in which they are tried. */
   readonly levels: readonly number[];
-  /** Other nodes, quorate and with a live agent. Ascending. */
+  /** The nodes that could operate the fence devices: other quorate members with a live agent, sorted by name. */
   readonly agents: readonly string[];
   /** The agent to ask first. Default: the first of `agents`. */
   readonly preferred?: string | undefined;
-  /** How many times all levels have failed for this boot, as an earlier leader has written. */
+  /** How often all fence devices have already failed to power off this boot of the host, from the stored status. */
   readonly failures?: number;
 }
 
 /**
- * @param given the order in force; undefined: none
- * @param outcome the answer to exactly this order, by the agent that was asked
- * @param uid for a new order; it must never have been used
- * @returns the order to have in force now, the same object where nothing changes. Undefined when nobody can be asked.
+ * Decides which agent should power a host off next, and with which fence devices.
+ * @param given the current order, if any
+ * @param outcome the result of `given`, from the agent that received it
+ * @param uid a fresh uid, in case a new order is needed
+ * @returns `given` if nothing changes; undefined if no agent or device is available
  */
 export function nextFenceOrder(
   given: GivenOrder | undefined,

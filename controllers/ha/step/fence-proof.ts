@@ -15,7 +15,7 @@ import type { FenceObservations, GateParameters } from "./lease-observations.ts"
 import type { Timings } from "./timings.ts";
 import type { Milliseconds } from "./types.ts";
 
-/** The arguments of `fenceGate` for one node. */
+/** The evidence and the delays from which `fenceGate` decides whether one node is proven off. */
 export interface GateQuestion {
   readonly input: GateInput;
   readonly parameters: GateParameters;
@@ -35,8 +35,8 @@ export function gateParameters(timings: Timings): GateParameters {
 }
 
 /**
- * Limits of the CRD schema. A rejected record would block recovery, so the proof is truncated to fit, whatever a faulty
- * or compromised agent reports.
+ * The CRD's size limits for a stored fence proof. A rejected status write would block the failover, so the proof is
+ * truncated to fit, whatever a faulty or compromised agent reports.
  */
 const MOST_REPORTS = 32;
 const MOST_MEMBERS = 128;
@@ -45,11 +45,11 @@ const LONGEST_HOLDER = 253;
 const LONGEST_TIME = 1e12;
 
 /**
- * The evidence of a fence that the gate has just allowed.
- * @param timings from which the question's parameters were made
- * @param leases node -> its Lease, as the gate saw it
- * @param now the time at which the gate was asked, on the same clock as the observations
- * @param decisionTime the same moment, for people
+ * Builds the evidence to store in a ClusterNode's status, after `fenceGate` has proven the node off.
+ * @param timings the source of `question.parameters`
+ * @param leases node -> its Lease at the time of the decision
+ * @param now the time of the decision, on the monotonic clock
+ * @param decisionTime the same time as a timestamp, for display
  */
 export function fenceProof(
   question: GateQuestion,
@@ -97,7 +97,7 @@ function recordedTimings(timings: Timings): ProofTimings {
   };
 }
 
-/** The reports that contributed to the proof, grouped by membership so that each member list is stored once. */
+/** The agents' reports that proved a node lost, grouped by corosync membership to store each member list once. */
 function memberships(
   question: GateQuestion,
   evidence: FenceEvidence,
@@ -148,7 +148,7 @@ export interface Attestation {
   readonly needed: Milliseconds;
 }
 
-/** The proven duration of silence or absence, for each agent with a valid report. */
+/** For each agent: how long it has had no packet from the lost node (`Silence`), or seen a membership without it. */
 export function attestations(
   { input, parameters }: GateQuestion,
   now: Milliseconds,
@@ -230,19 +230,19 @@ export function recordedQuestion(node: string, proof: FenceProof, by: string): G
   };
 }
 
-/** Whether `FenceRecord.by` names a person or a device. */
+/** Whether a fence (`FenceRecord.by`) rests on a user's or a fence device's confirmation that the host is off. */
 export function confirmsOff(by: string | undefined): boolean {
   return by !== "Released" && by !== "Watchdog" && by !== REBOOTED;
 }
 
-/** Parameters under which no timed proof succeeds, for records that lack timings. */
+/** Infinite delays, so that a stored fence proof without timings cannot be verified by elapsed time. */
 const NO_PROOF: GateParameters = {
   fenceDelay: Number.POSITIVE_INFINITY,
   leaseDuration: Number.POSITIVE_INFINITY,
   reportFreshness: 0,
 };
 
-/** The timings of a record, to be checked again. */
+/** Converts the timings in a stored fence proof back to `Timings`, so that the proof can be verified. */
 export function timingsOnRecord(recorded: ProofTimings): Timings {
   const of = (milliseconds: number) => ({ milliseconds, because: "it is on record" });
   return {
@@ -255,7 +255,7 @@ export function timingsOnRecord(recorded: ProofTimings): Timings {
     silenceDelay: of(recorded.silenceDelayMilliseconds),
     leaseDuration: of(recorded.leaseDurationMilliseconds),
     reportFreshness: of(recorded.reportFreshnessMilliseconds),
-    // The fence gate does not use these two.
+    // A stored proof lacks `leaseRenewal` and `recoveryBound`, and verifying it needs neither.
     leaseRenewal: of(0),
     recoveryBound: of(0),
   };

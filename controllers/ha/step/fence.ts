@@ -11,7 +11,7 @@ import type { World } from "./world.ts";
 
 export interface Fences {
   readonly changes: readonly AnyChange[];
-  /** A fence was completed or cancelled, so the step must evaluate all guests again. */
+  /** A fence was completed or cancelled, so all guests must be evaluated again. */
   readonly ended: boolean;
   /** A fence was cancelled because its node returned. The node can receive guests again. */
   readonly cancelled: boolean;
@@ -73,8 +73,8 @@ function fenceEffects(
   { fence, hardwareFencing, guestsWait, lease }: NodeView,
   world: World,
 ): CrmEffect[] {
-  // With `guestsWait`, the agent keeps its Lease, so that its guests resume when the node returns. A released Lease
-  // covers no guests, and can be taken.
+  // If the node's guests must not fail over (`guestsWait`), leave the Lease with its agent, so that they resume when
+  // the node returns. A Lease that the agent has released can still be taken.
   const mayTakeLease = fence.proven && (guestsWait !== true || lease !== "agent");
   if (mayTakeLease) return [{ type: "takeLease", node, remaining: remainingOn(node, world) }];
   return hardwareFencing ? [{ type: "fenceHardware", node }] : [];
@@ -119,7 +119,7 @@ function resumeInPlace(guest: string, on: string, world: World): GuestChange {
   return { guest, to: runsOn.every((node) => node === on) ? "Started" : "RequestStart" };
 }
 
-/** Fenced nodes whose guests have all left `Fence` may have their Lease back. */
+/** Releases each fenced node's Lease once none of its guests is in state `Fence`, so that its agent can return. */
 export function releaseLeases(world: World): readonly CrmEffect[] {
   if (!world.policy.takenLeaseKeepsNodeOut) return [];
   const held = new Set(Object.keys(world.view.nodes).filter((name) => named(world.view.nodes, name)?.lease === "crm"));

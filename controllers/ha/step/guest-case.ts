@@ -1,4 +1,4 @@
-/** One guest, as the rules of the state table see it. */
+/** The types shared by the rules of the CRM's guest state machine. */
 import type { Change } from "./change.ts";
 import type { EventData } from "./event-data.ts";
 import { haEvent } from "./events.ts";

@@ -77,9 +77,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   Ignored: [],
 };
 
-/**
- * The same states for a guest without an HAResource. It is never in `Fence` or `Freeze`, and does not stay in `Error`.
- */
+/** The state machine for guests without an HAResource. They never enter `Fence` or `Freeze`, nor stay in `Error`. */
 const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
   ...RULES,
   RequestStart: [waitWhileElsewhere, avoidOutdatedData, start],
@@ -116,7 +114,7 @@ const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
 
 const NOTHING: readonly GuestChange[] = [];
 
-/** Evaluates the rules of the guest's state, and returns their changes in order. Skips a guest not in the view. */
+/** Runs the state machine rules for the guest's state, and returns their changes. Skips a guest that is gone. */
 export function decideGuest(id: string, world: World): readonly GuestChange[] {
   const found = world.guests.get(id);
   const view = named(world.view.guests, id);
@@ -143,12 +141,12 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
   // Just after the start of a cluster, some agents are not there yet. Placing guests now would crowd the first nodes.
   const isEarly = world.now - record.since < world.parameters.startGrace;
   if (world.policy.startWaitsForAgents && isEarly && isAgentMissing(world)) return WAIT;
-  // The unit of a new Guest may be running already, and a move would restart it.
+  // Wait for the agent's first status: a new Guest's systemd unit may already run, and a move would restart it.
   if (isEarly && view.isUnreported) return WAIT;
   return placeBeforeStart({ id, record, view }, world);
 }
 
-/** Places a starting guest again if a keep-apart partner is running on its node. */
+/** Chooses another node for a starting guest, if an HARule keeps it apart from a guest that runs on its node. */
 function startApart(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
   if (!world.policy.apartBeforePreference || view.running || view.requested !== "Started") return undefined;
@@ -171,7 +169,7 @@ function isAgentMissing({ view }: World): boolean {
   return Object.values(view.nodes).some((node) => node.member && !node.agentAlive);
 }
 
-/** Starts the guest if that is still requested. Otherwise stops it, because an adopted guest may be running. */
+/** Starts the guest if that is still requested. Otherwise stops it, because a guest new to HA may be running. */
 function start({ record, view }: Case): Change {
   return view.requested === "Started" ? { to: "Started", shown: { node: record.node } } : { to: "RequestStop" };
 }
@@ -184,7 +182,7 @@ function stopUnwanted({ view }: Case): Change | undefined {
 function startEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   const { node, triedNodes: tried } = record;
-  // A command of an earlier release names no data, so its agent cannot refuse them.
+  // Start commands from older controllers do not say which data to use, so missing data shows only as `Failed`.
   const lacksData = record.command.data === undefined && !hasNewest(id, node, world);
   if (outcome === "WrongData" || (outcome === "Failed" && lacksData)) return placeAgain(guest);
   if (outcome === "Failed") return startElsewhere(guest, world);
@@ -195,32 +193,29 @@ function startEnded(outcome: Outcome, guest: Case, world: World): Change | undef
   return { events, record: { triedNodes: [], relocations: 0 }, continues: true };
 }
 
-/** Clears the crash history after a stable run. Clearing it at each start would relocate a crashing guest forever. */
+/** Resets a guest's failure count once it has stayed up. A reset at each start would move a crashing guest forever. */
 function forgetCrashes({ id, record, view }: Case): Change | undefined {
   if (!record.crashed || !view.isStable || !isDone(record)) return undefined;
   const events = [haEvent("guest.start-ok-after-failures", id, { node: record.node, tried: record.triedNodes })];
   return { events, record: { triedNodes: [], relocations: 0, crashed: undefined }, continues: true };
 }
 
-/** Nothing is moved while HA is disarmed. */
+/** Skips the rules that move a guest while `spec.ha.disarm` suspends HA. */
 function stayWhileDisarmed(_: Case, { cluster }: World): Change | undefined {
   return cluster.disarm === undefined ? undefined : WAIT;
 }
 
 function stopEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   if (outcome === "Ok") return { to: "Stopped" };
-  // A process that waits for a suspended pool cannot be ended. In Error, the guest would not be recovered when its host
-  // is reset.
+  // A process blocked on a suspended pool cannot be killed. Retry the stop instead of entering Error, from which the
+  // guest would not fail over when its host is reset.
   if (outcome === "Failed" && dataOn(guest.id, guest.record.node, world)?.is === "StorageFailed")
     return { reissuesCommand: true, stopTimeoutSeconds: 0 };
   if (outcome === "Failed") return fail(guest, { what: "stop", code: 1 });
   return outcome === "WrongNode" ? fail(guest, { what: "stop", reason: "wrong-node" }) : undefined;
 }
 
-/**
- * A stopped guest is fenced with its node, too, if its user wants it stopped. On a node in maintenance it waits for the
- * end of the maintenance.
- */
+/** Fails over a guest with `spec.state: Stopped` when its node is lost, unless that node is in maintenance. */
 function fenceWhatShallStop(guest: Case, world: World): Change | undefined {
   const { node } = guest.record;
   const state = world.nodes.get(node)?.state;
@@ -243,6 +238,6 @@ function leaveWithoutRunning(guest: Case, world: World): Change | undefined {
 /** A guest leaves Error only when a user acknowledges the error by requesting `Disabled`. */
 function leaveErrorWhenDisabled({ view }: Case): Change | undefined {
   if (view.requested !== "Disabled") return undefined;
-  // The agent does not guard a guest in Error, so it may have closed the watchdog while the guest runs.
+  // Clear `guarded`: the agent may have closed the watchdog during Error, even though the guest still runs.
   return { to: "Stopped", record: { triedNodes: [], relocations: 0, crashed: undefined, guarded: false } };
 }

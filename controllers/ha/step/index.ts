@@ -1,6 +1,6 @@
 /**
- * The HA decisions as pure functions: `crmStep` maps a state and a view of the cluster to a new state and effects.
- * Invariant: a guest is started on another node only after it has provably stopped on the old one.
+ * The HA decisions as pure functions: `crmStep` maps the CRM's state and the observed cluster to a new state and
+ * writes. Invariant: a guest is started on another node only after it has provably stopped on the old one.
  */
 export { answerOf, guards, isDone } from "./answers.ts";
 export { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState, rulesOf, worldOf } from "./crm-step.ts";

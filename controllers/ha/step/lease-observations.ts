@@ -1,4 +1,4 @@
-/** Records when each node's Lease changed and what it reported, on the CRM's own clock. The fence gate judges these. */
+/** Tracks when each node's Lease changed, and which corosync members it listed, as the evidence for fencing. */
 
 import type { LeaseBeat } from "../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";
@@ -6,16 +6,16 @@ import type { Milliseconds } from "./types.ts";
 /** The Lease of one node as just read: its heartbeat, and its agent's membership report. */
 export interface LeaseSample {
   readonly node: string;
-  /** Changes with every write, whoever wrote it (holder, renew time, transitions). */
+  /** A fingerprint of the Lease's holder, renew time and transition count, to detect any renewal or takeover. */
   readonly token: string;
   /**
-   * The Lease's holder. Its report counts only while the agent holds it, so that a write by the CRM cannot make a dead
-   * node's report appear fresh. `none`: the agent released the Lease, or the node was fenced.
+   * The Lease's holder; `none` after a release. The corosync membership in a Lease counts only while the agent holds
+   * it, so that a write by the CRM cannot make a dead node's data appear fresh.
    */
   readonly holder: "agent" | "crm" | "none";
-  /** The agent reports running HA guests. It can do so in an unheld Lease, while it waits to reacquire it. */
+  /** The Lease has no holder but lists running HA guests, as when its agent waits to reacquire it. */
   readonly runsGuests?: boolean;
-  /** The membership report that the agent wrote with its last renewal. Undefined: none. */
+  /** The corosync membership that the agent wrote into the Lease with its last renewal. */
   readonly report?: MembershipReport;
   readonly beat?: LeaseBeat | undefined;
 }
@@ -28,10 +28,7 @@ export interface MembershipReport {
   readonly members: readonly string[];
   /** Some members could not be mapped to a name. They could be any node, so this report proves no node absent. */
   readonly hasUnnamed?: boolean;
-  /**
-   * How old corosync's answer was when the report was written; 0 when absent. The report describes the moment of that
-   * answer.
-   */
+  /** The time between querying corosync and writing this membership into the Lease. Default: 0. */
   readonly ageMilliseconds?: Milliseconds;
   /** Votes that a QDevice gives this partition. */
   readonly qdeviceVotes?: number;
@@ -40,7 +37,7 @@ export interface MembershipReport {
    * does not enforce that.
    */
   readonly contactMilliseconds?: Milliseconds;
-  /** Node -> how long no link had received anything from it when corosync was queried. */
+  /** Other node -> how long this host's corosync had received no packet from it, on any network. */
   readonly silences?: Readonly<Record<string, Milliseconds>>;
   /** Members whose keeper announces that no agent has been active since the host booted. */
   readonly vacant?: readonly string[];
@@ -50,30 +47,32 @@ interface Observation {
   readonly token: string;
   readonly readAt: Milliseconds;
   readonly released: boolean;
-  /** When this token was first seen. */
+  /** When the CRM last saw the Lease change. */
   readonly changedAt: Milliseconds;
   /** When the CRM's uninterrupted observation of the Lease began. */
   readonly begunAt: Milliseconds;
-  /** A lower bound on the time that the newest report describes. Absent for the first report observed. */
+  /**
+   * The corosync membership in the Lease was sampled no earlier than this. Absent until the Lease is seen to change.
+   */
   readonly saidAfter?: Milliseconds;
-  /** The reporter's boot ID and uptime in its newest renewal, and an upper bound on when that was written. */
+  /** The host's boot ID and uptime in its last Lease renewal, and the latest CRM time at which that was written. */
   readonly written?: { readonly beat: LeaseBeat; readonly by: Milliseconds };
-  /** The agent was observed renewing the Lease as its holder, so the report is not left over from a dead host. */
+  /** The CRM saw the agent renew the Lease as its holder, so its content is not left over from a dead host. */
   readonly renewed: boolean;
-  /** As `renewed`, but also when the agent does not hold the Lease. */
+  /** The CRM saw the agent update the Lease, whether or not as its holder. */
   readonly spoke: boolean;
   readonly report?: MembershipReport;
-  /** Node -> the interval in which this agent's reports were continuously quorate and omitted that node. */
+  /** Other node -> the interval during which this host was continuously quorate without that node. */
   readonly lacking: Readonly<Record<string, Absence>>;
 }
 
 interface Absence {
-  /** When the CRM saw the first report that omitted the node. */
+  /** When the CRM first saw this agent report a corosync membership without the lost node. */
   readonly since: Milliseconds;
   /**
-   * The end of the proven absence: when the second newest report was seen, minus the age of corosync's answer in the
-   * newest. The newest was written after the second newest, whatever their delivery delays. Subtracting the age keeps a
-   * repeated stale answer from extending the proof.
+   * Until when the lost node was provably absent. A watch can deliver a Lease renewal late, so the latest renewal is
+   * dated by the arrival of the one before it. The age of its corosync data is subtracted too, so that repeating stale
+   * data cannot extend the proof.
    */
   readonly until: Milliseconds;
 }
@@ -81,25 +80,25 @@ interface Absence {
 export type FenceObservations = Readonly<Record<string, Observation>>;
 
 export interface GateParameters {
-  /** How long a majority must report the node absent (M). */
+  /** How long a majority must report a node absent from corosync before it may be fenced (M in timings.ts). */
   readonly fenceDelay: Milliseconds;
-  /** How long the node's Lease must be unchanged (L). */
+  /** How long a node's Lease must be unchanged before it may be fenced (L in timings.ts). */
   readonly leaseDuration: Milliseconds;
-  /** When a reporter is silent for longer than this, its proof starts again. */
+  /** If an agent does not renew its Lease for this long, the absences that it has reported count from zero again. */
   readonly reportFreshness: Milliseconds;
-  /** Parameters of the proof by silence. If absent, that proof is disabled. */
+  /** Allows fencing a node from which a majority has received no packets. If absent, only the membership counts. */
   readonly silence?: {
     /** How long a majority must have received nothing from the node. */
     readonly delay: Milliseconds;
-    /** The maximum ping age (D) that `delay` assumes. Silence cannot fence a host that reports a larger one. */
+    /** `delay` is safe only for hosts that stop petting their watchdog once their peers' ping replies are this old. */
     readonly contactAge: Milliseconds;
   };
 }
 
 /**
- * Updates the observations with all Leases as they were just read.
- * @param nodes all nodes of the configuration. One that a report does not name counts as missing in it.
- * @param now the CRM's monotonic clock, at or after the read.
+ * Updates the history of each node's Lease with a new read of all Leases.
+ * @param nodes all configured nodes; those missing from an agent's corosync membership count as absent
+ * @param now the CRM's monotonic clock, at or after the read
  */
 export function observeLeases(
   before: FenceObservations,
@@ -156,10 +155,10 @@ function observe(
   };
 }
 
-/** Each of two clocks may be off by 0.1 %. */
+/** The worst-case ratio between the rates of a host's clock and the CRM's, each of which may be off by 0.1 %. */
 const CLOCK_RATIO = 1.002;
 
-/** An upper bound on when a renewal was written. Uses the reporter's uptime, since a lagging watch stretches time. */
+/** The latest time at which a Lease renewal can have been written. Uses the host's uptime, as a watch may lag. */
 function writtenBy(beat: LeaseBeat, last: Observation["written"], now: Milliseconds): Milliseconds {
   if (last?.beat.bootId !== beat.bootId) return now;
   return Math.min(now, last.by + Math.ceil((beat.milliseconds - last.beat.milliseconds) * CLOCK_RATIO));
@@ -176,21 +175,21 @@ export function countedFrom(observations: FenceObservations, node: string, from:
 }
 
 export interface MembershipView {
-  /** A fresh report of a quorate membership exists. */
+  /** At least one agent has recently reported that corosync has quorum. */
   readonly quorate: boolean;
-  /** Nodes listed in any fresh quorate report. */
+  /** The nodes that any quorate agent has recently reported as corosync members. */
   readonly members: ReadonlySet<string>;
   /** Nodes whose agent renews its lease. */
   readonly alive: ReadonlySet<string>;
-  /** Node -> when the newest renewal by its agent was seen, if that is fresh. The agent need not hold the Lease. */
+  /** Node -> when its agent last updated its Lease, as holder or not. Only recent updates are included. */
   readonly spokeAt: ReadonlyMap<string, Milliseconds>;
-  /** The subset of `members` listed in a Lease whose renewal the CRM has observed. */
+  /** The members named in a Lease that the CRM saw being renewed. Other Leases may be left over from dead hosts. */
   readonly confirmed: ReadonlySet<string>;
 }
 
 /**
- * The current membership, which determines node states. A node is a member while any fresh quorate report lists it, so
- * conflicting reports move no guest. A fence also requires `fenceGate`.
+ * Merges the corosync memberships in all current Leases. A node is a member while any quorate agent lists it, so agents
+ * that disagree cause no failover. Absence here is not enough to fence a node: see `fenceGate`.
  */
 export function currentMembership(
   observations: FenceObservations,

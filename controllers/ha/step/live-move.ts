@@ -11,9 +11,9 @@ import type { Arrival, CrmView, GuestRecord, GuestView } from "./types.ts";
 import type { World } from "./world.ts";
 
 /**
- * Assigns each guest that a live migration has handed over to its target, even if the migration was cancelled too late
- * or its source was lost. The record is written before the Guest, because agents report the handover only until the
- * Guest shows it.
+ * Rebinds each guest that a live migration has switched to its target, even if the migration was cancelled too late or
+ * its source was lost. The CRM stores its own state first and the binding last, because agents stop reporting the
+ * switch once the binding shows it.
  */
 export function followArrivals(world: World): readonly GuestChange[] {
   const changes: GuestChange[] = [];
@@ -46,14 +46,16 @@ function arrived({ state, home }: GuestRecord, view: GuestView, arrival: Arrival
   };
 }
 
-/** Whether a handover is recorded but not yet in the Guest. Rules would mistake the old binding for a manual one. */
+/**
+ * Whether the cached Guest still names the source of a finished live migration, which would look like a manual edit.
+ */
 export function awaitsBinding({ record, view }: Case): boolean {
   return view.arrival !== undefined && view.arrival.run === record.arrivedRun;
 }
 
 /**
- * Whether a live migration's target still holds the guest. After the source is fenced, recovery waits until the target
- * resumes the guest, discards it or is fenced too.
+ * Whether a live migration's target has a paused instance of the guest. If the source is fenced, the failover waits
+ * until the target resumes that instance, discards it, or is fenced too.
  */
 export function waitsForTarget({ record, view }: Case): boolean {
   return view.incomingOn?.some((node) => node !== record.node) === true;
@@ -67,7 +69,7 @@ export function whyNotLive({ record, view }: Case, target: string, world: World)
   return tooOldForLive([record.node, target], world.view);
 }
 
-/** Whether `LiveOnly` forbids relocating the guest. The policy applies only while the guest may be running. */
+/** Whether `migrationPolicy: LiveOnly` forbids stopping the guest to move it. Applies only while it may be running. */
 export function mustNotRestart({ record, view }: Pick<Case, "record" | "view">): boolean {
   if (view.migrationPolicy !== "LiveOnly" || record.state === "Stopped") return false;
   return view.running || view.runsOn?.includes(record.node) === true;
@@ -85,7 +87,9 @@ export function tooOldForLive(nodes: readonly string[], view: Pick<CrmView, "nod
   return old && `the agent of ${old} is too old for live migration`;
 }
 
-/** Falls back to a relocation when the agent refuses a live migration, unless the request or policy forbids that. */
+/**
+ * If the agent refuses a live migration, moves the guest by stop and start, unless the Migration or Guest forbids it.
+ */
 export function relocateInstead({ id, record, view }: Case, world: World): Change | undefined {
   const { state, node, target, command } = record;
   const why = refusalOfLive(view.result);

@@ -1,4 +1,4 @@
-/** Moves of a guest: chosen by the rules of placement, carried out by its agent, tried again after a pause. */
+/** Decides when a guest moves to another node, processes the agent's result, and backs off after failures. */
 import { hasShutDown, isOnDemand, refusalOfLive } from "../../../crds/index.ts";
 import { backoffMs } from "../../../lib/backoff.ts";
 import { named } from "../../../lib/named.ts";
@@ -18,7 +18,7 @@ interface Move {
   readonly cause: "placement" | "maintenance" | "command";
 }
 
-/** Begins a live migration or a relocation. `fields` are also set in the guest's record. */
+/** Begins moving a guest, live or by stop and start. `fields` are also set in the CRM's state of the guest. */
 export function move({ id, record }: Case, { target, mode, cause }: Move, fields: RecordFields = {}): Change {
   return {
     events: [haEvent("guest.move.chosen", id, { target, mode, cause })],
@@ -28,12 +28,12 @@ export function move({ id, record }: Case, { target, mode, cause }: Move, fields
   };
 }
 
-/** Only a running guest is moved live: for its agent, a live move means that the guest runs. */
+/** Chooses live migration if possible. Never for a stopped guest: agents assume that a live-migrated guest runs. */
 function modeOf(guest: Case, target: string, world: World): MoveMode {
   return whyNotLive(guest, target, world) === undefined ? "live" : "restart";
 }
 
-/** Sets `home` when the guest's node enters maintenance, and clears it once the guest is there after maintenance. */
+/** Remembers a node that enters maintenance as the guest's `home` to return to. Clears that once the guest is back. */
 export function markHome({ id, record }: Case, world: World): Change | undefined {
   const { node, home } = record;
   // A guest must not return to a node that is leaving the cluster.
@@ -64,7 +64,7 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   return { ...change, events: [returns, ...(change.events ?? [])] };
 }
 
-/** Clears `moveBlockedBy` if the move is no longer needed. If `LiveOnly` was lifted, clears the backoff too. */
+/** Clears a guest's "cannot migrate live" status once it need not move, or its policy is no longer `LiveOnly`. */
 export function unblockMove({ id, record, view }: Case, world: World): Change | undefined {
   if (record.moveBlockedBy === undefined) return undefined;
   if (view.migrationPolicy !== "LiveOnly")
@@ -77,7 +77,8 @@ export function unblockMove({ id, record, view }: Case, world: World): Change | 
 export function waitUntilItLeft({ id, record, view }: Case, world: World): Change | undefined {
   const { target } = record;
   if (target === undefined) return WAIT;
-  // Only a fence clears the Lease of a silent agent, and a node without guests is never fenced.
+  // Keep the guest on the source while that node's stale Lease lists it, which blocks a start elsewhere. Only a fence
+  // clears the list, and a node that has no guests left would never be fenced.
   if (named(world.view.nodes, record.node)?.lastGuests?.has(id) === true) return WAIT;
   const arrives = view.requested === "Started" && answerOf(record, view.result)?.outcome === "Ok";
   if (!arrives || !world.policy.heedsWhatRuns) return undefined;
@@ -156,14 +157,14 @@ function failedMove(id: string, backoff: GuestRecord["moveBackoff"], world: Worl
   return [failed, haEvent("guest.move.postponed", id, { failures: backoff.failures, seconds })];
 }
 
-/** The guest did not start on its node. Another node is tried, then this one again, up to `maxRelocations` times. */
+/** After a failed start, tries the guest on another node, or here if none is left. Gives up after `maxRelocations`. */
 export function startElsewhere(guest: Case, world: World): Change {
   const { id, record, view } = guest;
   const triedNodes = [...record.triedNodes, record.node];
   const isFirst = record.triedNodes.length === 0;
   const balanceBackoff =
     world.policy.pausesAfterFailure && isFirst ? nextBalance(record, world) : record.balanceBackoff;
-  // A failure after a successful result of the same command is a crash.
+  // If the agent had already reported this start as successful, the guest has crashed since.
   const crashed = isDone(record) ? { crashed: true as const } : {};
   const tried = { triedNodes, relocations: triedNodes.length, balanceBackoff, ...crashed };
   if (triedNodes.length > view.maxRelocations) {

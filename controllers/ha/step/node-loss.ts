@@ -7,7 +7,7 @@ import type { Case, Rule } from "./guest-case.ts";
 import { waitWhileElsewhere } from "./whereabouts.ts";
 import { isLost, isOnline, type World } from "./world.ts";
 
-/** Puts the guest of a lost node into `Fence`. An unguarded guest waits, because no timeout proves it stopped. */
+/** Puts a lost node's guest into state `Fence`. If no watchdog was armed for it, it waits: it may still be running. */
 export function fenceWithNode(guest: Case, world: World): Change | undefined {
   const { record } = guest;
   if (!isLost(world, record.node)) return undefined;
@@ -16,7 +16,7 @@ export function fenceWithNode(guest: Case, world: World): Change | undefined {
   return { to: "Fence" };
 }
 
-/** Keeps an unguarded guest on its lost node until the host is confirmed off or returns. */
+/** Keeps a guest that ran without an armed watchdog on its lost node, until the host is confirmed off or returns. */
 function waitForProof({ id, record: { node } }: Case, world: World): Change {
   const asks = named(world.view.nodes, node)?.hardwareFencing === true;
   const effects = asks ? ([{ type: "fenceHardware", node }] as const) : [];
@@ -42,29 +42,29 @@ export function waitForNode({ record }: Case, world: World): Change | undefined 
   return isOnline(world, record.node) ? undefined : WAIT;
 }
 
-/** The same rule, but applied only while the guest's node is online. */
+/** Wraps a state machine rule so that it applies only while the guest's node is online. */
 export function whileOnline(rule: Rule): Rule {
   return (guest, world) => (isOnline(world, guest.record.node) ? rule(guest, world) : undefined);
 }
 
-/** An agent that restarts, or a host that reboots, keeps its guests: they are frozen until it is back. */
+/** During an announced restart of its agent or host, puts the guest into state `Freeze`, so it does not fail over. */
 export function freezeForRestart({ record }: Case, world: World): Change | undefined {
   return named(world.view.nodes, record.node)?.agentMode === "Restart" ? { to: "Freeze" } : undefined;
 }
 
 const ABSENT_MODES: ReadonlySet<string | undefined> = new Set(["Restart", "Shutdown", "Disarmed", "Lost"]);
 
-/** Fences a frozen guest only if its host is confirmed off or has rebooted, since its watchdog may be closed. */
+/** Fails over a guest in state `Freeze` only if its host is confirmed off or rebooted: its watchdog may be closed. */
 export function fenceWhenKnownOff(guest: Case, world: World): Change | undefined {
   return isKnownGone(guest, world) && world.cluster.disarm === undefined ? fenceWithNode(guest, world) : undefined;
 }
 
-/** Unfreezes a guest once its agent is back and HA is armed. */
+/** Resumes HA for a guest in state `Freeze`, once its agent is back and `spec.ha.disarm` is unset. */
 export function thaw(guest: Case, world: World): Change | undefined {
   const { record, view } = guest;
   if (world.cluster.disarm !== undefined || !isOnline(world, record.node)) return undefined;
   if (ABSENT_MODES.has(named(world.view.nodes, record.node)?.agentMode)) return undefined;
-  // The watchdog may have been closed during the freeze, so the agent must confirm the guest as guarded again.
+  // Clear `guarded`: the watchdog may have been closed during `Freeze`, so the agent must confirm it as armed again.
   return (
     waitWhileElsewhere(guest, world) ?? {
       to: view.requested === "Started" ? "Started" : "RequestStop",

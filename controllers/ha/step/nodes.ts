@@ -22,7 +22,7 @@ function followNode(node: string, world: World): NodeChange[] {
   const known = world.nodes.get(node);
   const changes: NodeChange[] = [];
   if (view.member || !known) changes.push({ node, record: { lastOnline: world.now } });
-  // A node may go through several states in one step, such as Online and then Maintenance. Each gets its event.
+  // A node may pass through several states at once, such as Online and then Maintenance. Each gets its own event.
   let state = known?.state ?? "Unknown";
   for (let next = stateAfter(state, view, world); next !== state; next = stateAfter(state, view, world)) {
     const returns = state === "Unknown" && known?.fencedAt !== undefined;
@@ -37,12 +37,12 @@ function stateAfter(state: NodeState, view: NodeView, { policy }: World): NodeSt
   const isHeld = policy.takenLeaseKeepsNodeOut && view.lease === "crm";
   if (state === "Unknown" || state === "Gone") return isHeld || view.memberInDoubt ? state : "Online";
   if (state === "Online") return view.agentMode === "Maintenance" ? "Maintenance" : state;
-  // The last report of a lost agent stays in force. Silence does not end maintenance.
+  // Only a live agent can report the end of maintenance. A node whose agent is down stays in Maintenance.
   const isReported = view.agentMode !== "Maintenance" && (view.agentAlive || !policy.lastReportStays);
   return state === "Maintenance" && isReported ? "Online" : state;
 }
 
-/** Node -> when it was first seen leaving the cluster. `before` is the previous step's result. */
+/** Node -> when its removal from the cluster was first seen. `before` is the previous call's result. */
 export function leavingNodes(
   { nodes }: CrmView,
   before: Readonly<Record<string, Milliseconds>> | undefined,
@@ -54,7 +54,7 @@ export function leavingNodes(
 
 export interface Forgetting {
   readonly changes: readonly NodeChange[];
-  /** Node -> when it left the cluster, for removed nodes that still have a record. */
+  /** Node -> when it left the cluster, for removed nodes that the CRM has not forgotten yet. */
   readonly goneSince: Readonly<Record<string, number>>;
 }
 

@@ -36,11 +36,11 @@ export type NodeVerdict = Objection | "OlderData" | "LessPreferred" | "Possible"
 export interface Placement {
   /** The chosen node, or undefined if none is eligible. */
   readonly node: string | undefined;
-  /** Computes the suitability of each node in the view. */
+  /** Computes, for each node, whether the guest could be placed there, or why not. */
   readonly verdicts: () => ReadonlyMap<string, NodeVerdict>;
 }
 
-/** The fields of a guest's record that placement reads. `node` is "" for a new guest. */
+/** The part of the CRM's state of a guest that placement reads. `node` is "" for a new guest. */
 type Placed = Pick<GuestRecord, "node" | "home" | "triedNodes" | "crashed">;
 
 /** Chooses a node for the guest. Shared by initial placement, the CRM and the plugin's explanations. */
@@ -65,7 +65,8 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
   const { node: current, home, triedNodes } = record;
   const mayStay = purpose === "stay" && world.placeable.includes(current);
-  // A guest about to start from an older copy stays: a move would transfer nothing, and select a different copy.
+  // Stay if no rule asks for a move. Also stay if the guest is about to start from an older copy: a move would not
+  // transfer that copy, so the guest would start from different data.
   if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
   const { newest, preferred } = shortlist(id, record, purpose, world);
   const [best] = newest;
@@ -81,11 +82,11 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
 interface Shortlist {
   /** The eligible nodes with the newest available data. */
   readonly newest: readonly PriorityClass[];
-  /** The most preferred nodes among `newest`. */
+  /** Of the eligible nodes with the newest data, those that the guest's HARules or HAGroup prefer most. */
   readonly preferred: readonly string[];
 }
 
-/** Ranks nodes by the age of their data, then by preference: a later failback reaches the preferred node losslessly. */
+/** Picks candidate nodes by newest data first, then by preference: the guest can later move on without losing data. */
 function shortlist(id: string, record: Placed, purpose: Purpose, world: World): Shortlist {
   const allowed = onlineClasses(id, record, purpose, world);
   const open = (nodes: readonly string[]): readonly string[] =>
@@ -97,10 +98,9 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
   const newest = allowed
     .map(({ priority, nodes }) => ({ priority, nodes: nodes.filter(isNewest) }))
     .filter(({ nodes }) => nodes.length > 0);
-  // Keep-apart rules may leave no node of the best class. A preference is no reason to stay down when other nodes are
-  // allowed.
+  // Keep lower-priority nodes as a fallback, so the guest still starts if anti-affinity excludes all preferred ones.
   const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
-  // Avoiding a cordoned node outranks node preferences, but never costs data or availability.
+  // Prefer any uncordoned node to a cordoned one of higher priority, but only among those with the newest data.
   const uncordoned = classes.map((nodes) => nodes.filter((node) => !isCordonedFor(record, node, world)));
   return { newest, preferred: [...uncordoned, ...classes].find((nodes) => nodes.length > 0) ?? [] };
 }
@@ -116,7 +116,7 @@ export interface PriorityClass {
   readonly nodes: readonly string[];
 }
 
-/** The nodes without an objection, by priority, the best class first. Empty classes are left out. */
+/** The nodes that can run the guest, grouped by their priority in its HARule or HAGroup, highest first. */
 export function onlineClasses(id: string, record: Placed, purpose: Purpose, world: World): PriorityClass[] {
   const allowed = world.placeable.filter((node) => objectionTo(node, id, record, purpose, world) === undefined);
   const priorities = world.rules.preference.get(id)?.nodes ?? {};
@@ -141,13 +141,13 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   if (!world.placeable.includes(node)) return "NotOnline";
   const preference = world.rules.preference.get(id);
   if (preference?.strict === true && named(preference.nodes, node) === undefined) return "NotAllowed";
-  // A node whose watchdog cannot be armed, or that lost a storage, keeps the guests that run there, and gets no others.
+  // A running guest may stay on its node even if the watchdog or a storage has failed there, so skip those checks.
   if (purpose === "stay" && node === record.node) return undefined;
   if (!canGuard(world, node)) return "WatchdogUnavailable";
   const { unfitNodes, oldestData = 0, forcedTo } = named(world.view.guests, id) ?? {};
   // The guest's own node may lack a prerequisite briefly after a boot, so only a failed start moves the guest away.
   if (node !== record.node && unfitNodes?.includes(node) === true) return "CannotStart";
-  // A failback does not undo the move after a crash.
+  // Do not move a guest back to a preferred node on which it has recently crashed.
   const avoidsCrashes = record.crashed === true && (purpose === "stay" || purpose === "start");
   if (node !== record.node && avoidsCrashes && record.triedNodes.includes(node)) return "FailedThere";
   if (purpose === "recover" && forcedTo !== undefined && node !== forcedTo) return "ForcedElsewhere";
@@ -164,7 +164,7 @@ function isSent(id: string, { node }: Placed, purpose: Purpose, world: World): b
   return purpose !== "recover" && hasNewest(id, node, world);
 }
 
-/** Excludes the nodes of the guest's keep-apart partners. A moving partner occupies its source and its target. */
+/** Excludes nodes with a guest that an HARule keeps apart from this one. A moving guest occupies both its nodes. */
 export function keepApart(id: string, candidates: readonly string[], world: World): readonly string[] {
   const set = world.policy.apartHoldsForSets ? (world.rules.together.get(id) ?? []) : [];
   const partners = [id, ...set].flatMap((member) => world.rules.apart.get(member) ?? []);
@@ -173,8 +173,8 @@ export function keepApart(id: string, candidates: readonly string[], world: Worl
 }
 
 /**
- * Narrows the candidates to the node with the most keep-together partners, breaking ties by name. A moving partner
- * counts on its target.
+ * Narrows the candidates to the node with the most guests that an HARule keeps together with this one, breaking ties by
+ * name. A moving guest counts on its target.
  */
 function keepTogether(id: string, candidates: readonly string[], world: World): readonly string[] {
   const partners = world.rules.together.get(id);

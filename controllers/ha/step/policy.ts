@@ -3,12 +3,9 @@
  * `QUORATE_POLICY`, in which all are true.
  */
 export interface CrmPolicy {
-  /**
-   * A node counts as lost only when the fence gate has a proof, or when the CRM holds its Lease. A long absence alone
-   * is not enough.
-   */
+  /** A node counts as lost only when it is proven off or the CRM holds its Lease, not merely after a long absence. */
   readonly lostOnlyWithProof: boolean;
-  /** A fence by time-outs counts only for guests that an armed watchdog guards. */
+  /** A timeout lets a guest fail over only if its host's watchdog is known to have been armed. */
   readonly guardedGuestsOnly: boolean;
   /** A node whose Lease the CRM holds comes online only after the CRM has released the Lease. */
   readonly takenLeaseKeepsNodeOut: boolean;
@@ -16,17 +13,17 @@ export interface CrmPolicy {
   readonly cancelsFences: boolean;
   /** A node stays in maintenance when its agent stops reporting. */
   readonly lastReportStays: boolean;
-  /** Agents' reports of where a guest runs take precedence over the CRM's record. */
+  /** Where agents see a guest running takes precedence over where the CRM believes it to be. */
   readonly heedsWhatRuns: boolean;
-  /** A binding that differs from the record is not ignored: a previous leader or a user may have changed it. */
+  /** The CRM reacts when a user or a previous leader has changed `Guest.status.nodeName`, instead of ignoring it. */
   readonly heedsBindings: boolean;
   /** Only a guest that runs is moved live. */
   readonly movesLiveOnlyWhatRuns: boolean;
-  /** A guest in `Fence` waits for the fence, also where its node is in maintenance. */
+  /** A lost node's guests move only after it is fenced, even if the node is in maintenance. */
   readonly fenceWaitsInMaintenance: boolean;
-  /** When keep-apart rules leave no node of the best priority class, the next class is taken. */
+  /** If anti-affinity rules exclude all of a guest's preferred nodes, a node of lower priority is used. */
   readonly apartBeforePreference: boolean;
-  /** The first placement waits a moment for the agents of all members. */
+  /** Choosing the least loaded node for a start waits briefly until all members' agents are up. */
   readonly startWaitsForAgents: boolean;
   /** Moves back off after a failed move, and rebalancing backs off after a failed start. */
   readonly pausesAfterFailure: boolean;
@@ -36,17 +33,15 @@ export interface CrmPolicy {
   readonly moveClearsHome: boolean;
   /** A failed return to the original node after maintenance is retried. */
   readonly homeOutlastsFailedMove: boolean;
-  /** The guests of a node in `Fence` wait for the fence, also when the node is a member again. */
+  /** A node that is being fenced still counts as lost if it rejoins corosync. */
   readonly fenceCoversMembers: boolean;
-  /**
-   * A guest also avoids what any guest of its keep-together set must avoid. Otherwise the set can stay split for ever.
-   */
+  /** Guests that must run together share each other's anti-affinity rules. Otherwise they could stay split forever. */
   readonly apartHoldsForSets: boolean;
-  /** A keep-apart partner also blocks the node that it is moving to. */
+  /** For anti-affinity, a moving guest occupies its target node as well as its source. */
   readonly partnersOnTheWayBlock: boolean;
-  /** While HA is disarmed, all guests are left alone, not only those that could be frozen. */
+  /** During `spec.ha.disarm`, the CRM leaves all HA guests alone, not only those in state `Freeze`. */
   readonly disarmSuspendsAll: boolean;
-  /** Disarming freezes only guests whose agent can be reached, and waits for guests that are just starting. */
+  /** `spec.ha.disarm` waits for starting guests, and puts only guests on reachable nodes into state `Freeze`. */
   readonly disarmHeedsAgents: boolean;
 }
 

@@ -15,13 +15,13 @@ import { criteria, type Load, relative, WEIGHTS } from "./usage.ts";
 import type { World } from "./world.ts";
 
 interface Move {
-  /** The guest to move, or the first guest of its keep-together set. */
+  /** The guest to move. Guests that an HARule keeps together with it move too. */
   readonly guest: string;
   readonly source: string;
   readonly target: string;
   readonly isLive: boolean;
   readonly imbalance: number;
-  /** The criteria after this move. Used only for the ranking by TOPSIS. */
+  /** The mean and peak CPU and memory loads after this move. Set only for the multi-criteria ranking method TOPSIS. */
   readonly criteria: readonly number[];
 }
 
@@ -32,7 +32,7 @@ const MEASURED_AFTER = 30_000;
 /** The cooldown of a rebalanced guest, so that fluctuating loads do not move it back and forth. */
 const REST_AFTER_BALANCE = 30 * 60_000;
 
-/** Requests at most one move that reduces the load imbalance. Called once per round. */
+/** Requests at most one move that reduces the load imbalance. Called once per `roundLength` (10 s by default). */
 export function rebalance(world: World): readonly AnyChange[] {
   const { autoRebalance, scheduler } = world.view.policy;
   if (!autoRebalance || scheduler === "basic" || world.cluster.disarm !== undefined) return [];
@@ -148,7 +148,10 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
   return moves;
 }
 
-/** The keep-together set of `id`, if `id` is its first member and all members run on one node and may move. */
+/**
+ * The guests that must move together with `id`, including it. Undefined unless all run on one node and may move, and
+ * `id` sorts first, so that each group is considered once.
+ */
 function unitOf(id: string, world: World): readonly string[] | undefined {
   const unit = [id, ...(world.rules.together.get(id) ?? [])]
     .filter((member) => world.guests.get(member) !== undefined && !world.guests.get(member)?.withoutHa)
@@ -168,7 +171,7 @@ function targetsOf(unit: readonly string[], source: string, world: World): reado
     const record = world.guests.get(member);
     const best = record === undefined ? [] : (onlineClasses(member, record, "start", world)[0]?.nodes ?? []);
     const allowed = targets.filter((node) => best.includes(node));
-    // Staying is an option too, so the spread rules also consider the source node.
+    // Include the source node, so that a move cannot spread guests over topology domains worse than staying would.
     const spread = spreadOut(member, [source, ...keepApart(member, allowed, world)], world);
     const isLiveOnly = named(world.view.guests, member)?.migrationPolicy === "LiveOnly";
     targets = spread.filter((node) => node !== source && (!isLiveOnly || movesLive(member, node, world)));
@@ -189,8 +192,8 @@ function unitSize(unit: readonly string[], node: string, world: World): Load {
 }
 
 /**
- * Coefficient of variation of the nodes' loads; 0 for fewer than two nodes or no load. Truncated, so that equal sums
- * compare equal.
+ * The coefficient of variation of the nodes' loads; 0 for fewer than two nodes or no load. Rounded, so that
+ * floating-point noise does not break ties.
  */
 export function imbalance(loads: readonly Load[]): number {
   const count = loads.length;

@@ -1,18 +1,18 @@
 /**
- * The records of all guests during one step: the given ones, and on top of them the changed ones. Each step changes
- * little, so unchanged records are neither copied nor sorted again.
+ * A copy-on-write map of the CRM's per-guest state. One `crmStep` call changes few guests, so the others are neither
+ * copied nor sorted again.
  */
 import { named } from "../../../lib/named.ts";
 import type { CrmState, GuestRecord } from "./types.ts";
 
 type Guests = CrmState["guests"];
 
-/** Caches the sorted guest IDs between steps. */
+/** Caches the sorted guest names between calls of `crmStep`. */
 const sortedIds = new WeakMap<Guests, readonly string[]>();
 
 export class Records {
   readonly #before: Guests;
-  /** The records changed in this step. `undefined` marks a dropped record. */
+  /** Guest -> its new state, if this `crmStep` call changed it. `undefined`: the CRM has stopped tracking it. */
   readonly #changed = new Map<string, GuestRecord | undefined>();
   #ids: readonly string[];
   #added: string[] = [];
@@ -43,7 +43,7 @@ export class Records {
     return this.get(id) !== undefined;
   }
 
-  /** Replaces an existing record. */
+  /** Replaces the state of a known guest. Use `add` for a new one. */
   set(id: string, record: GuestRecord): void {
     this.#changed.set(id, record);
   }
@@ -58,7 +58,7 @@ export class Records {
     this.#ids = this.ids.filter((other) => other !== id);
   }
 
-  /** The records that differ from what the step was given, by id. */
+  /** The guests that were added or changed, with their new state, sorted by name. */
   changed(): [string, GuestRecord][] {
     const list: [string, GuestRecord][] = [];
     for (const [id, record] of this.#changed)
@@ -66,7 +66,7 @@ export class Records {
     return list.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
   }
 
-  /** The records for the next step. Returns the original object if nothing changed. */
+  /** All guests' states with the changes applied. Returns the original object if nothing changed. */
   after(): Guests {
     if (this.#changed.size === 0) return this.#before;
     const after: Record<string, GuestRecord> = { ...this.#before };

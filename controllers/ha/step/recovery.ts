@@ -10,7 +10,7 @@ import { place } from "./placement.ts";
 import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
 import { isOnline, type World } from "./world.ts";
 
-/** Applies only with a policy that lets a guest leave a node in maintenance before that node is fenced. */
+/** Moves a guest off a lost node in maintenance without a fence. Only the simulator's comparison policy enables it. */
 export function leaveMaintainedNode(guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   const { node, home } = record;
@@ -22,7 +22,7 @@ export function leaveMaintainedNode(guest: Case, world: World): Change | undefin
   return { ...change, leftMaintenance: true };
 }
 
-/** Guest locks whose operation ends with a fence. Others, such as `create`, mark an incomplete guest and are kept. */
+/** Guest locks that a failover removes, as their operation died with the node. Others mark an incomplete guest. */
 const STALE_LOCKS = new Set([
   "backup",
   "mounted",
@@ -35,15 +35,15 @@ const STALE_LOCKS = new Set([
   "suspended",
 ]);
 
-/** After a refused start, all nodes report their disks. Their reports are awaited this long. */
+/** After an agent refuses a start for lack of data, how long to wait for all nodes to update their DiskInventory. */
 const REPORT_GRACE = 3_000;
 
 /**
- * Binds a guest in `Recovery` to its new node, retrying in each step until one is found. In order of precedence:
+ * Binds a guest in `Recovery` to its new node, or leaves it waiting if there is none. In order of precedence:
  *
  * 1. The node that reports the guest running.
  * 2. The bound node, if it is not the fenced one: a previous leader chose it, and the guest may have started there.
- * 3. The node that `place` chooses. If another node can send it newer data, the guest is relocated from that node.
+ * 3. The node that `place` chooses. If another node has newer data, the guest is moved from there with that data.
  */
 export function recover(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -79,12 +79,14 @@ export function recover(guest: Case, world: World): Change | undefined {
   };
 }
 
-/** The node to record as the failover's origin: the guest's node or, if it stays there on older data, `ranOn`. */
+/**
+ * The source node for `lastFailover`: the guest's node or, if it starts there from an older copy, where it last ran.
+ */
 function lostNode({ id, record, view }: Case, target: string, world: World): string {
   return target === record.node && !hasNewest(id, target, world) ? (view.ranOn ?? target) : record.node;
 }
 
-/** Relocates the guest via a node that has its newest data but may not run it, such as a node in maintenance. */
+/** If the newest data is on a node that may not run the guest (as in maintenance), binds it there and moves it on. */
 function byWayOfHolder({ id, record, view }: Case, best: string | undefined, world: World): Change | undefined {
   if (best !== undefined && hasNewest(id, best, world)) return undefined;
   const node = holderOfNewest(id, world);
@@ -99,7 +101,7 @@ function byWayOfHolder({ id, record, view }: Case, best: string | undefined, wor
 function withoutNode({ id, record, view }: Case, world: World): Change {
   const events = [haEvent("guest.recover.no-target", id, { node: record.node })];
   if (view.requested !== "Disabled") return { events };
-  // A leader that died may already have bound it to another node. The binding counts.
+  // Follow `Guest.status.nodeName`: a previous leader may have rebound the guest just before it died.
   const node = world.policy.heedsBindings ? world.owner(id) : undefined;
   return { events, to: "Stopped", record: { node: node ?? record.node } };
 }

@@ -1,4 +1,6 @@
-/** Users' move and stop requests. Each is validated, queued in the guest's record, and run when its state allows. */
+/**
+ * Handles users' requests to move or stop a guest. Each is validated, then queued until the guest's state allows it.
+ */
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
@@ -119,7 +121,7 @@ export function applyRequest(guest: Case, world: World): Change | undefined {
 function applyMove(guest: Case, request: MoveRequest, world: World): Change {
   const { id, record } = guest;
   const { id: asked, target } = request;
-  // Only a request that names the guest overrides its policy. Partners and rebalancing have no id.
+  // Only the guest's own Migration can override `LiveOnly`. Moves for affinity or rebalancing (no `asked`) cannot.
   const keepsRunning = mustNotRestart(guest) && (asked === undefined || request.mode === "live");
   const mode = keepsRunning ? "live" : request.mode;
   if (target === record.node || !world.placeable.includes(target)) {

@@ -14,38 +14,38 @@ export type SpreadRule = Extract<Rule, { kind: "spread" }>;
 export interface NodePreference {
   readonly nodes: Readonly<Record<string, number>>;
   readonly strict: boolean;
-  /** The HAGroup's failback setting. If undefined, only the guest's own setting applies. */
+  /** Whether the HAGroup moves guests back to a preferred node. If undefined, the HAResource alone decides. */
   readonly failback?: boolean;
 }
 
 export interface CompiledRules {
   readonly preference: ReadonlyMap<string, NodePreference>;
-  /** Guest -> its keep-together partners, sorted. */
+  /** Guest -> the guests that must run on the same node, sorted. */
   readonly together: ReadonlyMap<string, readonly string[]>;
-  /** Guest -> its keep-apart partners, sorted. */
+  /** Guest -> the guests that must not run on the same node, sorted. */
   readonly apart: ReadonlyMap<string, readonly string[]>;
-  /** Guest -> its spread rules. */
+  /** Guest -> the HARules that spread it and other guests over topology domains. */
   readonly spread: ReadonlyMap<string, readonly SpreadRule[]>;
 }
 
 export interface RuleSet {
   readonly dropped: readonly DroppedRule[];
-  /** The rules in force, with merged and implied ones under ids that start with `_`. */
+  /** The HARules that were not rejected, plus rules derived from them, whose ids start with `_`. */
   readonly effective: readonly Rule[];
   readonly compiled: CompiledRules;
 }
 
-/** A keep-together set, merged from the rules that share a guest. */
+/** Guests that must run on one node: the union of all `Together` HARules that share a guest. */
 interface TogetherSet {
   readonly rules: readonly ResourceRule[];
   readonly guests: readonly string[];
 }
 
 /**
- * @param rules as written, with unique ids.
- * @param nodeCount nodes of the cluster, online or not.
- * @param groups HAGroups; a group is a node preference of each of its guests that no node rule names.
- * @param groupOf guest -> group.
+ * Rejects HARules that cannot be satisfied, and compiles the rest into lookup tables for placement.
+ * @param nodeCount the number of nodes, online or not
+ * @param groups the HAGroups, which apply only to guests that have no nodeAffinity rule
+ * @param groupOf guest -> the name of its HAGroup
  */
 export function compileRules(
   rules: readonly Rule[],
@@ -80,7 +80,7 @@ export function compileRules(
   };
 }
 
-/** All checks see the same input: a rule that one check drops still counts for the others. */
+/** Lists the HARules that cannot be satisfied. Each check sees all rules, even those that another check rejects. */
 function checkFeasibility(rules: readonly Rule[], nodeCount: number): DroppedRule[] {
   const nodeRules = rules.filter(isNodeRule);
   const apart = rules.filter(isApart);
@@ -129,8 +129,9 @@ function notBoth(sets: readonly TogetherSet[], apart: readonly ResourceRule[]): 
 }
 
 /**
- * With several priorities, the best class of nodes changes as nodes come and go. That would tear a keep-together set
- * apart, or leave a keep-apart set too few nodes.
+ * Rejects a guest affinity rule and a node affinity rule that share a guest, if the nodes have several priorities. The
+ * preferred nodes would change as nodes come and go, splitting guests that belong together, or leaving too few nodes
+ * for guests that must stay apart.
  */
 function onePriorityWithResourceRules(
   together: readonly ResourceRule[],
@@ -203,7 +204,7 @@ function mergeTogether(rules: readonly ResourceRule[]): TogetherSet[] {
   return sets;
 }
 
-/** A guest that must be apart from one member of a set must be apart from all of it. */
+/** Derives implied anti-affinity: if A must avoid B, and B must run with C, then A must avoid C too. */
 function impliedApart(sets: readonly TogetherSet[], apart: readonly ResourceRule[]): ResourceRule[] {
   const explicit = new Set(apart.flatMap((rule) => pairsOf(rule.guests)));
   const setOf = new Map(sets.flatMap((set) => set.guests.map((guest) => [guest, set] as const)));
@@ -226,8 +227,8 @@ function impliedApart(sets: readonly TogetherSet[], apart: readonly ResourceRule
 }
 
 /**
- * A node rule of one member holds for its whole keep-together set: otherwise the first member placed would decide
- * against it.
+ * Guest -> its preferred nodes. A guest without any inherits them from a guest that it must run with; otherwise, if
+ * placed first, it could pull that guest onto the wrong node.
  */
 function compilePreferences(
   nodeRules: readonly NodeRule[],

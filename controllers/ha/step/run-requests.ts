@@ -23,7 +23,7 @@ function keepsRunning({ record, view }: Case): boolean {
   );
 }
 
-/** States in which the guest may keep running. A restart request waits until the guest has left them. */
+/** Transitional states, in which a restart request waits: the guest may pass through them without being restarted. */
 const UNSETTLED = new Set<DecidedState>(["RequestStart", "RequestStartBalance", "Migrate", "Relocate", "Freeze"]);
 
 /** The change that executes a start, stop or restart request, or undefined if the request must wait. */
@@ -34,7 +34,7 @@ function carryOut(action: RunRequest["action"], { record, view }: Case, world: W
   const wanted: Change = {
     record: { startBackoff: undefined, ...(onDemand && { desiredState: action === "Stop" ? "Stopped" : "Started" }) },
   };
-  // The record of a guest that runs on demand may be a moment behind, so its agent gets a command in any case.
+  // A manually run guest without HA may have just started unnoticed, so send the command even in state `Stopped`.
   const isAtRest = state === "Started" || (onDemand && state === "Stopped");
   if (action === "Restart") {
     const isDisarmed = world.cluster.disarm !== undefined && view.withoutHa === undefined;

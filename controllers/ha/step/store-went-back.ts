@@ -10,16 +10,16 @@ import { haEvent } from "./events.ts";
 import type { CrmEffect, DecidedState, GuestView, Milliseconds, StoreWentBackRecord } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** If an agent still reports an etcd restore this long after it was settled, the restore is handled again. */
+/** If an agent still reports an etcd restore this long after the CRM handled it, the CRM handles it again. */
 const EVENT_REPEAT_INTERVAL = 60_000;
 /** How long to wait for agents to report their disks again after an etcd restore. */
 const REPORT_GRACE = 10_000;
 
-/** Advances the handling of an etcd restore. Unless this returns undefined, the step must decide nothing else. */
+/** Advances the handling of an etcd restore; undefined if there is none. Meanwhile the CRM must decide nothing else. */
 export function handleStoreWentBack(world: World): readonly AnyChange[] | undefined {
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
-  // An agent that still reports the restore has missed its settlement and is blocked, so settle it again.
+  // An agent that keeps reporting an etcd restore missed that it was handled, and starts no guests. Handle it again.
   const isRepeatDue = now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isRepeatDue || !settledReturns.includes(each));
   if (known === undefined) {
@@ -44,8 +44,8 @@ function withSigns(known: StoreWentBackRecord, seen: readonly string[], now: Mil
 }
 
 /**
- * Releases the Leases that the CRM holds for members, so that their agents can report. They start no guest until the
- * etcd restore is settled.
+ * After an etcd restore, releases the Leases that the CRM holds for corosync members, so that their agents can list
+ * their guests. They start none until the restore is handled.
  */
 function leasesOfMembers({ view }: World): readonly CrmEffect[] {
   return Object.entries(view.nodes)
@@ -65,7 +65,7 @@ function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
   return hasIdleDisks && world.now - since < REPORT_GRACE ? "the nodes are reporting their disks again" : undefined;
 }
 
-/** Why the node delays settling an etcd restore. Undefined once it has reported its guests or is proven off. */
+/** Why HA still waits for this node after an etcd restore. Undefined once it has listed its guests or is proven off. */
 function waitedForOf(name: string, since: Milliseconds, world: World): string | undefined {
   const node = named(world.view.nodes, name);
   if (node === undefined) return undefined;
@@ -76,9 +76,9 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
       ? `the agent of node ${name} does not report which guests run there; update it, or power the host off`
       : undefined;
   }
-  // A person confirmed that the host is off, after the restore. Under a quorum override there is no other proof.
+  // The host was confirmed off after the etcd restore. During `spec.quorumOverride`, that is the only possible proof.
   if (node.fence.confirmedOff === true) return undefined;
-  // A restored Lease may wrongly appear released, so only the time since the restore counts.
+  // A Lease from the etcd backup may wrongly look released, so require a full fencing delay since the restore.
   const { overriddenAt = since } = world.view;
   const away = world.now - Math.max(since, overriddenAt, world.nodes.get(name)?.lastOnline ?? since);
   const { fenceTime } = node;
@@ -88,7 +88,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet`;
   if (node.joined === "Never") return undefined;
   const guest = unaccountedWithoutHa(world);
-  // A confirmation refers to the node's Lease.
+  // `confirm-off` needs the node's Lease. If the node has none, the user must delete its ClusterNode instead.
   const remedy =
     node.joined === "Unknown" ? "delete its ClusterNode" : `confirm that: kubectl quorate confirm-off ${name}`;
   return (
@@ -97,7 +97,10 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   );
 }
 
-/** A guest without HA that no node reports, and that a member could start. */
+/**
+ * Finds a guest without HA that could start twice after an etcd restore: its bound node is online, but no agent reports
+ * it running, so it may have moved to an absent node.
+ */
 function unaccountedWithoutHa({ view }: World): string | undefined {
   return Object.keys(view.guests)
     .sort()
@@ -128,8 +131,8 @@ const STAYS = new Set<DecidedState>(["Error", "Freeze"]);
 const UNDER_WAY = new Set<DecidedState>(["Fence", "Recovery", "Migrate", "Relocate", "RequestStartBalance"]);
 
 /**
- * Corrects a guest's record to where it runs after an etcd restore. Always issues a new command, because the stored
- * result, watchdog state and choice of a copy date from the backup.
+ * After an etcd restore, corrects the CRM's state of a guest to where agents see it running. Always issues a new
+ * command, because the stored command, its result and the watchdog state date from the backup.
  */
 function adoptReportedState(guest: string, world: World): GuestChange {
   const asked = { guest, record: { guarded: false }, reissuesCommand: true, data: { newest: true } } as const;
@@ -137,7 +140,7 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   const view = named(world.view.guests, guest);
   const [node, ...others] = view?.runsOn ?? [];
   if (record !== undefined && view !== undefined && isOnDemand(view.withoutHa)) {
-    // Record the observed state instead of executing a command from the backup.
+    // Leave a manually run guest without HA as it is now, instead of executing a command from the etcd backup.
     const on = others.length > 0 ? view.owner : (node ?? nodeOfStopped(guest, view, world));
     const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
     return {

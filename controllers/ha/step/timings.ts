@@ -26,23 +26,23 @@ export interface Derived {
 export interface Timings {
   /** T: the maximum time until corosync on a disconnected host loses quorum. */
   readonly membershipChange: Derived;
-  /** F: the keeper pets only with a proof of quorum that is at most this old. */
+  /** F: the keeper pets the watchdog only if corosync confirmed quorum at most this long ago. */
   readonly quorumProofAge: Derived;
   /** W: the maximum time from the last pet to the host's reset. */
   readonly watchdog: Derived;
-  /** M: a majority must report the node gone for this long, without interruption. */
+  /** M: before a node is fenced, a majority must report it absent from corosync for this long, without interruption. */
   readonly fenceDelay: Derived;
-  /** D: a proof of quorum needs answers to pings that are at most this old. */
+  /** D: the keeper trusts quorum only while members with enough votes have answered pings within this time. */
   readonly contactAge: Derived;
-  /** How long hosts with a majority of the votes must have received nothing from the node. */
+  /** A node may be fenced once hosts with a majority of the votes have had no packet from it for this long. */
   readonly silenceDelay: Derived;
   /** F_L: a host without quorum pets its watchdog for this long after it sent a successful Lease renewal. */
   readonly leaseAge: Derived;
-  /** L: the node's lease must not have changed for this long. */
+  /** L: before a node is fenced, its Lease must be unchanged for this long. */
   readonly leaseDuration: Derived;
-  /** How often an agent renews its lease, whose annotation is its membership report. */
+  /** How often an agent renews its Lease, which also publishes its host's corosync membership. */
   readonly leaseRenewal: Derived;
-  /** How long a membership report stays fresh. A longer gap between reports restarts the fence delay. */
+  /** How long the corosync membership in a Lease stays valid. A longer gap in renewals restarts the wait to fence. */
   readonly reportFreshness: Derived;
   /** The maximum time from a host's disconnection to the first start command on another node. */
   readonly recoveryBound: Derived;
@@ -52,13 +52,15 @@ export interface TimingSettings {
   readonly nodes: number;
   /** Default 10. */
   readonly watchdogTimeoutSeconds?: number;
-  /** Default 3000. */
+  /** Corosync's token timeout. Default: 3000. */
   readonly tokenMilliseconds?: number;
-  /** What corosync adds to the token for each node above two. Default: that of new clusters. */
+  /** What corosync adds to its token timeout for each node above two. Default: `TOKEN_COEFFICIENT_MS`. */
   readonly tokenCoefficientMilliseconds?: number;
-  /** The cluster has a QDevice. Its vote may follow the membership as late as its time-out allows. */
+  /**
+   * The cluster has a QDevice (an external vote), so a cut-off host may keep quorum `QDEVICE_SYNC_TIMEOUT_MS` longer.
+   */
   readonly qdevice?: boolean;
-  /** A watchdog in use may count its timeout down twice before it fires. */
+  /** Some host's watchdog may fire only after twice its timeout, as Intel's iTCO can. */
   readonly watchdogCountsTwice?: boolean;
   /** How much later than its time-out a watchdog in use may fire. Default: see `latenessOf`. */
   readonly watchdogGranularityMilliseconds?: number;
@@ -75,23 +77,24 @@ export type TimingsResult =
 /** The assumed maximum rate error of a clock. Quartz drifts far less, but a virtual machine's clock may be slewed. */
 export const CLOCK_RATE_ERROR = 0.001;
 /**
- * A token passes some tens of nodes in milliseconds, so a large cluster needs hardly more time. Corosync's own default
- * is 650.
+ * Added to corosync's token timeout for each node above two. Corosync's default of 650 is needlessly slow: the token
+ * passes tens of nodes in milliseconds.
  */
 export const TOKEN_COEFFICIENT_MS = 125;
 const CONSENSUS_FACTOR = 1.2;
 const PROOF_AGE = 1000;
 /**
- * How long a Lease renewal lets a host without quorum pet: enough for three failed renewals. It is constant, because a
- * host may still use older settings. The Lease expires just before the proof by silence ends, so it adds no delay.
+ * How long (ms) a host without quorum keeps petting its watchdog after a Lease renewal: enough for three failed
+ * renewals. It is not configurable, because a cut-off host could still use an old value. It is short enough not to
+ * delay a failover.
  */
 const LEASE_AGE = 4000;
 /**
- * The maximum age of ping replies in a proof of quorum. A reply may take a second. The keeper polls the counters twice
- * a second, and dates replies by the previous poll. The remainder tolerates two lost pings in a row on all links.
+ * The keeper trusts quorum only with ping replies at most this old (ms). That allows a second for the reply, the
+ * keeper's half-second polling, and two lost pings in a row on all links.
  */
 const CONTACT_AGE = 3500;
-/** The time from the last received ping to the first poll that detects silence. */
+/** The time (ms) from a lost host's last corosync ping until another host's poll notices the silence. */
 const SILENCE_DELAY = 600;
 const GUARD = 500;
 /**
@@ -101,9 +104,9 @@ const GUARD = 500;
 const ANSWER_AGE = 1000;
 /** The time until the CRM sees a membership change, which agents report immediately. */
 const REPORT_DELAY = 250;
-/** The time for the two Lease renewals that complete a fence proof, including their delivery to the CRM. */
+/** The time (ms) after the fencing delay for survivors to renew their Leases twice, confirming the node's absence. */
 const CLOSING_DELAY = 2 * CLOSING_RENEWAL_MS + 50;
-/** From the proof to the start command: take the lease, recover, the target's agent sees it. */
+/** The time (ms) from proving a node off until another node's agent sees the command to start its guest. */
 const ACT_DELAY = 250;
 /**
  * The QDevice's timeouts; corosync's defaults are 10 s and 30 s. A host that loses the QDevice loses its vote within
@@ -114,10 +117,7 @@ const ACT_DELAY = 250;
 export const QDEVICE_TIMEOUT_MS = 3_000;
 export const QDEVICE_SYNC_TIMEOUT_MS = 4_000;
 
-/**
- * How much later than its time-out a watchdog may fire, in milliseconds. A second of the i6300esb, the usual one of
- * virtual machines, is 1.7 % longer than a second.
- */
+/** How long after its timeout a watchdog may fire, in ms. The i6300esb, common in virtual machines, runs 1.7 % slow. */
 function latenessOf(timeoutSeconds: number): number {
   return Math.max(250, 20 * timeoutSeconds);
 }
@@ -128,7 +128,7 @@ export interface TokenSettings {
   readonly coefficientMilliseconds: number;
 }
 
-/** The token time-out corosync really uses. */
+/** Corosync's actual token timeout in ms, which grows with the number of nodes. */
 export function effectiveToken({ nodes, tokenMilliseconds, coefficientMilliseconds }: TokenSettings): number {
   return tokenMilliseconds + Math.max(0, nodes - 2) * coefficientMilliseconds;
 }
@@ -202,16 +202,16 @@ export function deriveTimings(settings: TimingSettings): TimingsResult {
       milliseconds: 3 * renewal,
       because: "three renewals; one lost write must not start the proof again",
     },
-    // The majority may depend on the QDevice, whose votes do not count towards a proof by silence.
+    // With a QDevice, do not count on the faster fence by missing packets: its votes do not count towards that.
     recoveryBound: recoveryBound(t, m, device === 0 ? silence : Number.POSITIVE_INFINITY, l),
   };
   return checkTimings(timings) ?? { ok: true, timings };
 }
 
-/** The worst-case recovery time, from membership change `t`, fence delay `m`, silence delay `s`, Lease duration `l`. */
+/** The worst-case failover time, from `membershipChange` t, `fenceDelay` m, `silenceDelay` s and `leaseDuration` l. */
 function recoveryBound(t: number, m: number, s: number, l: number): Derived {
   const known = t + ANSWER_AGE + REPORT_DELAY;
-  // The age of the last report does not count towards the proof.
+  // The survivors' corosync data can be `ANSWER_AGE` old, so proving an absence of `m` takes that much longer.
   const byMembership = known + m + ANSWER_AGE;
   const bySilence = Math.max(SILENCE_DELAY + s, known);
   const [proof, because] =

@@ -2,7 +2,7 @@
  * The inputs and outputs of `crmStep`, as plain data that can be rebuilt from API objects or written in a test.
  *
  * Guests are keyed by the name of their Guest and HAResource, and nodes by that of their ClusterNode. Times are
- * milliseconds on the caller's monotonic clock. Fields marked "Volatile" are lost when the leader changes.
+ * milliseconds on the caller's monotonic clock. Fields marked "Not persisted" are lost when the leader changes.
  */
 import type { ChosenData, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
 import type { DropReason } from "./drop-reasons.ts";
@@ -28,15 +28,15 @@ export interface GuestCommand {
   readonly target?: string;
   /** How long to wait for a clean shutdown. 0 stops the guest immediately. Default: the driver's limit. */
   readonly stopTimeoutSeconds?: number;
-  /** The ID of the request that this command executes. Absent for the CRM's own decisions. */
+  /** The uid of the Migration that this command executes. Absent for the CRM's own decisions. */
   readonly request?: string;
   /** The disk data that a start must use. If absent, the agent uses whatever its node has. */
   readonly data?: ChosenData;
 }
 
 /**
- * `AlreadyRunning`: the guest was to start on another node, but it runs here. So it stays. `WrongData`: the node lacks
- * the chosen data.
+ * The outcome of a command. `AlreadyRunning`: a guest that was to be moved before its start is running, so it stays.
+ * `WrongData`: the node lacks the disk data that the command names.
  */
 export type Outcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning" | "WrongData";
 
@@ -51,10 +51,10 @@ export interface CommandResult {
   readonly message?: string;
 }
 
-/** A user's request to move or stop a guest. It is queued in the guest's record, and any state change discards it. */
+/** A user's request to move or stop a guest. It is queued, and discarded if the guest changes state first. */
 export type GuestOrder =
   | {
-      /** Identifies the request in `CrmStepResult.refused`. Absent: nobody waits for an answer. */
+      /** The uid of the Migration, for reporting a refusal. Absent for moves that the CRM requests itself. */
       readonly id?: string;
       readonly op: "move";
       readonly guest: string;
@@ -68,7 +68,7 @@ export type GuestRequest =
   /** Cancels the move request with this ID. */
   | { readonly op: "cancel"; readonly guest: string; readonly id: string };
 
-/** A request that was refused, either on arrival or when its turn came. */
+/** A request to move a guest that the CRM refused, either at once or after queueing it. */
 export interface RefusedRequest {
   readonly id: string;
   readonly refusal: Refusal;
@@ -76,10 +76,7 @@ export interface RefusedRequest {
   readonly because?: string;
 }
 
-/**
- * The CRM's record of a guest. Survives a restart in HAResource.status or Guest.status.lifecycle, except what is
- * volatile.
- */
+/** The CRM's state of one guest, persisted in HAResource.status or, without HA, in Guest.status.lifecycle. */
 export interface GuestRecord {
   readonly state: DecidedState;
   /** The node that the guest is assigned to. */
@@ -93,73 +90,73 @@ export interface GuestRecord {
   readonly triedNodes: readonly string[];
   /** Relocations after failed starts since the last success. */
   readonly relocations: number;
-  /** The guest failed after a successful start, so only a stable run clears `triedNodes`. */
+  /** The guest crashed after a successful start, so its failure count is reset only once it stays up for a while. */
   readonly crashed?: true;
   /** The node that the guest left for maintenance, and returns to afterwards. */
   readonly home?: string;
   /** Why a `LiveOnly` guest that should move cannot migrate live. */
   readonly moveBlockedBy?: string;
   /**
-   * The guest runs on its node only under an armed watchdog, so a timeout can prove it stopped. Not true after
-   * adoption, Error or a freeze, until the agent answers the current command with its watchdog armed.
+   * The guest runs only under an armed watchdog, so a timeout can prove it stopped. Not true for a guest that is new to
+   * HA or has left `Error` or `Freeze`, until its agent reports a command result with the watchdog armed.
    */
   readonly guarded?: boolean;
-  /** Whether a guest without HA should run. For on-demand guests, overrides `GuestView.requested`, which may lag. */
+  /** Whether a guest without HA should run. For manually run guests, it overrides the cached Guest, which may lag. */
   readonly desiredState?: "Started" | "Stopped";
   /** The ID of the last start, stop or restart request that was processed. */
   readonly requestId?: string;
-  /** Volatile: how many starts of a guest without HA failed in a row, and the earliest time for the next one. */
+  /** Consecutive failed starts of a guest without HA, and the earliest time for the next. Not persisted. */
   readonly startBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
-  /** Volatile: the guest has no HAResource. */
+  /** The guest has no HAResource. Not persisted. */
   readonly withoutHa?: true;
-  /** Volatile: the UIDs of the guest's HAResource and of its last observed Guest. */
+  /** The UID of the guest's HAResource, to detect that it was recreated. Not persisted. */
   readonly uid?: string;
   readonly guestUid?: string;
-  /** Volatile: the guest's run number (its count of starts) after its last live migration. */
+  /** The run number that the guest got in its last live migration. Not persisted. */
   readonly arrivedRun?: number;
-  /** Volatile: an accepted request that has not been acted on. */
+  /** A request to move or stop the guest that was accepted, but has not begun. Not persisted. */
   readonly queued?: GuestOrder;
-  /** Volatile: the result already taken into account, as `uid/outcome`. */
+  /** The last command result that the CRM has handled, as `uid/outcome`. Not persisted. */
   readonly processed?: string;
-  /** Volatile: how many moves failed in a row, and the earliest time for the next one. */
+  /** Consecutive failed moves, and the earliest time for the next. Not persisted. */
   readonly moveBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
-  /** Volatile: the count of consecutive failed starts, and the earliest time to rebalance the guest again. */
+  /** Consecutive failed starts, and the earliest time at which load balancing may move the guest. Not persisted. */
   readonly balanceBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
-  /** Volatile: when its Guest was first seen bound to another node. */
+  /** When `Guest.status.nodeName` was first seen to differ from the node that the CRM chose. Not persisted. */
   readonly reboundAt?: Milliseconds;
-  /** Volatile: when rebalancing last selected the guest. */
+  /** When load balancing last chose to move the guest. Not persisted. */
   readonly balancedAt?: Milliseconds;
-  /** The source of HAResource.status.lastFailover. `fencedAt` is absent if the old node was up but lacked the data. */
+  /** The node that the guest last failed over from. `fencedAt` is absent if that node was up but lacked the data. */
   readonly failover?: { readonly from: string; readonly fencedAt?: Milliseconds };
 }
 
-/** The CRM's record of a node. `state` survives in ClusterNode.status.state; the clocks start again with the CRM. */
+/** The CRM's state of one node. `state` is persisted in ClusterNode.status; the times restart with each leader. */
 export interface NodeRecord {
   readonly state: NodeState;
-  /** Volatile: when this leader last saw the node as a member, or else when it began to observe the node. */
+  /** When this leader last saw the node as a corosync member, or else began to observe it. Not persisted. */
   readonly lastOnline: Milliseconds;
   /** When the node was last fenced. */
   readonly fencedAt?: Milliseconds;
-  /** Volatile: when the node last came back online, if it was ever fenced. */
+  /** When the node last came back online, if it was ever fenced. Not persisted. */
   readonly returnedAt?: Milliseconds;
 }
 
 export interface DisarmRecord {
   readonly mode: DisarmMode;
-  /** `Disarming`: deferred, or agents still active. `Disarmed`: nothing is guarded. */
+  /** The progress of suspending HA. `Disarming`: waiting for moves or agents. `Disarmed`: watchdogs are closed. */
   readonly phase: "Disarming" | "Disarmed";
-  /** The CRM has frozen or suspended the guests, so agents may close their watchdogs. */
+  /** The CRM has suspended HA for all guests, so agents may close their watchdogs. */
   readonly agreed: boolean;
 }
 
 /**
- * An etcd restore that is being handled. Stored in the Cluster's condition StoreWentBack. A new leader restarts the
- * timer.
+ * An etcd restore during which HA waits for the nodes to list their guests. Stored in the Cluster's condition
+ * StoreWentBack. A new leader restarts the wait.
  */
 export interface StoreWentBackRecord {
-  /** When this leader began to collect the nodes' reports after the restore. */
+  /** When this leader began to wait for the nodes to list their guests after the etcd restore. */
   readonly since: Milliseconds;
-  /** The known evidence of the restore. New evidence resets `since`. Absent until this leader has checked. */
+  /** Messages that describe how the etcd restore was detected. A new one restarts the wait. Not persisted. */
   readonly signs?: readonly string[];
   /** A sentence for users that explains what HA is still waiting for. */
   readonly waitsFor: string;
@@ -174,33 +171,33 @@ export interface LeftBehind {
 export interface CrmState {
   readonly guests: Readonly<Record<string, GuestRecord>>;
   readonly nodes: Readonly<Record<string, NodeRecord>>;
-  /** Volatile: guests whose HAResource was deleted before they were stopped, until they are under HA again. */
+  /** Guests whose HAResource was deleted while they may have been running, with their last node. Not persisted. */
   readonly left?: Readonly<Record<string, LeftBehind>>;
   readonly disarm?: DisarmRecord;
   readonly storeWentBack?: StoreWentBackRecord;
-  /** Volatile: the evidence of etcd restores that were already handled, and when the last was settled. */
+  /** The evidence of etcd restores that were already handled, so that it is not acted on twice. Not persisted. */
   readonly settledReturns?: readonly string[];
   readonly settledAt?: Milliseconds;
-  /** Volatile: makes command uids unique together with the view's incarnation. */
+  /** The number of commands issued so far, used as the suffix of command uids. Not persisted. */
   readonly commandCount: number;
-  /** Volatile: rounds in a row in which the imbalance was above the threshold. */
+  /** Consecutive load checks that found the nodes' imbalance above the threshold. Not persisted. */
   readonly imbalancedRounds: number;
-  /** Volatile: consecutive rounds without any HA guest. */
+  /** Consecutive periods of `roundLength` without any HA guest. Not persisted. */
   readonly idleRounds: number;
-  /** Volatile: when the last round began. */
+  /** When the periodic work, such as load balancing, last ran. Not persisted. */
   readonly lastRoundAt: Milliseconds;
-  /** Volatile: when a node left the cluster. */
+  /** Node -> when its ClusterNode disappeared. Not persisted. */
   readonly goneSince: Readonly<Record<string, Milliseconds>>;
-  /** Volatile: node -> when it was first seen leaving the cluster. */
+  /** Node -> when its removal from the cluster was first seen to be requested. Not persisted. */
   readonly leavingSince?: Readonly<Record<string, Milliseconds>>;
 }
 
-/** What the agent of a node last wrote about itself. */
+/** The mode of a node's LRM, which its agent publishes in an annotation of its Lease. */
 export type AgentMode = "Idle" | "Active" | "Lost" | "Maintenance" | "Restart" | "Shutdown" | "Disarmed";
 
-/** Result of `fenceGate`. */
+/** Whether a lost node is proven to be off, and why or why not. */
 export interface FenceVerdict {
-  /** All conditions hold: the CRM may take the node's lease. */
+  /** The node's HA guests have provably stopped, so the CRM may take its Lease. */
   readonly proven: boolean;
   /** The evidence if the fence is proven, or else one sentence per unmet condition. */
   readonly reasons: readonly string[];
@@ -208,12 +205,12 @@ export interface FenceVerdict {
   readonly confirmedOff?: boolean;
   /** The names of the fence devices that confirmed the power-off, or `ByHand`. */
   readonly confirmedBy?: string;
-  /** The proof is that the host has rebooted without an agent. */
+  /** The node's HA guests are proven stopped because the host rebooted, and its agent has not run since. */
   readonly rebooted?: boolean;
 }
 
 export interface NodeView {
-  /** Whether any fresh quorate report lists the node as a member. */
+  /** Whether any quorate agent has recently reported the node as a corosync member. */
   readonly member: boolean;
   /** The node is listed only in Leases not yet seen to be renewed, which may be left over from dead hosts. */
   readonly memberInDoubt?: boolean;
@@ -233,7 +230,10 @@ export interface NodeView {
   readonly guests?: ReadonlySet<string>;
   /** The guests in the last renewal of an unresponsive agent that still holds its Lease. No other node starts them. */
   readonly lastGuests?: ReadonlySet<string>;
-  /** Set if the host rebooted minutes ago and has no agent: the guests known to have stopped, guarded or not. */
+  /**
+   * Set if the host rebooted minutes ago and its agent has not started: the guests that the reboot is known to have
+   * stopped.
+   */
   readonly abandoned?: readonly string[];
   /** When this leader last saw the agent renew the Lease, whether or not as its holder. */
   readonly spokeAt?: Milliseconds;
@@ -241,11 +241,11 @@ export interface NodeView {
   readonly hardwareFencing: boolean;
   /** The node's guests are not recovered automatically. They wait for its return or a user's decision. */
   readonly guestsWait?: boolean;
-  /** The node's agent writes no DiskInventory, so its snapshots record no lineage. */
+  /** The node's agent writes no DiskInventory, so the CRM cannot verify that the data it sends are the newest. */
   readonly withoutInventory?: boolean;
   /** The node's agent is too old for live migration. */
   readonly withoutLiveMoves?: true;
-  /** Guests that the node's Lease lists because of a live migration. They cannot run there once it is proven lost. */
+  /** Guests that the node's Lease lists only as one side of a live migration. Fencing the node safely frees them. */
   readonly leftByMoves?: readonly string[];
   /** Why its watchdog cannot be armed, as its agent reports. Then its agent starts no guests. */
   readonly watchdogProblem?: string;
@@ -254,7 +254,7 @@ export interface NodeView {
    * that a restore of etcd has erased.
    */
   readonly joined?: "Never" | "Unknown";
-  /** The node's fence delay, if known: after an absence this long, its watchdog has reset it. */
+  /** If the node is absent from corosync for this long, its watchdog has reset it. Undefined if that is unknown. */
   readonly fenceTime?: Milliseconds;
   readonly capacity: { readonly cpu: number; readonly memory: number };
   /** Measured load of the node, for the dynamic scheduler. */
@@ -267,7 +267,7 @@ export interface Arrival {
   readonly target: string;
   /** The guest's run number (its count of starts) on the target. */
   readonly run: number;
-  /** The target's watchdog guards the guest. */
+  /** The watchdog of the live migration's target node is armed. */
   readonly armed: boolean;
 }
 
@@ -278,16 +278,16 @@ export interface GuestView {
   readonly request?: RunRequest;
   /** The node that the guest is bound to (Guest.status.nodeName). */
   readonly owner: string;
-  /** The uids of its HAResource and its Guest. Another uid means a new object of the same name. Absent: not known. */
+  /** The uid of the guest's HAResource, if known. A different uid means that the object was recreated. */
   readonly uid?: string;
   readonly guestUid?: string;
-  /** The last node on record in its HAResource. Used when a guest comes under HA again. */
+  /** `HAResource.status.nodeName`: where the guest may still run when the CRM starts managing it again. */
   readonly lastNode?: string;
   readonly maxRestarts: number;
   readonly maxRelocations: number;
   readonly failback: boolean;
   readonly group?: string;
-  /** The last result that any agent wrote. Absent: none yet. */
+  /** The last command result that an agent wrote for the guest. It may belong to an earlier command. */
   readonly result?: CommandResult;
   /** The nodes whose live agents report a process of the guest. Absent if there are none. */
   readonly runsOn?: readonly string[];
@@ -303,15 +303,15 @@ export interface GuestView {
   readonly unfitNodes?: readonly string[];
   /** Guests with a higher priority are evaluated first. Default: 0. */
   readonly priority?: number;
-  /** Whether the guest's driver supports live migration. Otherwise the CRM relocates the guest. */
+  /** Whether the guest's driver supports live migration. Otherwise a move stops and restarts the guest. */
   readonly canMoveLive: boolean;
   /** How the guest may be moved. Default: live if possible, otherwise with a restart. */
   readonly migrationPolicy?: "LiveOnly" | "Restart";
-  /** A live migration's handover that the Guest's status does not show yet. */
+  /** Set if a live migration has switched the guest to its target, but the Guest's status does not show that yet. */
   readonly arrival?: Arrival;
   /** Nodes that are receiving the guest in a live migration, and have not resumed it. */
   readonly incomingOn?: readonly string[];
-  /** Time-out of an ordinary stop. */
+  /** How long the guest gets to shut down, unless a stop request has its own timeout. */
   readonly stopTimeoutSeconds?: number;
   /** Node -> the disk data that the guest would start from there. Absent if it has no local disks. */
   readonly data?: Readonly<Record<string, NodeData>>;
@@ -380,47 +380,41 @@ export interface HaPolicy {
 
 export interface CrmView {
   /**
-   * A random value for each time that a CRM begins to lead. Command uids are `<incarnation>.<count>`. A counter alone
-   * would not do: results outlive the objects and the Leases in which it could be kept.
+   * The prefix of command uids, random for each leadership term. With a counter alone, an agent's old result could
+   * match a new command, because results outlive any object that could store the counter.
    */
   readonly incarnation: string;
-  /** At least one fresh agent reports a quorate membership. Without it the step changes nothing. */
+  /** At least one agent has recently reported that corosync has quorum. Otherwise the CRM decides nothing. */
   readonly quorate: boolean;
-  /**
-   * This step follows another one in the same round. Then no counter moves, no request is taken and nothing is
-   * rebalanced.
-   */
+  /** `crmStep` already ran a moment ago, so this call skips move requests, load balancing and periodic counters. */
   readonly sameRound: boolean;
   /** Evidence of etcd restores. Each restore produces different strings. */
   readonly storeWentBack?: readonly string[];
-  /** Members that have no ClusterNode. */
+  /** Corosync members that have no ClusterNode. */
   readonly strangers?: readonly string[];
-  /** When this CRM last saw an active quorum override. Until then an absent node may have been quorate. */
+  /** When the CRM last saw `spec.quorumOverride` active. Until then, a cut-off node may have been quorate alone. */
   readonly overriddenAt?: Milliseconds;
   readonly nodes: Readonly<Record<string, NodeView>>;
   readonly guests: Readonly<Record<string, GuestView>>;
-  /** Guests that are still under HA although their Guest is gone, or without a node. Their records are kept. */
+  /** HAResources whose Guest is deleted or unbound. The CRM keeps tracking these guests, which may still be running. */
   readonly withoutGuest?: ReadonlySet<string>;
   readonly groups: Readonly<Record<string, Group>>;
   readonly rules: readonly Rule[];
   readonly policy: HaPolicy;
-  /** New requests since the last step, in order. */
+  /** Users' new requests to move or stop a guest, or to cancel a move, in order. */
   readonly requests: readonly GuestRequest[];
-  /** The ids of requests that forbid a restart in place of a live migration. Absent: none. */
+  /** The uids of Migrations that must fail rather than restart the guest if live migration is impossible. */
   readonly liveOnly?: ReadonlySet<string>;
 }
 
-/** A write or action that a step requests. Effects must be applied in the order returned. */
+/** A write or action that `crmStep` asks its caller to perform. They must be applied in the order returned. */
 export type CrmEffect =
-  /** Write the record. Must be durable before any later effect of the same guest is applied. */
+  /** Store the guest's state and command. This must succeed before any later write for the same guest. */
   | { readonly type: "setResource"; readonly guest: string; readonly record: GuestRecord }
   | { readonly type: "dropGuest"; readonly guest: string; readonly reason: "deleted" | "ignored" }
   | { readonly type: "setNode"; readonly node: string; readonly record: NodeRecord }
   | { readonly type: "forgetNode"; readonly node: string }
-  /**
-   * Compare-and-swap the node's Lease: holder the CRM, epoch + 1. Seen in a later view as `lease: "crm"`; step again at
-   * once.
-   */
+  /** Fence the node: make the CRM the holder of its Lease, by compare-and-swap. Then call `crmStep` again at once. */
   | {
       readonly type: "takeLease";
       readonly node: string;
@@ -429,7 +423,7 @@ export type CrmEffect =
     }
   /** Release a Lease that the CRM holds, so that the node's agent can reacquire it. */
   | { readonly type: "releaseLease"; readonly node: string }
-  /** Use the fence devices of the node; their confirmation comes back through the gate. */
+  /** Power the node off with its fence devices. A later `crmStep` call sees success as `fence.confirmedOff`. */
   | { readonly type: "fenceHardware"; readonly node: string }
   /**
    * Bind the guest to the node (Guest.status.nodeName). Only after the fence, or after a move that its source reported
@@ -442,14 +436,14 @@ export type CrmEffect =
       readonly from: string;
       /** The guest has no HA, and should start on the new node. */
       readonly starts?: true;
-      /** A forced move of a guest without HA from a host confirmed off. Valid only while that Lease is unchanged. */
+      /** A forced move of a guest without HA from a host confirmed off. Void if that host's Lease has changed since. */
       readonly forced?: true;
     }
   /** Bind the guest to the target of its live migration, and record its new run number. */
   | { readonly type: "recordArrival"; readonly guest: string; readonly node: string; readonly run: number }
   | { readonly type: "removeLock"; readonly guest: string; readonly lock: string }
   | { readonly type: "setDisarm"; readonly disarm: DisarmRecord | undefined }
-  /** Write the Cluster's condition StoreWentBack. Setting it reloads all objects before the next step. */
+  /** Set or clear the Cluster's condition StoreWentBack (an etcd restore). Setting it also reloads all objects. */
   | { readonly type: "setStoreWentBack"; readonly record: StoreWentBackRecord | undefined };
 
 export type EventClass = "decision" | "action" | "role" | "notice";
@@ -472,11 +466,11 @@ export interface HaEventOf<K extends EventKind> {
 
 export interface CrmParameters {
   readonly policy: CrmPolicy;
-  /** The minimum absence before a node counts as lost without a fence proof, as when fence devices are to be used. */
+  /** How long a node must be absent from corosync before its fence devices are used. */
   readonly leastAbsence: Milliseconds;
-  /** A step begins a round when the last round began this long ago. 0: every step does. */
+  /** The interval of the CRM's periodic work, such as load balancing. 0: at every `crmStep` call. */
   readonly roundLength: Milliseconds;
-  /** Rounds without work before `idle` is reported. */
+  /** The CRM reports itself idle after this many periods of `roundLength` without any HA guest. */
   readonly idleRounds: number;
   /** A start waits up to this long for the agents of all members, so that all nodes can be chosen. */
   readonly startGrace: Milliseconds;
@@ -495,11 +489,11 @@ export interface CrmStepResult {
   readonly state: CrmState;
   readonly effects: readonly CrmEffect[];
   readonly events: readonly HaEvent[];
-  /** Requests that were refused in this step. */
+  /** The move requests that this `crmStep` call refused. */
   readonly refused: readonly RefusedRequest[];
-  /** Each rule that is not in force, with why (HARule.status), sorted by rule. */
+  /** The HARules that are not enforced, each with the reason for its status. Sorted by name. */
   readonly droppedRules: readonly DroppedRule[];
-  /** There has been no HA guest for `idleRounds` rounds, so a leader that holds a watchdog may close it. */
+  /** The cluster has had no HA guest for more than `idleRounds` periods of `roundLength`. */
   readonly idle: boolean;
 }
 

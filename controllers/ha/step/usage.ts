@@ -1,9 +1,8 @@
 /**
- * The load of each online node. It is kept up to date during a step, so that each choice takes the earlier ones into
- * account.
+ * Tracks each online node's load while the CRM places guests, so that each choice accounts for the earlier ones.
  *
- * basic: number of guests. static: what guests are defined with. dynamic: what was measured on the node, plus the
- * defined size of guests that are being started there. A moving guest counts on its source and its target.
+ * The load depends on the scheduler. basic: the number of guests. static: their configured CPU and memory. dynamic:
+ * measured usage, plus the configured size of starting guests. A moving guest counts on its source and its target.
  */
 
 import { named } from "../../../lib/named.ts";
@@ -32,7 +31,7 @@ export function countedNodes(record: GuestRecord): readonly string[] {
   return record.state === "Migrate" || record.state === "Relocate" ? [record.node, record.target] : [];
 }
 
-/** The read-only view for decisions. */
+/** Read-only access to the nodes' loads, for placement decisions. */
 export interface NodeLoads {
   readonly nodes: ReadonlyMap<string, Readonly<NodeLoad>>;
   best(guest: string, candidates: readonly string[]): string | undefined;

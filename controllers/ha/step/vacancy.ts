@@ -1,11 +1,13 @@
-/** The proof that a member has rebooted, and has had no agent since. */
+/** Proves that a host rebooted and rejoined corosync without its agent, so that it runs no HA guests. */
 import type { FenceObservations, GateParameters } from "./lease-observations.ts";
 import type { Milliseconds } from "./types.ts";
 
 /**
- * Whether all fresh reports that list the node relay its keeper's announcement of a boot without an agent. A keeper
- * withdraws that before it arms, and guests start only after a renewal under an armed watchdog. So the reports must
- * follow the last renewal by long enough for a withdrawal to arrive, or for corosync to drop the node.
+ * Whether the node has provably had no agent since it booted, and so runs no HA guests. Its keeper announces that to
+ * the other hosts, and all that see the node must report the announcement.
+ *
+ * Before a guest starts, the keeper withdraws the announcement and the agent renews its Lease. So only reports made
+ * well after the last renewal count: by then a withdrawal would have arrived, or corosync would have dropped the node.
  */
 export function isProvenVacant(
   observations: FenceObservations,

@@ -1,4 +1,4 @@
-/** Compares the record of a guest with the reports of agents and with its binding. */
+/** Handles guests that run on, or are bound to, a different node than the CRM expects. */
 import { type Change, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
@@ -6,7 +6,7 @@ import { isOnline, type World } from "./world.ts";
 
 /** How long agents' reports may lag behind a guest's start or stop. */
 const REPORT_CORRECTION_GRACE = 10_000;
-/** A binding that was just written may reach the view after the status. */
+/** How long the cached `Guest.status.nodeName` may differ from the CRM's choice before that counts as an error. */
 const BINDING_GRACE = 10_000;
 
 /** Blocks a start while another node reports the guest running. If that persists, the guest enters Error. */
@@ -20,15 +20,15 @@ export function waitWhileElsewhere({ id, record, view }: Case, world: World): Ch
   return { events: [haEvent("guest.runs-elsewhere", id, { node, elsewhere: elsewhere.join(", ") })], to: "Error" };
 }
 
-/** Whether a fenced node is offline or just back. It may still list the guest of an interrupted live migration. */
+/** Whether a fenced node is offline or only just back, so its Lease may still list a guest that has migrated away. */
 function isReturning(node: string, world: World): boolean {
   const { fencedAt, returnedAt = -Infinity } = world.nodes.get(node) ?? {};
   return fencedAt !== undefined && (!isOnline(world, node) || world.now - returnedAt <= REPORT_CORRECTION_GRACE);
 }
 
 /**
- * Applies `waitWhileElsewhere` to a `Started` guest, unless it also runs on its own node. In that case the agents stop
- * the duplicate, and the record is unchanged.
+ * Blocks a `Started` guest that runs only on other nodes than its own. If it runs on its own node too, this only emits
+ * an event, because the agents stop the duplicate.
  */
 export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -44,7 +44,7 @@ export function giveUpBoundElsewhere({ id, record, view }: Case, world: World): 
   const { node, since, reboundAt } = record;
   if (!world.policy.heedsBindings || view.owner === node || world.now - since <= BINDING_GRACE)
     return reboundAt === undefined ? undefined : { record: { reboundAt: undefined }, continues: true };
-  // A restored Guest may reach the view before the Leases that reveal the restore.
+  // Wait before entering Error: the binding may come from an etcd restore that the Leases have not revealed yet.
   if (reboundAt === undefined && view.runsOn?.includes(node)) return { record: { reboundAt: world.now } };
   if (reboundAt !== undefined && world.now - reboundAt <= BINDING_GRACE) return WAIT;
   return { events: [haEvent("guest.bound-elsewhere", id, { node, owner: view.owner })], to: "Error" };

@@ -1,6 +1,7 @@
 /**
- * Rules for guests without an HAResource. They are unguarded, so no timeout lets them leave a lost node, and they have
- * no failure policy or failback. The record of an on-demand guest follows its observed state instead of enforcing one.
+ * State machine rules for guests without an HAResource. No watchdog covers them, so they never leave a lost node
+ * automatically. For guests that users start and stop manually, the CRM follows the observed state instead of enforcing
+ * one.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { backoffMs } from "../../../lib/backoff.ts";
@@ -27,15 +28,15 @@ export function takeByForce(guest: Case, world: World): Change | undefined {
   return { ...change, record: { ...change.record, desiredState, guarded: false, home: undefined } };
 }
 
-/** Delays recovery after a refused start while the agent is unreachable: the guest may have been started manually. */
+/** Keeps a guest that failed to start on its node while the agent there is down: a user may have started it since. */
 export function waitWhileSilent({ record, view }: Case, world: World): Change | undefined {
   const { member, agentAlive } = named(world.view.nodes, record.node) ?? {};
   return (member && agentAlive) || view.forcedTo !== undefined ? undefined : WAIT;
 }
 
 /**
- * Accepts a manual change of the binding. The CRM writes bindings before records, so a current record with a different
- * binding cannot be its own write.
+ * Accepts a user's edit of `Guest.status.nodeName`. The CRM writes that field before `status.lifecycle`, so if the
+ * lifecycle is current and names another node, the difference cannot be cache lag.
  */
 export function followBinding({ record, view }: Case): Change | undefined {
   const isShown = view.lastNode === undefined ? record.state === "Stopped" : view.lastNode === record.node;
@@ -43,14 +44,14 @@ export function followBinding({ record, view }: Case): Change | undefined {
   return { to: "Stopped", record: { node: view.owner, desiredState: "Stopped", home: undefined } };
 }
 
-/** Records that an on-demand guest was started manually or at boot, because a move restarts only running guests. */
+/** Notices that a guest without HA was started by hand or at boot. Otherwise a later move would leave it stopped. */
 export function noticeStart({ record, view }: Case, world: World): Change | undefined {
   if (!isOnDemand(view.withoutHa) || view.requested === "Started" || !isListed({ record, view })) return undefined;
   if (!view.running || world.now - record.since <= STOP_GRACE) return WAIT;
   return { to: "Started", record: { desiredState: "Started" }, observed: true, shown: { node: record.node } };
 }
 
-/** Records that an on-demand guest has shut itself down, failed, or stopped with its host. */
+/** Notices that a manually run guest without HA has shut itself down, failed, or stopped with its host. */
 export function noticeEnd({ record, view }: Case, world: World): Change | undefined {
   const isReported = named(world.view.nodes, record.node)?.guests !== undefined;
   if (!isOnDemand(view.withoutHa) || isStarting(record) || !isReported) return undefined;
@@ -66,7 +67,7 @@ function isStarting(record: GuestRecord): boolean {
   return record.command.action === "Start" && !isDone(record);
 }
 
-/** Applies the rule only while a start is asked for. */
+/** Wraps a state machine rule so that it applies only while the guest has an unfinished start command. */
 export function whileStarting(rule: Rule): Rule {
   return (guest, world) => (isStarting(guest.record) ? rule(guest, world) : undefined);
 }
@@ -92,7 +93,7 @@ export function afterBackoff(rule: Rule): Rule {
   return (guest, world) => (world.now < (guest.record.startBackoff?.notBefore ?? 0) ? undefined : rule(guest, world));
 }
 
-/** Without a run strategy, the guest is moved only when a person asks for it. */
+/** Skips an automatic-move rule for a guest that has neither HA nor `spec.runStrategy`. Only users move those. */
 export function ifMovable(rule: Rule): Rule {
   return (guest, world) => (guest.view.withoutHa === "Unset" ? undefined : rule(guest, world));
 }
@@ -104,7 +105,7 @@ export function moveForMaintenance(guest: Case, world: World): Change | undefine
   return hasCause ? moveWhereItBelongs(guest, world) : undefined;
 }
 
-/** Applies the rule only to a guest that has a process on no node. */
+/** Wraps a state machine rule so that it applies only if no agent reports the guest running. */
 export function unlessItRuns(rule: Rule): Rule {
   return (guest, world) => (guest.view.runsOn === undefined ? rule(guest, world) : undefined);
 }

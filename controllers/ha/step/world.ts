@@ -1,4 +1,4 @@
-/** The read-only context of a decision: the step's inputs, and the changes made so far. */
+/** The read-only context of the CRM's rules: the inputs of `crmStep`, and the decisions made so far in that call. */
 import { named } from "../../../lib/named.ts";
 import type { CrmPolicy } from "./policy.ts";
 import type { CompiledRules } from "./rules.ts";
@@ -20,7 +20,7 @@ export interface World {
   readonly parameters: CrmParameters;
   readonly policy: CrmPolicy;
   readonly rules: CompiledRules;
-  /** This step begins a round. Events that every step would repeat are written once a round. */
+  /** True once per `roundLength` (10 s by default). It paces load balancing, and warnings that would repeat. */
   readonly newRound: boolean;
   readonly guests: {
     /** The guest IDs, sorted lexicographically. */
@@ -34,17 +34,17 @@ export interface World {
   readonly placeable: readonly string[];
   /** Node -> when it was first seen leaving the cluster. */
   readonly leavingSince: Readonly<Record<string, Milliseconds>>;
-  /** The load of the placeable nodes, including this step's placements. */
+  /** The load of the nodes that accept guests, including placements that are decided but not yet written. */
   readonly loads: NodeLoads;
   /** Nodes whose watchdog is known to be armed, from the command result of a guest running there. */
   readonly armed: ReadonlySet<string>;
-  /** Guests that this step has already tried to move off a node in maintenance. */
+  /** Guests that this `crmStep` call has already tried to move off a node in maintenance. */
   readonly leftMaintenance: ReadonlySet<string>;
-  /** The node that the guest is bound to, by the view or by what this step has decided. */
+  /** The node that the guest is bound to, including a new binding that is decided but not yet written. */
   owner(id: string): string | undefined;
 }
 
-/** The part of the state that concerns the whole cluster. */
+/** The part of the CRM's state that belongs to no single guest or node. */
 export interface ClusterRecords {
   readonly disarm: DisarmRecord | undefined;
   readonly storeWentBack: StoreWentBackRecord | undefined;
@@ -64,7 +64,7 @@ export function canGuard(world: World, node: string): boolean {
   return named(world.view.nodes, node)?.watchdogProblem === undefined;
 }
 
-/** The node is lost, so its guests must be fenced. A node that is only missing in the view is not lost. */
+/** Whether the node has failed, so that it must be fenced. A deleted ClusterNode alone does not make it lost. */
 export function isLost(world: World, node: string): boolean {
   const record = world.nodes.get(node);
   const view = named(world.view.nodes, node);
