@@ -8,7 +8,7 @@ help:
 	@echo 'make picture   docs/ui.png, from the lab that the demo has left up'
 	@echo 'make test      the tests, within 20 minutes (test-unit, test-api, model, test-host, test-lab: one tier)'
 	@echo 'make test-long TOPIC=name: the long tests of a topic (make test-topics lists them with their minutes, and make test-minutes records those; without TOPIC: all that have not passed on this commit; CHANGED=REV: those that a change touches)'
-	@echo 'make lint      types, format, lint, dead code, the rules of the house'
+	@echo 'make lint      types, format, lint, dead code, architecture rules'
 	@echo 'make generate  what is generated from crds/: types, reference, the CRDs of the chart'
 	@echo 'make image     the container image, as an OCI archive'
 	@echo 'make dist      the files of a release, in build/dist (URL=where they will be published, for krew)'

@@ -4,7 +4,7 @@
  * before it has stored `HandedOver`, and the target only afterwards.
  */
 export { clusterRecords } from "./cluster-records.ts";
-export { LiveMigrations } from "./live-moves.ts";
+export { LiveMigrations } from "./live-migrations.ts";
 export { MigrationMarks, namespaceWithMoves } from "./marks.ts";
 export { HostMechanics } from "./mechanics/index.ts";
 export type { Mechanics, Move, Needs, Offer, Request, Route, SendOptions, Sent } from "./types.ts";

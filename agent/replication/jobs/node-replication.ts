@@ -20,7 +20,7 @@ import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { JobRunner } from "./job-runner.ts";
 import { nodesOf, targetOf } from "./job-status.ts";
-import { type CloneGuard, type MirroredGuests, ReplicationReceiver } from "./reception.ts";
+import { type CloneGuard, type MirroredGuests, ReplicationReceiver } from "./receiver.ts";
 import type { QuiesceLevel, ReplicationParts, ReplicationRequest } from "./request.ts";
 import { type MigratedDisks, ReverseReplication } from "./reverse-replication.ts";
 import { startTransferServer, TransferClient, type TransferPeer } from "./transfer/index.ts";
