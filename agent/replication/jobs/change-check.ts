@@ -2,14 +2,14 @@ import type { Clock } from "../../../lib/clock.ts";
 import { type Observed, type ReplicationStorage, type VolumeRef, volumeName } from "../../storage/drivers/index.ts";
 
 export interface Surveyed {
-  /** A time before every storage was read. A run must not report its copy as current beyond it. */
+  /** When the check for disk writes began. An unchanged disk proves its copy current only up to this time. */
   readonly wallMs: number;
   readonly disks: readonly Observed[];
 }
 
 /**
- * One check of each storage for changed volumes, shared by the runs of many idle guests. The first run that needs a
- * storage reads it for all.
+ * Checks each storage once for volumes with new writes, on behalf of the replication jobs of many idle guests. The
+ * first job that needs a storage reads it for all.
  */
 export class ChangeCheck {
   readonly #clock: Clock;
@@ -22,7 +22,7 @@ export class ChangeCheck {
     this.#volumes = volumes;
   }
 
-  /** The state of one guest's volumes. Undefined if one was not checked, or their newest snapshots differ. */
+  /** Whether each volume has writes after its newest snapshot. Undefined if unknown, or if those snapshots differ. */
   async of(
     volumes: readonly VolumeRef[],
     storageOf: (volume: VolumeRef) => ReplicationStorage | undefined,
@@ -36,14 +36,15 @@ export class ChangeCheck {
       if (disk === undefined) return undefined;
       disks.push(disk);
     }
-    // Names differ if another job took a snapshot between two reads. The copy must not rank above that newer snapshot.
+    // The names differ if another job took a snapshot between the reads of two storages. Give up then, or this job's
+    // copy could be stamped as more recent than that newer snapshot.
     const newest = new Set(disks.map(({ state }) => state.versions.at(-1)?.name));
     return newest.size === 1 ? { wallMs: this.#wallMs, disks } : undefined;
   }
 
   async #observe(name: string, storage: ReplicationStorage | undefined): Promise<Map<string, Observed>> {
     const ids = new Map(this.#volumes.filter((ref) => ref.storage === name).map((ref) => [volumeName(ref), ref]));
-    // One damaged volume must not fail the runs of other guests. Each run then reads its own.
+    // One damaged volume must not fail other guests' replication. After an error, each job checks its own volumes.
     const observed = await storage?.observe?.([...ids.values()]).catch(() => []);
     return new Map(observed?.map((disk) => [volumeName(disk.state.id), disk]));
   }

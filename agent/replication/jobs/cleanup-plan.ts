@@ -12,19 +12,19 @@ import {
 import { keptByGrid } from "./grid.ts";
 import { ALL_NODES, baseOf, inOrder, isAnotherJobs, newestCommon, ref, snapshotsOfJob } from "./planner.ts";
 
-/** How many of a job's snapshots to keep on each side, including the base: at least 1. */
+/** How many of a job's snapshots to keep on source and target. At least 1, since the incremental base counts. */
 export interface Retention {
   readonly source: number;
   readonly target: number;
-  /** Retention grids such as `24x1h|7x1d`, which keep snapshots in addition to the counts. */
+  /** A grid such as `24x1h|7x1d` (24 hourly and 7 daily snapshots), kept in addition to the newest ones. */
   readonly sourceGrid?: string | undefined;
   readonly targetGrid?: string | undefined;
 }
 
 /**
- * The snapshots that failed runs of this job left on the source: taken on this node, missing on the target, and beyond
- * the retention. Remove them before the next snapshot, so that repeated failures do not fill the pool, but only if the
- * plan has no conflict. Retention applies because, if the target's copy is gone, they may be from successful runs.
+ * The snapshots that this job's failed replication runs left on the source, which would eventually fill the pool.
+ * Remove them before the next snapshot, unless source and target conflict. Those within the retention are spared: if
+ * the target's copy is gone, they may be from successful runs.
  */
 export function leftovers(
   job: JobId,
@@ -37,7 +37,7 @@ export function leftovers(
   if (base === undefined && target.exists) return [];
   const newer = inOrder(source.versions).filter(({ order }) => base === undefined || order > base.order);
   const own = newer.filter((snapshot) => snapshot.job === job && !isTakenOver(snapshot, source));
-  // The base counts as one of the retained snapshots.
+  // The incremental base counts as one of the retained snapshots.
   const spared = Math.max(1, retention.source) - (base === undefined ? 0 : 1);
   const inGrid = keptByGrid(snapshotsOfJob(source, job), retention.sourceGrid);
   return own
@@ -46,16 +46,16 @@ export function leftovers(
     .map(ref);
 }
 
-/** Whether the snapshot was already here when the guest took over this copy, and so is not from a failed run. */
+/** Whether the snapshot dates from when this disk was still a copy, so that no failed send from here left it. */
 function isTakenOver({ order }: Snapshot, { tookOverAt }: VolumeState): boolean {
   return tookOverAt !== undefined && order <= tookOverAt;
 }
 
 /**
- * Lists the snapshots to remove after a successful, recorded run. Always kept: the newest common snapshot, everything
- * newer, users' snapshots, other nodes' bases, and on the source the snapshots of other existing jobs. The target loses
- * another job's snapshot once the source lacks it. Snapshots that the source received while it was the target stay
- * until the new target has as many as its retention requires.
+ * Lists the snapshots to prune after a successful replication run. Always kept: the newest common snapshot, everything
+ * newer, users' snapshots, other nodes' incremental bases, and on the source the snapshots of other existing jobs. The
+ * target loses another job's snapshot once the source lacks it. Snapshots that the source received while it was the
+ * target stay until the new target has as many as its retention requires.
  * @param jobs the guest's jobs; if unknown, no snapshot of another job is removed
  * @param deleted the snapshot names of deleted GuestSnapshots, which a target that was unreachable may still have
  */
@@ -82,7 +82,7 @@ export function planCleanup(
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);
-  // The target's record of other nodes' bases dates from the start of this run, so apply the source's too.
+  // Keep on both sides the incremental bases that the source knows other nodes need. The target's list may be stale.
   const bases = new Set(neededBy(source, others).map(({ id }) => id));
   const removed = (volume: VolumeState, ...old: readonly Snapshot[][]) =>
     old
@@ -90,7 +90,8 @@ export function planCleanup(
       .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
       .map(ref);
   const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
-  // The base is on the target as well.
+  // How many snapshots the target's retention still allows, counting the incremental base. The source keeps older ones
+  // from when it was the target, to make up that number.
   const stillNeeded = retention.target - olderOnTarget.filter(own).length;
   const onlyHere = takenOver.filter(({ id }) => !target.versions.some((there) => there.id === id));
   const recoveryPoints = new Set(onlyHere.slice(beyond(onlyHere, stillNeeded).length));
@@ -109,8 +110,8 @@ export function planCleanup(
 }
 
 /**
- * Like `planCleanup`, for a mirror. The sites share only the mirror's snapshots. Both sites therefore also keep each
- * one that is the newest on some other node of either site: it becomes the base after a failover to that node.
+ * Lists the snapshots to prune after a mirror run. The sites share only the mirror's snapshots. So both also keep each
+ * one that is the newest on another node of either site: it is the incremental base after a failover to that node.
  * @param target its `newestOn` fields name the other nodes of the standby site
  */
 export function planMirrorCleanup(
@@ -131,8 +132,8 @@ export function planMirrorCleanup(
 }
 
 /**
- * The snapshots that the retention grids keep on both sides. After a job reverses its direction, the older history is
- * on the wrong side and cannot be sent, so it stays there for as long as its grid would have kept it.
+ * The snapshots that grids such as `7x1d` keep on source and target. After a job reverses its direction, the older
+ * history is on the wrong side and cannot be sent, so it stays there for as long as its grid would have kept it.
  */
 function keptByGrids(
   job: JobId,
@@ -156,7 +157,7 @@ function before(snapshots: readonly Snapshot[], base: Snapshot): Snapshot[] {
   return here === undefined ? [] : inOrder(snapshots).filter((snapshot) => snapshot.order < here.order);
 }
 
-/** The snapshots that exceed a retention of `keep`: all but the newest `keep - 1`, because the base counts as one. */
+/** The snapshots to prune: all of `older` but the newest `keep - 1`, because the incremental base is kept too. */
 function beyond(older: readonly Snapshot[], keep: number): Snapshot[] {
   return older.slice(0, Math.max(0, older.length - Math.max(0, keep - 1)));
 }

@@ -16,13 +16,17 @@ export function hasConsent({ settings, target }: ReplicationRequest): boolean {
   return settings?.setAsideOnNodeName === target;
 }
 
-/** For each copy, the conflict to resolve by setting it aside: if it is obsolete, or the job's spec allows that. */
+/**
+ * For each copy that must become a recovery point and be resent in full, why it cannot be updated incrementally. That
+ * applies to obsolete copies, and to conflicting ones on the node in `spec.setAsideOnNodeName`.
+ */
 export function conflictsToSetAside(
   request: ReplicationRequest,
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
 ): (ConflictReason | undefined)[] {
-  // A node that was down while its site was the standby may share no snapshot with the promoted disks.
+  // A mirror's standby copy may be left on a node that was down until after its site's promotion. It is obsolete if it
+  // shares no snapshot with the guest's disks.
   const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isRetainedId(replicaOf);
   return copies.map((copy, i) => {
     const plan = disks[i] && planVolume(disks[i], copy);

@@ -1,6 +1,6 @@
 /**
- * Sends the first copy of a volume that awaits hot-plug in a separate run. That may take hours, so the job's regular
- * runs skip the volume meanwhile. Nothing writes to it, so the first regular run that includes it is short.
+ * Sends the initial full copy of a volume that awaits hot-plug. That may take hours, so the job's regular replication
+ * runs continue without the volume. Nothing writes to it, so the first of them that includes it is short.
  */
 import { type Guest, pendingVolumes, type ReplicationJob } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -24,16 +24,16 @@ export interface Sender {
 
 type Send = (sender: Sender, signal: AbortSignal) => Promise<ReplicationResult>;
 
-/** Conflicts left to the job's regular run, which needs all volumes to decide whether the copy is obsolete. */
+/** Failures of a new volume's first copy that only a replication run of all the guest's volumes can resolve. */
 const FOR_THE_JOB = ["NoCommonBase", "NameTaken"];
 
 export class FirstCopies {
   readonly #options: Options;
   readonly #send: Send;
   readonly #tasks: TaskRunner;
-  /** The result of the last attempt at each first copy, by `keyOf`. */
+  /** The result of the last attempt to send each new volume, by job uid, target node and volume name. */
   readonly #results = new Map<string, ReplicationResult>();
-  /** The uids of the jobs that have not run since one of their first copies ended. */
+  /** The uids of the jobs that must run now, because the first transfer of a new volume has succeeded or failed. */
   readonly #due = new Set<string | undefined>();
 
   constructor(options: Options, send: Send) {
@@ -42,7 +42,7 @@ export class FirstCopies {
     this.#tasks = new TaskRunner({ name: "first-copies", clock: options.clock });
   }
 
-  /** Starts the copies that these jobs need, and cancels all others. */
+  /** Starts sending the new volumes that these jobs' targets lack, and cancels transfers that are no longer needed. */
   tick(senders: readonly Sender[], signal: AbortSignal): void {
     const wanted = new Set<string>();
     for (const sender of senders)
@@ -59,7 +59,7 @@ export class FirstCopies {
     return this.#due.has(job.metadata.uid);
   }
 
-  /** Call when a regular run starts. @returns the volumes to send, and log lines about failed first copies */
+  /** Selects the volumes for a regular replication run, omitting new ones not yet copied. `notes` lists failures. */
   begins(sender: Sender, isFinalSync: boolean): { volumes: GuestVolume[]; notes: string[] } {
     const { job } = sender;
     this.#due.delete(job.metadata.uid);
@@ -73,7 +73,7 @@ export class FirstCopies {
     return { volumes: sender.volumes.filter((volume) => !leftOut.includes(volume)), notes };
   }
 
-  /** Cancels running first copies of these volumes, so that another run can send them to the job's target. */
+  /** Cancels the background transfers of these new volumes, so that the caller can send them to the job's target. */
   async cancelFor(job: ReplicationJob, volumes: readonly GuestVolume[]): Promise<void> {
     for (const key of volumes.map((volume) => keyOf(job, volume)))
       if (this.#tasks.isRunning(key)) await this.#tasks.cancel(key);
@@ -97,7 +97,7 @@ export class FirstCopies {
       const result = await this.#send(sender, AbortSignal.any([lock.signal, stop])).finally(lock.release);
       if (stop.aborted) return;
       const isOver = result.outcome === "Succeeded" || FOR_THE_JOB.includes(result.reason);
-      // The first failure also triggers a regular run, which puts the error into the job's log.
+      // Trigger a regular replication run at the end, and after the first failure, to show the error in `status.log`.
       if (isOver || !this.#results.has(key)) this.#due.add(metadata.uid);
       this.#results.set(key, result);
       if (result.outcome === "Succeeded") return;

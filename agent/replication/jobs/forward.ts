@@ -70,7 +70,8 @@ export function forward(
         const earlier = disk.versions.filter((snapshot) => isCarried(snapshot) && snapshot.order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
-        // The mirror restarted with a full copy on this node while the target was unreachable.
+        // A copy without a common snapshot is obsolete if it is this mirror's: the peer resent everything to this node
+        // while the target was unreachable.
         const isObsolete = copy.replicaOf === job || isAddedAfterBase(copy, here, there);
         if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
           const kept = await parts.target.setAside(job, ref);
@@ -99,8 +100,8 @@ export function forward(
 }
 
 /**
- * Whether the target received newer data than this node has. Clocks can jump and a mirror's counters can restart, so
- * both the counters and the time must be higher.
+ * Whether the other node's standby copy is newer than this node's. Clocks can jump and counters can restart, so both
+ * the stamp's counters (epoch, run number, sequence) and its time must be higher.
  */
 function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
   const [theirs, ours] = [copy, disk].map((state) => state?.versions.findLast(({ stamp }) => stamp?.epoch)?.stamp);
@@ -109,7 +110,7 @@ function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
   return order > 0 && Date.parse(theirs.dataTime) > Date.parse(ours.dataTime);
 }
 
-/** Drops the plan's intermediate snapshots unless all precede `newest`. That of an interrupted stream may not. */
+/** Sends no intermediate snapshots if one is not older than `newest`, as can happen when a stream is resumed. */
 function upTo(newest: Snapshot, plan: VolumeRun["plan"]): VolumeRun["plan"] {
   const { resumes: _, via, ...rest } = plan;
   return via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };

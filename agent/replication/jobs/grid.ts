@@ -1,4 +1,4 @@
-/** Retention by a grid such as `24x1h|7x1d`. Pure. */
+/** Snapshot retention by a grid such as `24x1h|7x1d`, which keeps 24 hourly and 7 daily snapshots. Pure. */
 import { type Snapshot, timeInName } from "../../storage/drivers/index.ts";
 
 const SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400, w: 604_800 };
@@ -7,7 +7,7 @@ const ORIGIN = 4 * 86_400;
 
 /**
  * The snapshots that a retention grid keeps: for `7x1d`, the first of each of the last 7 days that have any. The
- * current time is not used, so a suspended job loses nothing, and a run with a wrong clock costs one interval.
+ * current time is not used, so a suspended job loses nothing, and a misdated snapshot displaces only one other.
  * @param snapshots in the order of their creation
  * @param grid already validated by the API server
  */
@@ -21,8 +21,8 @@ export function keptByGrid(snapshots: readonly Snapshot[], grid = ""): ReadonlyS
 }
 
 /**
- * Like `keptByGrid`, for snapshots from an untrusted sender. Intervals count back from this host's clock, so a forged
- * time cannot displace an earlier snapshot. Times come from the names, which all volumes of a run share.
+ * The snapshots from an untrusted peer that a grid such as `7x1d` (7 daily) keeps. Intervals count back from this
+ * host's clock, so a forged time cannot displace an earlier snapshot. Times come from the names, which volumes share.
  * @param snapshots in the order of their arrival
  */
 export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallMs: number): ReadonlySet<Snapshot> {
@@ -32,13 +32,13 @@ export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallM
         snapshots,
         ({ name }) => intervalOf(wallMs / 1000) - intervalOf(timeInName(name) / 1000),
       );
-      // The sender's clock may be a little ahead.
+      // Keep the first snapshot of each interval. One future interval counts too, as the sender's clock may be ahead.
       return [...intervals].flatMap(([ago, bucket]) => (ago >= -1 && ago <= count ? bucket.slice(0, 1) : []));
     }),
   );
 }
 
-/** The longest time for which `keptUntilNow` keeps a snapshot. */
+/** The longest time for which a retention grid such as `24x1h|7x1d` keeps a snapshot from a peer. */
 export function gridSpanMs(grid: string): number {
   return Math.max(0, ...partsOf(grid).map(({ count, seconds }) => (count + 1) * seconds * 1000));
 }

@@ -8,11 +8,11 @@ import type { Storages, VolumeRef } from "../../storage/drivers/index.ts";
 export interface HandoverRecord {
   /** The guest's run number on the migration's target. */
   readonly run: number;
-  /** `version`: the id of the migration's last snapshot, to which the volume was rolled back. */
+  /** For each volume: the id of the snapshot that it was rolled back to, and the recovery point with later writes. */
   readonly volumes: readonly { readonly ref: VolumeRef; readonly version: string; readonly branch: string }[];
-  /** When the guest left this node. Absent in records of earlier releases. */
+  /** When the guest migrated away from this node. Absent in files written by earlier releases. */
   readonly dataTime?: string;
-  /** Recovery has begun and may have replaced one volume, so it must be completed for all. */
+  /** Restoring the disks from the recovery points has begun. It must finish, or the disks would be inconsistent. */
   readonly isBegun?: true;
 }
 
@@ -80,7 +80,7 @@ export async function recoverHandover(
           "NotRestored",
           `${why}. To start with disks of different moments, remove ${pathOf(vmid)}`,
         );
-      // Nothing has changed, and the snapshot is consistent.
+      // No disk was replaced yet, so the guest can still start consistently from the migration's snapshot.
       return giveUp(why);
     }
   }
@@ -89,7 +89,7 @@ export async function recoverHandover(
   return undefined;
 }
 
-/** Records the recovered data's time on the disks, so that failovers rank them correctly without the handover file. */
+/** Stamps disks restored after a live migration with the time the guest left, so that failovers rank them right. */
 async function stampAsFinal({ storages }: Parts, { volumes, dataTime }: HandoverRecord): Promise<void> {
   for (const { ref, version } of volumes) {
     const storage = storages.of(ref.storage);

@@ -1,7 +1,7 @@
 /**
- * Replicates guests' volumes to other nodes, and receives theirs. `job-runner.ts` schedules runs, `planner.ts` picks
- * the base (the newest common snapshot), and `run.ts` sends the changes. Invariants: a run may be killed at any point
- * and still leaves a base, and data that only the target has becomes a recovery point or fails the run.
+ * Replicates guests' volumes to other nodes, and receives theirs. `job-runner.ts` schedules replication runs,
+ * `planner.ts` picks the base (the newest common snapshot), and `run.ts` sends the changes. A run that is killed at any
+ * point leaves a base. Data that only the target has becomes a recovery point, or fails the run.
  */
 export { forward } from "./forward.ts";
 export { gridSpanMs, keptUntilNow } from "./grid.ts";

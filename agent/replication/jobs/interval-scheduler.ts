@@ -1,4 +1,4 @@
-/** Decides when a job runs outside its schedule, and how often a job with an interval writes its status. */
+/** Triggers replication by `spec.intervalSeconds` and by guest starts and stops, and throttles its status writes. */
 import { type Guest, type ReplicationJob, SHOWN_EVERY_SECONDS, unusedVolumes } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import type { VolumeRef } from "../../storage/drivers/index.ts";
@@ -6,43 +6,41 @@ import { ChangeCheck } from "./change-check.ts";
 
 /** A job may start this much early. Jobs are polled once a second, so jitter could add a second to each interval. */
 const EARLY_MS = 500;
-/** Shared storage checks omit a job that is overdue by this much: it is suspended, or its guest has moved. */
+/** A job overdue by this much is suspended or has moved away, so its volumes are no longer checked for writes. */
 const SURVEYED_FOR_MS = 60_000;
 
 interface Last {
-  /** When the job's last run started, in `Clock.elapsedMs` time. */
+  /** When the job's last replication run started, on the monotonic clock. */
   readonly beganAt: number;
   readonly shownAt: number;
   readonly hasFailed: boolean;
-  /** The time of the guest's last start or stop before that run. */
+  /** When the guest had last started or stopped, as of the job's last replication run. In Unix milliseconds. */
   readonly after: number;
-  /** The guest's replicated volumes at the time of that run. */
+  /** The guest's replicated volumes at the job's last replication run, to detect added ones. */
   readonly volumes: readonly string[];
-  /** Set if the job's last complete run found nothing written to these volumes. */
+  /** Set if the job's last complete replication run had nothing to send for `volumes`. */
   readonly idle?: { readonly intervalSeconds: number; readonly volumes: readonly VolumeRef[] } | undefined;
 }
 
-/** The idle jobs of one interval become due together, so that they can share one observation of each storage. */
+/** One period of the jobs with equal intervals and nothing to send. They run together, to share a check for writes. */
 interface Round {
-  /** In `Clock.elapsedMs` time. */
+  /** When this group of idle jobs became due, on the monotonic clock. */
   readonly beganAt: number;
   readonly survey?: ChangeCheck;
 }
 
 export class IntervalScheduler {
   readonly #clock: Clock;
-  /** The last run of each job, by job uid. */
+  /** The last replication run of each job, by job uid. */
   readonly #last = new Map<string | undefined, Last>();
-  /** The current round of idle jobs for each `intervalSeconds`. */
+  /** By `intervalSeconds`: when the jobs with nothing to send last became due, and their shared check for writes. */
   readonly #rounds = new Map<number, Round>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /**
-   * Whether the interval has passed, or the guest has started, stopped, moved or gained a volume since the last run.
-   */
+  /** Whether the interval has passed, or the guest has started, stopped, moved or gained a volume since the job ran. */
   isDue({ metadata, spec, status }: ReplicationJob, guest: Guest | undefined): boolean {
     if (spec.suspend || status?.lastAttemptTime === undefined) return false;
     const last = this.#last.get(metadata.uid);
@@ -51,7 +49,7 @@ export class IntervalScheduler {
     if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
     if (spec.intervalSeconds === undefined) return false;
     if (last?.idle !== undefined) return last.beganAt < this.#round(spec.intervalSeconds).beganAt;
-    // The controller plans earlier retries, but only for a failure that reached the API server.
+    // Back off after a failure. This is a fallback: if the failure reached the status, the controller retries sooner.
     const pauseMs = Math.max(spec.intervalSeconds, last?.hasFailed ? SHOWN_EVERY_SECONDS : 0) * 1000;
     return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
   }
@@ -63,7 +61,10 @@ export class IntervalScheduler {
     return this.#clock.wallMs() - (this.#clock.elapsedMs() - last.beganAt) + spec.intervalSeconds * 1000;
   }
 
-  /** Records a run's start. @returns whether a success can skip the status write, and a shared storage check to use */
+  /**
+   * Notes the start of a replication run.
+   * @returns `isQuiet` if a success needs no status write, and the check for disk writes that idle jobs share
+   */
   begins(
     { metadata, spec }: ReplicationJob,
     guest: Guest,
@@ -92,13 +93,13 @@ export class IntervalScheduler {
     return { isQuiet, survey: round?.survey };
   }
 
-  /** @param unchanged the job's volumes, if the run had nothing to send */
+  /** Notes a successful replication run. @param unchanged the job's volumes, if there was nothing to send */
   succeeded({ metadata: { uid }, spec: { intervalSeconds } }: ReplicationJob, unchanged?: readonly VolumeRef[]): void {
     const last = this.#last.get(uid);
     if (last === undefined) return;
     const idle = intervalSeconds === undefined ? undefined : unchanged && { intervalSeconds, volumes: unchanged };
     this.#last.set(uid, { ...last, idle });
-    // The first idle job of an interval sets the phase, and later ones align with it.
+    // Jobs with the same interval and nothing to send run together. The first such job sets their common start time.
     if (idle !== undefined && this.#roundAt(idle.intervalSeconds, last.beganAt) === undefined)
       this.#rounds.set(idle.intervalSeconds, { beganAt: last.beganAt });
   }
@@ -108,13 +109,13 @@ export class IntervalScheduler {
     if (last !== undefined) this.#last.set(uid, { ...last, hasFailed: true, idle: undefined });
   }
 
-  /** The round of idle jobs with this interval, unless it had ended by the time `at`. */
+  /** The period in which the jobs with this interval and nothing to send run together, unless it is over by `at`. */
   #roundAt(intervalSeconds: number, at: number): Round | undefined {
     const round = this.#rounds.get(intervalSeconds);
     return round !== undefined && at - round.beganAt < intervalSeconds * 1000 - EARLY_MS ? round : undefined;
   }
 
-  /** Returns the current round of idle jobs with this interval, starting a new one if the last has ended. */
+  /** The current period in which the jobs with this interval and nothing to send run together. Starts one if needed. */
   #round(intervalSeconds: number): Round {
     const now = this.#clock.elapsedMs();
     const current = this.#roundAt(intervalSeconds, now);

@@ -43,7 +43,7 @@ import type { ReplicationTarget } from "./target.ts";
 export interface JobRunnerOptions extends RemovalOptions {
   readonly client: KubeClient;
   readonly slots: TransferSlots;
-  /** Builds the dependencies of a run to this target. @throws QuorateError if the target has no usable endpoint */
+  /** Builds the dependencies of a replication run to `target`. Throws if that node has no usable endpoint. */
   readonly parts: (
     target: string,
     guest: Guest,
@@ -72,7 +72,7 @@ const queued = gauge(
 );
 
 interface RunMode {
-  /** The run is the final sync of a guest that has just stopped on this node. */
+  /** The replication run sends the last writes of a guest that has just stopped on this node. */
   readonly isFinalSync: boolean;
   readonly skipsUnchanged: boolean;
   readonly onRecorded: (() => void) | undefined;
@@ -80,7 +80,7 @@ interface RunMode {
 
 /** Jobs with a shorter interval than this do not freeze the guest's file systems. */
 export const FREEZES_FROM_SECONDS = 60;
-/** A freed slot starts a queued job only within this time after a tick. Ticks stop when the host loses quorum. */
+/** Queued jobs start only within this time after `tick`, which is no longer called once the host loses quorum. */
 const TICK_HOLDS_MS = 2_000;
 /** The delay before a job runs again if the outcome of its last run never appears in its status. */
 const UNWRITTEN_MS = 300_000;
@@ -88,16 +88,16 @@ const UNWRITTEN_MS = 300_000;
 /** Runs the replication jobs of this node's guests, on schedule or on a user's request. */
 export class JobRunner {
   readonly #options: JobRunnerOptions;
-  /** One run or removal at a time for each job. */
+  /** Allows each job one task at a time: a replication run, or the removal of its copies. */
   readonly #tasks: TaskRunner;
-  /** Finished runs that the watch cache may not show yet, by job uid. `until` is in `Clock.elapsedMs` time. */
+  /** By job uid: a finished replication run that the cached status may lack. It is not repeated before `until`. */
   readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
   /** The `nextSyncTime` that each job had when its last run started on this node, by job name. */
   readonly #usedTimes = new Map<string, string | undefined>();
   readonly #intervals: IntervalScheduler;
   readonly #removals: Removals;
   readonly #firstCopies: FirstCopies;
-  /** The last tick, if it left jobs waiting for a transfer slot. `at` is in `Clock.elapsedMs` time. */
+  /** The last call of `tick`, if `maxParallelRuns` left due jobs waiting. `at` is on the monotonic clock. */
   #waiting: { readonly signal: AbortSignal; readonly at: number } | undefined;
 
   constructor(options: JobRunnerOptions) {
@@ -106,10 +106,10 @@ export class JobRunner {
       name: "replication",
       clock: options.clock,
       onEnd: (job, { error }) => {
-        // The job's status decides when it runs again, so the runner has nothing to remember.
+        // Drop the finished task and its backoff, because the job's status decides when it runs again.
         void this.#tasks.cancel(job);
         if (error === undefined) return;
-        // The job is still due, and must not be repeated before the next tick.
+        // The status write failed, so the job still looks due. Wait for the next tick, or it would rerun in a loop.
         this.#waiting = undefined;
         options.log.error({ job, err: error }, "the status of a replication job was not written");
       },
@@ -127,7 +127,7 @@ export class JobRunner {
     options.slots.subscribe(() => this.#startQueued());
   }
 
-  /** Starts due runs and removals. Called about once a second, and only while this host is quorate. */
+  /** Starts due replication runs, and removes deleted jobs' copies. Called about once a second, only with quorum. */
   tick(signal: AbortSignal, at = this.#options.clock.elapsedMs()): void {
     const due: ReplicationJob[] = [];
     this.#intervals.keep(this.#options.jobs());
@@ -161,15 +161,15 @@ export class JobRunner {
     this.#waiting = waiting === 0 ? undefined : { signal, at };
   }
 
-  /** Starts queued jobs as soon as a slot is free. Ticks alone would start only `maxParallelRuns` runs a second. */
+  /** Starts queued jobs when a transfer ends. Polling alone would start only `maxParallelRuns` jobs a second. */
   #startQueued(): void {
     const { signal, at = Number.NEGATIVE_INFINITY } = this.#waiting ?? {};
     if (signal?.aborted === false && this.#options.clock.elapsedMs() - at < TICK_HOLDS_MS) this.tick(signal, at);
   }
 
   /**
-   * Runs the final sync of a guest that has just stopped here. Cancels a run in progress, and ignores the job's
-   * bandwidth limit. Resolves when the run has ended and its outcome is in the status.
+   * Sends the last writes of a guest that has just stopped here. Cancels the job's current replication run, and ignores
+   * its bandwidth limit. Resolves when the outcome is in the job's status.
    * @param onRecorded called once the target has all data and the job's status shows it
    */
   async runFinalSync(job: ReplicationJob, signal: AbortSignal, onRecorded?: () => void): Promise<void> {
@@ -185,7 +185,7 @@ export class JobRunner {
     }
   }
 
-  /** The job's guest, if this node has its newest data. A run from any other node could overwrite newer data. */
+  /** The job's guest, if this node has its newest data. Replicating from any other node could overwrite newer data. */
   #sourceOf(job: ReplicationJob): Guest | undefined {
     const guest = this.#options.guest(job.spec.guestName);
     const { nodeName, lastNodeName, volumes = [] } = guest?.status ?? {};
@@ -215,7 +215,7 @@ export class JobRunner {
   #start(job: ReplicationJob, guest: Guest, lock: GuestLock, kind: TransferKind, onRecorded?: () => void) {
     const slot = this.#options.slots.tryTake(kind);
     const isFinalSync = kind === "Final";
-    // Scheduled runs always take a snapshot, because retention relies on it. Others only keep the copy current.
+    // Manual and cron-scheduled replication runs take a snapshot even of unchanged disks; retention relies on that.
     const skipsUnchanged =
       !isAskedFor(job) && (isFinalSync || job.spec.intervalSeconds !== undefined || !this.#isOnTime(job));
     this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
@@ -225,15 +225,15 @@ export class JobRunner {
     return this.#tasks.start(job.metadata.name, "", run).done.then(() => slot?.release());
   }
 
-  /** Resolves when no run is in progress. Call it after aborting the signal passed to `tick`. */
+  /** Resolves when no replication run is in progress. Call it after aborting the signal passed to `tick`. */
   async idle(): Promise<void> {
     await this.#firstCopies.idle();
     await this.#tasks.idle();
   }
 
   /**
-   * Performs one unscheduled run, such as the final sync before a move, without writing the job's status. It applies
-   * the job's retention. If no job has the requested id, it removes no snapshots of other jobs.
+   * Performs one unscheduled replication run, as for a migration, without writing the job's status. It applies the
+   * job's retention. If no job has the requested id, it removes no snapshots of other jobs.
    */
   async runNow(
     request: Omit<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs" | "retention">,
@@ -264,7 +264,7 @@ export class JobRunner {
     if (result.outcome === "Failed") throw new QuorateError(result, result.message);
   }
 
-  /** The nodes and jobs for which a run must keep snapshots. */
+  /** The nodes and jobs whose snapshots of this guest must survive pruning. */
   #retentionScope(guest: Guest): Pick<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs"> {
     const jobs = this.#options.jobs().filter((job) => job.spec.guestName === guest.metadata.name);
     const ids = jobs.flatMap((job) => job.status?.jobId ?? []);
@@ -272,7 +272,7 @@ export class JobRunner {
       source: this.#options.node,
       nodes: this.#options.nodes(),
       mayHave: nodesOf(jobs),
-      // A job without an id may still get its earlier one back, so no job counts as deleted until all have ids.
+      // Snapshots of jobs missing from `jobs` are pruned. So omit it while a job has no id: it may regain its old one.
       ...(ids.length === jobs.length ? { jobs: ids } : {}),
     };
   }
@@ -287,7 +287,7 @@ export class JobRunner {
     );
   }
 
-  /** Whether the job's id is unique among its guest's jobs, so that it owns everything named after that id. */
+  /** Whether no other job of the guest has this `status.jobId`, by which snapshots and copies name their job. */
   #hasUniqueId({ status, spec, metadata }: ReplicationJob): boolean {
     if (status?.jobId === undefined) return false;
     return !this.#options
@@ -310,19 +310,19 @@ export class JobRunner {
   #isOnTime(job: ReplicationJob): boolean {
     const { status, spec } = job;
     if (spec.suspend || status?.nextSyncTime === undefined) return false;
-    // `IntervalScheduler` times interval jobs unless a run has failed. Their first run starts at once, even if the
-    // clock is behind.
+    // Jobs with `intervalSeconds` use `nextSyncTime` only for retries. Their first replication run starts at once, even
+    // if this host's clock is behind.
     if (spec.intervalSeconds !== undefined && !status.failCount) return status.lastAttemptTime === undefined;
     const next = Date.parse(status.nextSyncTime);
     if (next > this.#options.clock.wallMs()) return false;
     // `lastAttemptTime` is unusable if it was recorded by a clock that was ahead.
     if (findCondition(job, "Ready")?.reason === CLOCK_AHEAD)
       return this.#usedTimes.get(job.metadata.name) !== status.nextSyncTime;
-    // If `nextSyncTime` is older than the last try, that try has already used it.
+    // If the last attempt began at or after `nextSyncTime`, the job has already run for that time.
     return status.lastAttemptTime === undefined || next > Date.parse(status.lastAttemptTime);
   }
 
-  /** The caches do not show the last run of this job yet. */
+  /** Whether the cached job's status predates its last replication run, so that it could wrongly look due. */
   #isOutdated({ metadata, status }: ReplicationJob): boolean {
     const ended = this.#ended.get(metadata.uid);
     if (ended === undefined) return false;
@@ -340,11 +340,12 @@ export class JobRunner {
     const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), mode.isFinalSync);
     const begun = running(job, startedMs);
     const base = withVolumes(job, begun, volumes);
-    // Report the start at once for a manual run, and for the first run, after which there may be copies to remove.
+    // Write the status before sending if a user asked for this replication run, or if it is the job's first: a deleted
+    // job's copies are removed only if its status shows an attempt.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
     const { isQuiet, survey } = this.#intervals.begins(job, guest, isAnnounced || isAwaited || base !== begun);
     if (isAnnounced) await this.#write(job, base);
-    // An unreachable API server must not fail the run.
+    // Drop skipped volumes from `status.copies`. Best effort: an API server outage must not stop replication.
     else if (base !== begun && !mode.isFinalSync) await this.#write(job, base).catch(() => undefined);
     const display = new ProgressReporter(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),
@@ -396,7 +397,7 @@ export class JobRunner {
       outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
     }
     outcome = withLog(outcome, [...result.log, ...notes]);
-    // Cleanup after a successful run rarely adds log lines, so this write is usually skipped.
+    // A success is already in the status. Write again only after a failure, or if pruning has added log lines.
     if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
   }
 

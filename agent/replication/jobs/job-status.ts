@@ -27,7 +27,7 @@ const LOG_CHARACTERS = 2_000;
 const MOST_MISSING = 64;
 const LOG_LINE = 300;
 const MESSAGE = 1000;
-/** The condition types that runs write. */
+/** The ReplicationJob conditions that the agent sets after each replication run. */
 const RUN_CONDITIONS = ["Failed", "Fresh"];
 
 /** The job's current target. A job reverses its direction when its guest runs on `spec.targetNodeName`. */
@@ -35,7 +35,7 @@ export function targetOf(job: ReplicationJob): string {
   return job.status?.targetNodeName ?? job.spec.targetNodeName;
 }
 
-/** The copy on the job's present target, as of its last recorded run. */
+/** The entry of `status.copies` for the job's current target node. */
 export function copyOnTarget(job: ReplicationJob): NonNullable<AgentJobStatus["copies"]>[number] | undefined {
   return job.status?.copies?.find(({ nodeName }) => nodeName === targetOf(job));
 }
@@ -70,7 +70,7 @@ export function ownedBefore(job: ReplicationJob): AgentJobStatus {
   };
 }
 
-/** Whether the status describes another node's copy as the target's. */
+/** Whether `status.lastSyncTime` and `status.snapshot` still describe the copy on a previous target node. */
 export function describesOtherTarget(job: ReplicationJob): boolean {
   const { status } = job;
   if (status?.lastSyncTime === undefined) return false;
@@ -103,12 +103,12 @@ function aboutTarget(job: ReplicationJob): AgentJobStatus {
   return defined({ lastSyncTime, ageOfDataSeconds, snapshot, baseGuid });
 }
 
-/** The job's status after a run has started. */
+/** The job's status once a replication run has started. */
 export function running(job: ReplicationJob, startedMs: number): AgentJobStatus {
   const { copies, sourceNodeName } = job.status ?? {};
   return {
     ...ownedBefore(job),
-    // A copy that was once sent to the current source has become the guest's own disk.
+    // Drop the source node from `copies`: its former copy has become the guest's own disk.
     ...(copies !== undefined && { copies: copies.filter(({ nodeName }) => nodeName !== sourceNodeName) }),
     state: "Running",
     lastAttemptTime: rfc3339(startedMs),
@@ -117,8 +117,8 @@ export function running(job: ReplicationJob, startedMs: number): AgentJobStatus 
 }
 
 /**
- * Removes the volumes that this run skips from the status of the target's copy. That must precede the transfer, because
- * a detached volume is hot-plugged again as soon as the status lists it as copied.
+ * Limits the target's `volumeNames` in `status.copies` to the volumes about to be sent. Do this before the transfer: a
+ * detached volume is hot-plugged again as soon as it is listed there, even if its copy is outdated.
  * @returns the same object if there is nothing to remove
  */
 export function withVolumes(
@@ -132,7 +132,7 @@ export function withVolumes(
   return { ...run, copies: (run.copies ?? []).map((each) => (each === copy ? { ...each, volumeNames } : each)) };
 }
 
-/** The job's status after a successful run. `success.createdAt` is the time of the target's data. */
+/** The job's status after a successful replication run. `success.createdAt` is the time of the target's data. */
 export function succeeded(
   job: ReplicationJob,
   run: AgentJobStatus,
@@ -156,7 +156,7 @@ export function succeeded(
       guid: first?.id ?? "",
       creationTime: rfc3339(dataMs),
       consistency: success.consistency,
-      // A run that had nothing to send leaves the snapshot as it is.
+      // If there was nothing to send, no snapshot was taken, so `status.snapshot` keeps its values.
       ...(run.snapshot?.name === success.snapshot && run.snapshot),
     }),
     copies: [
@@ -181,7 +181,7 @@ export function succeeded(
   };
 }
 
-/** The job's status after a failed run. */
+/** The job's status after a failed replication run. */
 export function failed(
   job: ReplicationJob,
   run: AgentJobStatus,

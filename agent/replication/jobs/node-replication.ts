@@ -31,10 +31,10 @@ export interface NodeReplicationOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "knowsLaterRun">;
   readonly drivers: Guests;
   readonly guests: GuestWatch;
-  /** See `ReplicationParts.isAtRest`. */
+  /** Whether the guest has no process on this node, and is not being started. */
   readonly isAtRest: (guest: Guest) => Promise<boolean>;
   readonly slots: TransferSlots;
-  /** See `ServedVolumes.report`. */
+  /** Updates this node's DiskInventory, and resolves when that is done. */
   readonly report: () => Promise<void>;
   /** Defaults to TLS with this node's certificate. */
   readonly transport?: Transport;
@@ -45,23 +45,23 @@ type TransferOptions = Pick<Migration["spec"], "type" | "network">;
 
 interface RunningSend {
   readonly way: TransferOptions;
-  /** Defaults to all local volumes. */
+  /** The volumes to send. Defaults to all of the guest's volumes on unshared storages. */
   readonly volumes?: ReplicationRequest["volumes"];
   readonly bytesPerSecond?: number;
   readonly onBytes: (bytes: number) => void;
 }
 
-/** For this long after a live migration, runs avoid pausing the guest. */
+/** For this long after a live migration, replication avoids pausing the guest for snapshots. */
 const SPARED_MS = 30_000;
 
-/** A final sync skips a target that does not answer within this time, which allows for trying a second address. */
+/** After a guest stops, its last writes go only to targets that answer within this time (enough for two addresses). */
 const ANSWERS_WITHIN_MS = 3_000;
-/** Time limit of the final sync. After it, the guest may start elsewhere from an older copy. */
+/** Time limit for replicating a stopped guest's last writes. After it, the guest may start from an older copy. */
 const LAST_WITHIN_MS = 60_000;
-/** Once one target has the final sync, the others get this long, or as long as the first took if that is more. */
+/** Once one target has a stopped guest's last writes, the others get as long again as it took, but at least this. */
 const OTHERS_WITHIN_MS = 2_000;
 
-/** Replication on this node. It sends for its jobs and for moves; its `ReplicationReceiver` receives copies. */
+/** Replication on this node: sends volumes for ReplicationJobs and migrations, and receives copies. */
 export class NodeReplication {
   readonly #options: NodeReplicationOptions;
   readonly #transport: Transport;
@@ -70,7 +70,7 @@ export class NodeReplication {
   readonly #migrations: WatchCache<Migration>;
   readonly #bandwidth: Bandwidth;
   readonly #reverseReplication: ReverseReplication;
-  /** Until when runs avoid pausing each guest, by name, in `Clock.elapsedMs` time. */
+  /** By guest name: until when (monotonic time) replication avoids pausing a guest that has just migrated here. */
   readonly #sparedUntil = new Map<string, number>();
   readonly #receiver: ReplicationReceiver;
 
@@ -123,7 +123,7 @@ export class NodeReplication {
 
   /** Starts the jobs that are due. */
   tick(signal: AbortSignal): void {
-    // After a restore of etcd, a Guest may name the wrong node as having the newest data.
+    // Do not replicate from objects that an etcd restore reverted: they may name a node with old data as the source.
     if (this.#options.caches.continues()) this.#jobs.tick(signal);
   }
 
@@ -146,14 +146,14 @@ export class NodeReplication {
     return transferAddresses(caches.self(), caches.cluster(), network);
   }
 
-  /** The nodes for which snapshots of this vmid are kept. */
+  /** The cluster's nodes, and those that may have a copy of this vmid. Pruning keeps their incremental bases. */
   retentionScope(vmid: number) {
     const { caches } = this.#options;
     const mayHave = nodesOf(caches.jobs().filter(({ status }) => jobVmid(status?.jobId ?? "") === vmid));
     return { nodes: caches.nodes().map(({ metadata }) => metadata.name), mayHave };
   }
 
-  /** The callbacks through which a run checks and quiesces its guest. */
+  /** The callbacks with which a replication run checks the guest's state, and freezes or pauses it for a snapshot. */
   source(guest: Guest) {
     return {
       isAtRest: () => this.#options.isAtRest(guest),
@@ -179,7 +179,7 @@ export class NodeReplication {
     return guests.listed().has(guest) || locks.isHeld(guest, "Arrival") || guests.running(guest);
   }
 
-  /** Runs the final sync to the guest's new node, with the encryption and network of its Migration, if any. */
+  /** Sends a stopped guest's disks to its new node, with the encryption and network of its Migration, if any. */
   async sendVolumes(guest: Guest, target: string, signal: AbortSignal): Promise<void> {
     const { client, namespace, storages } = this.#options;
     if (storages.localVolumes(guest).length === 0) return;
@@ -204,7 +204,7 @@ export class NodeReplication {
     await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
   }
 
-  /** Replicates the disks of a storage move to the job's target. The job's status does not show this run. */
+  /** Replicates the disks of a storage move to the job's target, without updating the job's status. */
   async sendMoved(
     job: ReplicationJob,
     guest: Guest,
@@ -217,7 +217,7 @@ export class NodeReplication {
     await this.#jobs.runNow({ ...request, job: job.status?.jobId ?? "", target }, guest, parts, signal);
   }
 
-  /** Call after an incoming live migration. The guest's jobs run at once, and must not add to its downtime. */
+  /** Call after an incoming live migration, so that the replication runs that follow avoid pausing the guest again. */
   arrivedLive(guest: string): void {
     this.#sparedUntil.set(guest, this.#options.clock.elapsedMs() + SPARED_MS);
   }
@@ -228,9 +228,9 @@ export class NodeReplication {
    */
   prepareReverseRun(guest: Guest, behind: MigratedDisks): boolean {
     const { node, guests, storages } = this.#options;
-    // The job may already have reversed its direction.
+    // Look for an active job to the guest's new node or, if it has already reversed its direction, to this node.
     if (![behind.target, node].some((end) => this.#jobTo(end, guest)?.spec.suspend === false)) return false;
-    // Refresh the list of running guests: incoming runs are refused while the guest seems to run here.
+    // Refresh the list of running guests: incoming replication is refused while the guest seems to run here.
     const left = () => behind.left().then(() => guests.observe());
     const replicated = storages.replicatedVolumes(guest).map(({ volume }) => volume);
     this.#reverseReplication.expect(vmidOf(guest), { ...behind, guest: guest.metadata.name, replicated, left });
@@ -247,12 +247,15 @@ export class NodeReplication {
     return isSpared ? withoutPause(() => drivers.live.holdWrites({ namespace, name }), pause) : pause;
   }
 
-  /** Creates a client for the channels of a live migration. */
+  /** Creates a client for direct connections to the target's agent, such as those of a live migration. */
   async clientFor(guest: Guest, target: string, way: TransferOptions): Promise<TransferClient> {
     return new TransferClient(await this.#peer(target, guest, way), this.#options.clock);
   }
 
-  /** @param isAwaited admits a node without checking ClusterNodes, because a paused guest waits for its answer */
+  /**
+   * Sets the handler for other agents' live migration connections.
+   * @param isAwaited admits a node without checking ClusterNodes, because a paused guest waits for its answer
+   */
   serveChannels(handler: ChannelHandler, isAwaited: (peer: string) => boolean): void {
     this.#receiver.channels = { handler, isAwaited };
   }
@@ -261,7 +264,7 @@ export class NodeReplication {
     this.#receiver.clones = guard;
   }
 
-  /** See `CloneGuard.save`. */
+  /** Ends the guest's synchronous replication to this node. Writes that may be needed become recovery points. */
   async saveClones(vmid: number): Promise<void> {
     await this.#receiver.clones?.save(vmid);
   }
@@ -270,14 +273,14 @@ export class NodeReplication {
     this.#receiver.named.set(name, handler);
   }
 
-  /** For `clientAt` and `serveAt`: the node's addresses in the cluster's network for migrations, and on all links. */
+  /** A node's addresses in the cluster's migration network, followed by those on its corosync links. */
   addressesOf(name: string): string[] {
     const { caches } = this.#options;
     const networks = [caches.cluster()?.spec.migration.network, undefined];
     return [...new Set(networks.flatMap((network) => transferAddresses(caches.node(name), caches.cluster(), network)))];
   }
 
-  /** Like `clientFor`, but works while the API server is unreachable. */
+  /** Creates a client for another node's agent at known addresses. Works while the API server is unreachable. */
   async clientAt(node: string, addresses: readonly string[]): Promise<TransferClient> {
     return new TransferClient(
       { node, addresses, identity: await this.#transport.identity.last() },
@@ -294,7 +297,7 @@ export class NodeReplication {
     return this.#migrations.list().find(({ metadata }) => metadata.uid === uid);
   }
 
-  /** Performs one run to the target, under the id of the job with that target, or else under a temporary id. */
+  /** Replicates the guest once to `target`, under the id of the job with that target, or else `<vmid>-0`. */
   async #send(
     guest: Guest,
     target: string,
@@ -312,8 +315,8 @@ export class NodeReplication {
   }
 
   /**
-   * Runs the final sync of a guest that has just stopped here, to all targets in parallel. Skips targets that do not
-   * answer promptly or have no copy yet. Never throws.
+   * Replicates the last writes of a guest that has just stopped here, to all targets in parallel. Skips targets that do
+   * not answer promptly or have no copy yet. Never throws.
    */
   async finalSync(guest: Guest, signal: AbortSignal): Promise<void> {
     const { node, caches, clock } = this.#options;
@@ -371,14 +374,14 @@ export class NodeReplication {
     await this.#receiver.listenOn([...networks].flatMap((network) => this.addresses(network)));
   }
 
-  /** Resolves when all runs have ended and the transfer server is closed. */
+  /** Resolves when all replication runs have ended and the transfer server is closed. */
   async close(): Promise<void> {
     await this.#migrations.stop();
     await this.#jobs.idle();
     await this.#receiver.close();
   }
 
-  /** Builds the dependencies of a run to this target. @throws QuorateError if the target has no usable endpoint */
+  /** Builds the dependencies of a replication run to a node. Throws if that node has no usable endpoint. */
   async #parts(targetName: string, guest: Guest, way?: TransferOptions) {
     const { host, storages } = this.#options;
     return {

@@ -25,7 +25,7 @@ export type VolumePlan =
        * target can send incrementally to those nodes after a failover.
        */
       readonly via: readonly Snapshot[];
-      /** The first snapshot of `via` is included only to resume its interrupted stream, and may be skipped. */
+      /** The first intermediate snapshot is sent only to resume its interrupted stream, and may be skipped. */
       readonly resumes?: true;
     }
   | {
@@ -69,7 +69,7 @@ export type ExistingSnapshots = NonNullable<ReplicationJobSpec["existingSnapshot
 export const ALL_NODES: OtherNodes = { counts: () => true };
 
 /**
- * Plans the transfer of one volume. Called before the run takes its own snapshot.
+ * Plans a full or incremental transfer of one volume, or reports a conflict. Called before the new snapshot is taken.
  * @param carried earlier snapshots that the target should also receive, oldest first
  */
 export function planVolume(
@@ -95,7 +95,7 @@ export function planVolume(
       "ExistingSnapshots",
       "it has snapshots that no job made; set spec.existingSnapshots to Send or Skip",
     );
-  // A first copy may take several runs. It is complete when the target has a snapshot of the copy's own job.
+  // A first copy may take several replication runs. It is complete once it has a snapshot taken by its own job.
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && snapshotsOfJob(target, target.replicaOf).length === 0);
   const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
@@ -146,7 +146,7 @@ export function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeSt
   return newestCommon([...cursors, ...versions], target.versions);
 }
 
-/** Prepends the snapshot of the target's interrupted stream to `via`, unless an older one must arrive first. */
+/** Puts an interrupted stream's snapshot before the others to send (`via`), unless an older one must arrive first. */
 function withResumed(
   via: Snapshot[],
   source: VolumeState,
@@ -164,7 +164,7 @@ export function bothCan(ability: Ability, ...sides: readonly VolumeState[]): boo
 }
 
 /**
- * The streams that bring the target from the base to `newest`, the run's own snapshot. Each stream builds on the
+ * The streams that bring the target from the incremental base to the new snapshot, `newest`. Each stream builds on the
  * previous one, so the target has a complete snapshot after each.
  */
 export function stepsOf(
@@ -176,7 +176,7 @@ export function stepsOf(
   const form = source.encrypted
     ? "Raw"
     : (["Compressed", "LargeBlocks"] as const).find((ability) => bothCan(ability, source, target));
-  // Rolling a copy back discards its partially received stream.
+  // A stream can be resumed only if no rollback is planned, which would discard the partially received data.
   const stays = plan.kind === "full" || plan.beyond === "Nothing" || plan.beyond === "KeepIfWritten";
   const partial = stays && bothCan("Resume", source, target) ? target.partial : undefined;
   const base = plan.kind === "incremental" ? plan.base : undefined;
@@ -193,32 +193,35 @@ export function stepsOf(
   });
 }
 
-/** Decides what to do with the target's data after the base. `Unknown` is unexplained data, which fails the run. */
+/** Decides what to do with the target's data after the common snapshot. `Unknown` (unexplained data) is an error. */
 function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): Beyond | "Unknown" {
   const newer = after(target.versions, base);
   const isOwn = target.replicaOf === undefined;
-  // The guest took over the source's copy at or after the base, so the target's later data is an abandoned history.
+  // The source was a copy until the guest moved to it, at or after the common snapshot. So the target's later data
+  // belong to a history that the guest has abandoned.
   const hasEnded = source.tookOverAt !== undefined && source.tookOverAt >= base.order;
   if (isOwn) {
     // Other software created the target's volume, and no Quorate guest ever used it.
     const isForeign =
       source.guest !== undefined && target.guest === undefined && target.versions.every(({ job }) => job === undefined);
     if (!hasEnded || isForeign) return newer.length === 0 ? "Nothing" : "Unknown";
-    // The guest used the target's disk until a failover or a planned move.
+    // The target has the guest's former disk. Writes that it got after the common snapshot become a recovery point.
     return newer.length > 0 || isWritten(target) ? "Keep" : "KeepIfWritten";
   }
   const sent = newer.filter(({ job }) => job !== undefined);
-  // No run sent anything after the base, so any change to the copy is from a user or a snapshot tool.
+  // Nothing was replicated after the common snapshot, so any change to the copy is from a user or a snapshot tool.
   if (sent.length === 0) {
     if (isWritten(target)) return newer.length === 0 && mayBeRollbackArtifact(target) ? "KeepIfWritten" : "Keep";
     return newer.length === 0 ? "Nothing" : "KeepIfWritten";
   }
   if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Keep";
-  // An epoch has one primary, so this site sent these snapshots, and pruned them while another peer host received.
+  // A mirror epoch has one primary, so the standby's extra snapshots of this epoch are no conflict. This site sent
+  // them, and pruned its own while it was sending to another host of the peer.
   const { epoch } = base.stamp ?? {};
   if (epoch !== undefined && isRetainedId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
     return "Keep";
-  // A complete run ends with a snapshot of its own job. Snapshots of other jobs alone mean an interrupted run.
+  // A completed replication run ends with its own job's snapshot, so the target really has data that the source lacks.
+  // Other jobs' snapshots alone are only the remains of an interrupted run.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
   return sent.length < newer.length || isWritten(target) ? "Keep" : "RollBack";
 }
@@ -229,7 +232,8 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
  */
 function areSuperseded(newer: readonly Snapshot[], base: Snapshot, { stamp }: VolumeState, copy: VolumeState): boolean {
   if (stamp?.continues === undefined || isRetainedId(copy.replicaOf) || isWritten(copy)) return false;
-  // After a restore of etcd, a start on another node may have had the same run number.
+  // The common snapshot must be from the migrated guest run too. After an etcd restore, the copy's snapshots could be
+  // from an unrelated start with the same run number.
   if (base.stamp?.run !== stamp.continues) return false;
   return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
 }
@@ -273,7 +277,7 @@ export function newestCompleteSet(
   return { name: complete.name, createdAt: complete.createdAt, ahead };
 }
 
-/** The highest epoch of a mirror that these volumes record; 0 without one. */
+/** The highest mirror epoch in the stamps of these volumes' snapshots, or 0. */
 export function epochOn(volumes: readonly VolumeState[]): number {
   return volumes.flatMap(({ versions }) => versions).reduce((most, { stamp }) => Math.max(most, stamp?.epoch ?? 0), 0);
 }

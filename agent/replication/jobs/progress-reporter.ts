@@ -2,13 +2,13 @@ import type { Clock } from "../../../lib/clock.ts";
 import type { AgentJobStatus } from "./job-status.ts";
 import type { Progress } from "./progress.ts";
 
-/** Runs shorter than this, which is most of them, report no progress in the status. */
+/** Replication runs shorter than this, which is most of them, report no progress in the job's status. */
 const SHOWN_AFTER_MS = 10_000;
 const SHOWN_EVERY_MS = 30_000;
 
-/** Reports the state and progress of a long run in its job's status. Writes are rare, as every agent watches jobs. */
+/** Writes a long replication run's progress to its job's status. It writes rarely, as every agent watches jobs. */
 export class ProgressReporter {
-  /** Whether this object has reported the run as in progress. */
+  /** Whether a status write has shown the replication run as in progress, so that its end must be written too. */
   wasShown = false;
   readonly #over = new AbortController();
   readonly #done: Promise<void>;
@@ -29,7 +29,7 @@ export class ProgressReporter {
     this.#progress = { bytes, ...total, ...eta, bytesPerSecond: Math.round(bytesPerSecond) };
   }
 
-  /** After this resolves, nothing more is written. A late write would replace the outcome. */
+  /** Stops the progress updates, and waits for a pending one, which could otherwise overwrite the final status. */
   async end(): Promise<void> {
     this.#over.abort();
     await this.#done;

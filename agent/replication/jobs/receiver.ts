@@ -8,15 +8,15 @@ import type { ReverseReplication } from "./reverse-replication.ts";
 import { Admission, type TransferServer, type Verdict } from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
 
-/** What replication must know of mirrors. */
+/** The hooks through which replication within the cluster handles guests that are mirrored to or from a peer. */
 export interface MirroredGuests {
-  /** Runs the final sync of a stopped or restored guest to the peer site. Never throws. */
+  /** Sends the last writes of a stopped or restored guest to the peer site. Never throws. */
   finalSync(guest: string, signal: AbortSignal): Promise<void>;
-  /** As `Admission.vmidOf`, for standby copies. */
+  /** The local vmid of the mirrored guest whose volumes have this uid. A standby copy may have no Guest object. */
   vmidOf(uid: string): number | undefined;
   /** Whether node `from` may forward a standby copy to this node. Undefined if the vmid is not a standby copy's. */
   mayForward(vmid: number, from: string): Verdict | undefined;
-  /** As `Admission.hasFileSystems`, for standby copies. */
+  /** Whether this vmid is the standby copy of a container, whose volumes are file systems rather than disks. */
   hasFileSystems(vmid: number): boolean;
   /** Called after a request of another node that may have changed this vmid's volumes. */
   onReceived(vmid: number): void;
@@ -36,15 +36,15 @@ interface ReplicationReceiverOptions
 /** How often the server checks whether its certificate needs renewal or the CA has changed. */
 const IDENTITY_EVERY_MS = 30_000;
 
-/** Protects the clones of synchronous replication, which depend on their copies. */
+/** Hooks that run before a copy changes, to protect the clone of it that synchronous replication writes to. */
 export interface CloneGuard {
-  /** Awaited before this node lists a guest's snapshots for the source of a run. */
+  /** Cleans up after ended synchronous replication, before an incoming replication run lists its copies. */
   beforeRun(vmid: number): Promise<void>;
   beforeRemoval(volume: VolumeRef, job: string): Promise<void>;
   /**
-   * Ends the guest's synchronous replication to this node, and keeps its clones as recovery points. Awaited before a
-   * copy is set aside, and before a mirror uses the copies.
-   * @param volume if given, only a session that covers this volume is ended
+   * Ends the guest's synchronous replication to this node. Writes that may be needed become recovery points. Awaited
+   * before a copy itself becomes a recovery point, and before a mirror uses the copies.
+   * @param volume if given, nothing is done unless this volume is replicated synchronously
    */
   save(vmid: number, volume?: VolumeRef): Promise<void>;
 }
@@ -52,9 +52,9 @@ export interface CloneGuard {
 /** The receiving side of replication: runs the node's transfer server and connects it to the admission checks. */
 export class ReplicationReceiver {
   mirrored: MirroredGuests | undefined;
-  /** Serves the channels of live migrations. */
+  /** Handles live migration connections. `isAwaited` admits a node without checking that it has a ClusterNode. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
-  /** Handlers of other channels, by the name that their requests carry in place of a Migration's uid. */
+  /** Handlers for other direct connections, by the name (such as "synchronous") sent in place of a Migration's uid. */
   readonly named = new Map<string, ChannelHandler>();
   clones: CloneGuard | undefined;
   recoveryPointsCreated = 0;
@@ -90,7 +90,7 @@ export class ReplicationReceiver {
     await this.#server?.close();
   }
 
-  /** Listens without the API server. Until that is reachable, only `isAwaited` nodes connect, without volume access. */
+  /** Listens while the API server is down. Only nodes that a migration awaits get in, without volume access. */
   async serveAt(addresses: readonly string[]): Promise<void> {
     await this.#starts.run("server", async () => {
       if (this.#server !== undefined || addresses[0] === undefined) return;
@@ -108,7 +108,7 @@ export class ReplicationReceiver {
     this.#identityAt = now;
     await this.#starts.run("server", async () => {
       if (this.#server === undefined) await this.#startServer(identity, address);
-      // An outgoing run may have renewed the certificate since the last check.
+      // Compare with the certificate in use, since an outgoing transfer may also have renewed it.
       else if (identity !== this.#served) this.#server.setIdentity(identity);
       this.#served = identity;
     });
@@ -154,7 +154,7 @@ export class ReplicationReceiver {
     return this.#server;
   }
 
-  /** The node's address in the first link's network, as the membership controller found it. */
+  /** This node's address on its first corosync link, from `ClusterNode.status.links`. */
   #address(): string | undefined {
     return this.#options.caches.self()?.status?.links?.find((link) => link.address !== undefined)?.address;
   }

@@ -31,14 +31,13 @@ export const COPIES_REMOVED = "CopiesRemoved";
 export const COPIES_UNWANTED = "CopiesUnwanted";
 
 const REMOVE_AGAIN_MS = 30_000;
-/** A removal that waits for the guest's lock blocks new runs, so it waits only briefly. */
+/** How long removing a job's copies waits for the guest's lock. Short, as waiting blocks the guest's other jobs. */
 const LOCK_WITHIN_MS = 5_000;
 
 export interface RemovalOptions extends Pick<NodeContext, "node" | "namespace" | "clock" | "log" | "locks"> {
   readonly jobs: () => readonly ReplicationJob[];
   readonly guest: (name: string) => Guest | undefined;
   readonly cluster: () => Cluster | undefined;
-  /** The names of the cluster's nodes. */
   readonly nodes: () => readonly string[];
   /** The volumes of a guest that are to be replicated: on storages that are not shared. */
   readonly volumes: (guest: Guest) => readonly GuestVolume[];
@@ -48,7 +47,7 @@ export interface RemovalOptions extends Pick<NodeContext, "node" | "namespace" |
 }
 
 type WriteStatus = (job: ReplicationJob, status: AgentJobStatus) => Promise<void>;
-/** Performs one run of the job to this target. */
+/** Performs one replication run of the job to `target`. */
 type Send = (job: ReplicationJob, guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
 
 /**
@@ -59,7 +58,7 @@ export class Removals {
   readonly #options: RemovalOptions;
   readonly #write: WriteStatus;
   readonly #send: Send;
-  /** When to retry each failed removal, by job name, in `Clock.elapsedMs` time. */
+  /** When to retry removing each deleted job's copies, by job name, on the monotonic clock. */
   readonly #removeAt = new Map<string, number>();
 
   constructor(options: RemovalOptions, write: WriteStatus, send: Send) {
@@ -86,7 +85,7 @@ export class Removals {
     const guest = this.#options.guest(spec.guestName);
     if (guest?.status?.nodeName !== node || guest.status?.lastNodeName !== node) return undefined;
     if (jobVmid(status.jobId) !== guest.status?.vmid) return undefined;
-    // The permission may be older than the deletion of the Guest or the Cluster.
+    // Keep the copies if the Guest or Cluster is being deleted: the controllers may have allowed removal before that.
     const isEnding = (object: Cluster | Guest | undefined) => object?.metadata.deletionTimestamp !== undefined;
     if (isEnding(guest) || cluster() === undefined || isEnding(cluster())) return undefined;
     return () => this.#remove(job, guest, answer === undefined);
@@ -101,12 +100,12 @@ export class Removals {
       return this.#write(job, { ...before, conditions: [...(before.conditions ?? []), found] });
     };
     if (unanswered) await answer(false, "Removing", "the copies are being removed");
-    // The copy on the target of a migration is the disk with which the guest will start.
+    // Remove nothing during a migration: the copy on its target is about to become the guest's disk.
     if (locks.isHeld(job.spec.guestName, ...MIGRATION, "Departure")) return;
     const acquire = (operation: "Removal" | "Replication", target?: string) =>
       locks.acquire(job.spec.guestName, { operation, name, target, timeoutMs: LOCK_WITHIN_MS });
     let lock: GuestLock | undefined;
-    // A run may take long, and must not keep the guest's other operations waiting.
+    // A replication run may take long, so it swaps the removal lock for one that lets other operations proceed.
     const send = async (target: string) => {
       lock?.release();
       lock = await acquire("Replication", target);
@@ -123,7 +122,7 @@ export class Removals {
       lock = await acquire("Removal");
       const now = this.#options.guest(job.spec.guestName);
       if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;
-      // A storage move that began before the deletion may still send its new disks.
+      // A storage move that began before the job's deletion may still create copies, so the removal must be repeated.
       const isMoving =
         locks.isHeld(job.spec.guestName, "VolumeMove", "VolumeMoveRestart", "UnfinishedSwitch") ||
         !isDeepStrictEqual(volumes(now), volumes(guest));
@@ -172,7 +171,7 @@ export interface RemovalParts {
   readonly strayStorages?: readonly string[];
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly client: (target: string) => Promise<Client>;
-  /** Performs one run of the job to this target. */
+  /** Performs one replication run of the deleted job to `target`. */
   readonly send: (target: string) => Promise<void>;
 }
 
@@ -198,7 +197,8 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
     }
     return written;
   };
-  // A cancelled live migration leaves a zvol with one written block. Only a run can show whether that is real data.
+  // A cancelled live migration leaves a zvol copy with one written block. Only replicating to such a copy shows whether
+  // it holds real data.
   const doubtful = await check();
   for (const { node } of doubtful) await parts.send(node);
   const [written] = doubtful.length === 0 ? [] : await check();
@@ -238,7 +238,7 @@ function isRedundant(
     new QuorateError(reason, `no copy is removed: ${volumeName(disk.id)} on ${node} ${why}`);
   if (!disk.exists || disk.replicaOf !== undefined)
     throw refusal("DataMissing", `may be all that is left, because ${source} does not have the guest's own disk`);
-  // Ignore encryption: it can forbid sending, but does not affect the comparison.
+  // Hide the encryption flag, or `planVolume` might refuse to send instead of comparing the snapshots.
   const { encrypted: _, ...data } = disk;
   const plan = planVolume(data, copy);
   const why = `has data that the guest's disk on ${source} lacks`;
@@ -280,7 +280,7 @@ function driverOf({ storage }: RemovalParts, volume: GuestVolume): StorageDriver
   throw new QuorateError("StorageMissing", message);
 }
 
-/** Removes the job's snapshots, holds and bookmarks from this node. Other nodes' bases are left to later runs. */
+/** Removes a deleted job's snapshots, ZFS holds and bookmarks from this node, except bases that other nodes need. */
 async function forgetHere(parts: RemovalParts, volume: GuestVolume): Promise<void> {
   const { job, source, targets, nodes, mayHave } = parts;
   const driver = driverOf(parts, volume);

@@ -17,22 +17,22 @@ export interface ReplicationRequest {
   >;
   readonly job: JobId;
   /**
-   * Set if the target is a standby copy at a peer site. It receives only the job's own snapshots, and no record of this
-   * cluster's nodes and their bases.
+   * Set if the target is a standby copy at a peer site. It receives only the mirror's own snapshots, and nothing about
+   * the incremental bases of this cluster's nodes.
    */
   readonly mirror?: { readonly epoch: number };
-  /** This node. */
+  /** The name of this node, which sends. */
   readonly source: string;
   readonly target: string;
   readonly volumes: readonly GuestVolume[];
-  /** Limit in bytes per second for the whole run. Absent: no limit. */
+  /** The bandwidth limit of the replication run. Absent: no limit. */
   readonly bytesPerSecond?: number;
   readonly retention?: Retention;
-  /** If nothing was written since the copy's snapshot, only update the copy's data time, and take no snapshot. */
+  /** If nothing was written since the copy's snapshot, take no new one. Only advance the time in the copy's stamp. */
   readonly skipsUnchanged?: boolean;
   /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
   readonly skipsFreeze?: boolean;
-  /** The nodes of the cluster. Nothing is kept for a node that has left. Absent: not known, so everything is kept. */
+  /** The cluster's nodes. Incremental bases are kept only for these or, if absent, for any node. */
   readonly nodes?: readonly string[];
   /** The nodes that may have a copy of this guest. Absent: not known, so any node may have one. */
   readonly mayHave?: readonly string[];
@@ -54,11 +54,11 @@ export interface ReplicationParts {
   readonly quiesce: (level: QuiesceLevel) => Promise<ReleaseHold>;
   /** Whether the guest has no process here, and is not being started. Absent: it may run. */
   readonly isAtRest?: () => Promise<boolean>;
-  /** Whether a live migration is copying the guest's memory. Its target gets no snapshot taken meanwhile. */
+  /** Whether a live migration is copying the guest's memory. The new node will lack snapshots taken meanwhile. */
   readonly isMigrating?: () => boolean;
-  /** A storage check shared by idle jobs. With `skipsUnchanged`, the run tries it before reading the disks itself. */
+  /** A check for disk writes that many idle jobs share. With `skipsUnchanged`, it saves a query for each job. */
   readonly survey?: ChangeCheck | undefined;
-  /** Records the success in the status, with the log so far. Nothing old is removed before this has resolved. */
+  /** Writes the success and the log so far to the job's status. Old snapshots are pruned only after this resolves. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
   /** Called every two seconds at most. */
   readonly onProgress?: (progress: Progress) => void;
@@ -68,7 +68,7 @@ export interface ReplicationParts {
 }
 
 export interface ReplicationSuccess {
-  /** The snapshot's name, which is the same on every volume of the run. */
+  /** The name of the replicated snapshot, which is the same on every volume. */
   readonly snapshot: string;
   /** The time of the copy's data, in Unix seconds. */
   readonly createdAt: number;
@@ -82,7 +82,7 @@ export interface ReplicationSuccess {
   }[];
   readonly bytes: number;
   readonly durationSeconds: number;
-  /** Users' snapshots that the copy has skipped, for example while it was a standby copy. Absent: none. */
+  /** The names of the guest's user snapshots that the copy lacks, for example from its time as a standby copy. */
   readonly missing?: readonly string[];
 }
 

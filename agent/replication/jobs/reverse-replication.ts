@@ -15,7 +15,7 @@ import { forgetHandover, type HandoverRecord, rememberHandover } from "./handove
 
 /** The disks that a guest left on this node when it migrated live. */
 export interface MigratedDisks {
-  /** The guest's new node, and its run number there. */
+  /** The node to which the guest has migrated. */
   readonly target: string;
   readonly run: number;
   readonly volumes: readonly VolumeRef[];
@@ -27,7 +27,7 @@ export interface MigratedDisks {
 
 interface Expected extends MigratedDisks {
   readonly guest: string;
-  /** The volumes that a job sends. */
+  /** The names of the guest's volumes that its ReplicationJobs replicate. */
   readonly replicated: readonly string[];
 }
 
@@ -35,7 +35,7 @@ interface Pending extends Expected {
   readonly recoveryPoints: HandoverRecord["volumes"][number][];
   readonly dataTime: string;
   areCopies?: true;
-  /** The highest run number that the guest is known to have reached from `run` by live migrations alone. */
+  /** The guest's latest run number that is known to follow its departure from here by live migrations alone. */
   lastRun: number;
 }
 
@@ -49,13 +49,13 @@ interface RunsBackOptions extends Pick<NodeContext, "host" | "clock" | "log"> {
 }
 
 /**
- * Prepares the source of a live migration for reverse replication, by rolling its disks back to the migration's
- * snapshot. Their last state is kept as recovery points for a failover, until the first reverse run has arrived. If the
+ * Lets a live migration's source node become a replication target, by rolling its disks back to the migration's
+ * snapshot. Their last state is kept as recovery points for a failover, until the new node has replicated back. If the
  * agent restarts meanwhile, they remain as ordinary recovery points.
  */
 export class ReverseReplication {
   readonly #options: RunsBackOptions;
-  /** The guests that await their first reverse run, by vmid. */
+  /** The guests that have migrated live from this node and were not yet replicated back, by vmid. */
   readonly #pending = new Map<number, Pending>();
   readonly #mutex = new KeyedMutex();
 
@@ -68,7 +68,7 @@ export class ReverseReplication {
     this.#pending.set(vmid, { ...expected, dataTime, recoveryPoints: [], lastRun: expected.run });
   }
 
-  /** Tracks further live migrations, which alone use the reserved run number. Call whenever a Guest changes. */
+  /** Notes when a departed guest migrates live again: its run number becomes `reservedRun`. Call on Guest changes. */
   follow(): void {
     for (const pending of this.#pending.values()) {
       const { run, reservedRun } = this.#options.guest(pending.guest)?.status ?? {};
@@ -76,14 +76,14 @@ export class ReverseReplication {
     }
   }
 
-  /** Call before the guest's disks are used on this node. Resolves once this class has stopped changing them. */
+  /** Cancels turning a migrated guest's old disks into copies. Await it before the guest uses them here again. */
   forget(vmid: number): Promise<void> {
     return this.#serialized(vmid, async () => void this.#pending.delete(vmid));
   }
 
   /**
-   * Rolls the disks back when a reverse run begins. Does nothing if the guest has restarted since the migration,
-   * because it may have started from an older copy.
+   * Turns a migrated guest's old disks into copies when its new node first replicates here. Does nothing if the guest
+   * has restarted since the migration, because it may have started from an older copy.
    * @param mayChange whether node `from` may change the disks here
    */
   begins(vmid: number, from: string, mayChange: () => boolean): Promise<void> {
@@ -129,10 +129,10 @@ export class ReverseReplication {
     for (const ref of pending.volumes) {
       const state = await this.#inspect(ref);
       const base = state?.versions.find(({ id }) => id === pending.versions[ref.volume]);
-      // Jobs and the mirror take snapshots while the memory is copied.
+      // Snapshots after the migration's own are expected if jobs or a mirror took them while the memory was copied.
       const isOfMigration = ({ order, job, stamp }: Snapshot) =>
         order <= (base?.order ?? 0) || (job !== undefined && !isUserId(job) && stamp?.run === base?.stamp?.run);
-      // The disks have changed since the migration, so leave them to the run's ordinary planning.
+      // If the disks have changed since the migration, do not roll them back here. Ordinary replication handles them.
       if (base?.job === undefined || !state?.versions.every(isOfMigration) || (state.stamp?.run ?? 0) >= pending.run)
         return void this.#pending.delete(vmid);
       if (state.replicaOf === undefined) disks.push({ ref, job: base.job, base });

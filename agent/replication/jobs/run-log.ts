@@ -3,7 +3,7 @@ import type { Clock } from "../../../lib/clock.ts";
 const KEPT = 100;
 const LONGEST = 2_000;
 
-/** The log lines of one run. All go to the agent's log, and the last ones into the job's status. */
+/** The log lines of one replication run. All go to the agent's log, and the last ones into the job's status. */
 export class RunLog {
   readonly #clock: Clock;
   readonly #lines: string[] = [];

@@ -26,11 +26,11 @@ import { type Source, type Unchanged, unchangedByOwnCheck, unchangedBySharedChec
 import { VolumeRun } from "./volume-run.ts";
 
 /**
- * Performs one run: quiesce the guest, snapshot all volumes, resume the guest, send each volume, verify, record, and
- * only then remove the old base. The caller ensures that this node owns the guest and that the job has no other run.
+ * Performs one replication run: quiesce the guest, snapshot all volumes, resume the guest, send, verify, write the
+ * status, and only then prune. The caller ensures that the guest is bound here and that the job is not running.
  *
- * A run may be killed at any point, because all state between runs is on the storages. The next run inspects both sides
- * and continues from their newest common snapshot.
+ * It may be killed at any point, because all state is on the storages. The next replication run inspects both sides and
+ * continues from their newest common snapshot.
  */
 export async function replicate(
   request: ReplicationRequest,
@@ -39,7 +39,7 @@ export async function replicate(
 ): Promise<ReplicationResult> {
   const log = new RunLog(parts.clock ?? systemClock);
   const run = () => new Run(request, parts, log, signal).execute();
-  // Slow snapshots get more time with each try.
+  // Retry if the snapshots exceeded the time for which the guest may be quiesced. Each try allows more time.
   const again = (error: unknown) => {
     const { reason, message } = classify(error);
     if (reason !== "SnapshotsTooSlow") throw error;
@@ -66,7 +66,7 @@ function missingOn(copies: readonly VolumeState[], disks: readonly VolumeState[]
   return missing.length === 0 ? {} : { missing: [...new Set(missing.map(({ name }) => name))] };
 }
 
-/** The state of a run that has taken its snapshots and is ready to send. */
+/** The state of a replication run that has taken its snapshots and is ready to send. */
 interface PreparedRun {
   readonly kind: "Prepared";
   readonly disks: readonly VolumeState[];
@@ -82,7 +82,7 @@ interface ConflictingCopies {
 class Run {
   readonly #snapshotMutex: SnapshotMutex;
   readonly #startedMs: number;
-  /** Lets other runs remove the snapshots that this run had reserved for sending. */
+  /** Lets the guest's other jobs prune the snapshots that this replication run had reserved for sending. */
   #endUse = () => {};
   #consistency: ReplicationSuccess["consistency"];
   readonly #request: ReplicationRequest;
@@ -92,7 +92,7 @@ class Run {
   readonly #clock: Clock;
   readonly #others: OtherNodes;
   readonly #retention: Retention;
-  /** One driver per storage for the whole run: volumes with the same driver object are snapshotted together. */
+  /** Caches one driver per storage, because volumes with the same driver object are snapshotted together. */
   readonly #drivers = new Map<string, StorageDriver>();
 
   constructor(request: ReplicationRequest, parts: ReplicationParts, log: RunLog, signal: AbortSignal | undefined) {
@@ -130,7 +130,7 @@ class Run {
     return this.#update(false);
   }
 
-  /** Inspects the source once, for all decisions of the run. */
+  /** Inspects the disks and takes the snapshots to send, unless nothing has changed or a copy has a conflict. */
   async #begin(
     copies: readonly VolumeState[],
     maySetAside: boolean,
@@ -138,7 +138,7 @@ class Run {
     const disks = await this.#inspect();
     const reasons = maySetAside ? conflictsToSetAside(this.#request, disks, copies) : [];
     if (reasons.some((reason) => reason !== undefined)) {
-      // Plan first, which throws on other conflicts: a copy must not be set aside for a run that fails anyway.
+      // Planning throws on other conflicts. Do it first, so that no copy becomes a recovery point in vain.
       this.#plan(
         disks,
         copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
@@ -173,7 +173,7 @@ class Run {
     };
     this.#log.add(`${name} is on ${this.#request.target}: ${bytes} bytes in ${success.durationSeconds} s`);
     await this.#parts.record(success, this.#log.lines);
-    // The data is safe at this point. If the cleanup fails, the next run repeats it.
+    // The copy is complete, so prune old snapshots. If that fails, the next replication run repeats it.
     await this.#tidy(volumes, after);
     return success;
   }
@@ -228,12 +228,13 @@ class Run {
       const [source, copy] = [here[i], there[i]];
       if (source === undefined || copy === undefined)
         throw new QuorateError("InternalError", `no state of ${volumeName(ref)}`);
-      // The Guest and its jobs still name the old node for a moment after a move.
+      // Never send from a copy. Just after a migration, the Guest and its jobs may still name the old node as source.
       if (source.replicaOf !== undefined && mirror === undefined)
         throw new QuorateError("TargetNotReady", `${volumeName(ref)} is a copy here, and is not sent`);
       const intermediates = mirror === undefined ? undefined : [];
       const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots, intermediates);
-      // The peer would have no snapshot in common with the migration's target.
+      // Postpone a mirror's full send during a live migration. The guest's new node would lack the snapshot, and have
+      // no incremental base in common with the peer.
       if (plan.kind === "full" && mirror !== undefined && this.#parts.isMigrating?.())
         throw new QuorateError("Locked", `the first copy of ${volumeName(ref)} waits for the end of a live migration`);
       if (plan.kind === "conflict") conflicts.push(plan);
@@ -266,7 +267,7 @@ class Run {
     );
   }
 
-  /** @returns the name of the snapshots */
+  /** Snapshots all volumes under one new name, quiescing the guest if needed. @returns that name */
   async #snapshot(volumes: readonly VolumeRun[], stamp: Stamp | undefined): Promise<string> {
     const { job, skipsFreeze, mirror, target } = this.#request;
     const taken = new Set(volumes.flatMap((volume) => volume.names));
@@ -281,7 +282,8 @@ class Run {
       inspect,
       quiesce,
       stamp,
-      // Other jobs also send a snapshot marked as a node's base, so mark several volumes only once all have it.
+      // Label the snapshot as the target's incremental base now only for a single volume. Other jobs send labelled
+      // snapshots too, and must not send one that some volumes lack.
       newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
       skipsFreeze,
       signal: this.#signal,

@@ -3,7 +3,7 @@ import { KeyedMutex } from "../../runtime/index.ts";
 import type { SnapshotRef } from "../../storage/drivers/index.ts";
 
 /**
- * A per-guest mutex for creating, marking and removing snapshots on the source. Runs still send in parallel, but all
+ * A per-guest mutex for creating, labelling and pruning snapshots on the source. Jobs still send in parallel, but all
  * see the snapshots in one order, so any two copies keep a common one. The holder never waits for a target.
  */
 export class SnapshotMutex {
@@ -22,13 +22,13 @@ export class SnapshotMutex {
     return this.#mutex.run("source", work);
   }
 
-  /** Protects snapshots that a run will send from removal. @returns a function that ends the protection */
+  /** Protects snapshots that are about to be sent from pruning. @returns a function that ends the protection */
   use(snapshots: readonly SnapshotRef[]): () => void {
     this.#inUse.add(snapshots);
     return () => this.#inUse.delete(snapshots);
   }
 
-  /** Filters out the snapshots that a run is going to send. */
+  /** The given snapshots, except those that a replication run has reserved for sending. */
   unused(snapshots: readonly SnapshotRef[]): SnapshotRef[] {
     const used = new Set([...this.#inUse].flat().map(({ id }) => id));
     return snapshots.filter(({ id }) => !used.has(id));

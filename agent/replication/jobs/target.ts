@@ -18,11 +18,10 @@ export interface VolumeStream {
   readonly step: SendStep;
   /** The newest snapshot of each other node. The receiver stores these, in case it becomes the source. */
   readonly marks?: readonly CopyMark[];
-  /** The run number, sequence and data time of the snapshot that is sent. */
   readonly stamp?: Stamp | undefined;
-  /** Starts the command that writes the stream to this standard output. Its standard error is a pipe. */
+  /** Starts the send command, such as `zfs send`, with `output` as its stdout. Its stderr is a pipe. */
   readonly produce: (output: "pipe" | Socket) => ChildProcess;
-  /** Translates a failure of the command. */
+  /** Gives a failure of the send command a storage-specific reason and remedy. */
   readonly failure: (error: QuorateError) => QuorateError;
   readonly bytesPerSecond?: number;
   /** Called for each chunk that is sent. */
@@ -30,20 +29,20 @@ export interface VolumeStream {
   readonly signal?: AbortSignal;
 }
 
-/** The receiving side as a run sees it, implemented by `TransferClient`. The target decides what it accepts. */
+/** The operations that a replication source can request of the receiving node, which may refuse any of them. */
 export interface ReplicationTarget {
   /** Lets the calls that `work` makes share a connection. @param signal aborts each of them */
   session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
   /**
    * The states of these volumes on the target, in the same order.
-   * @param how `Recent` if the target has just received them; see `Inspection`
+   * @param how `Recent` lets the target answer from its cache, if it has just received them
    */
   describe(volumes: readonly GuestVolume[], how?: "Recent"): Promise<VolumeState[]>;
   /** Receives one stream. Resolves with the number of bytes once the snapshot is durably stored. */
   receive(stream: VolumeStream): Promise<number>;
-  /** Advances the data time of a copy's newest snapshot, because the guest has written nothing since. */
+  /** Advances the time in the stamp of a copy's newest snapshot, because the guest has written nothing since. */
   confirm(job: JobId, volume: GuestVolume, snapshot: SnapshotRef, stamp: Stamp): Promise<void>;
-  /** As `ReplicationStorage.discard`. */
+  /** Destroys old snapshots of the copy. @returns those kept because of a ZFS hold or a dependent recovery point */
   discard(job: JobId, volume: GuestVolume, snapshots: readonly SnapshotRef[]): Promise<{ kept: readonly string[] }>;
   /** Rolls the copy back to this snapshot, and destroys newer ones. */
   rollBack(job: JobId, volume: GuestVolume, to: SnapshotRef): Promise<void>;
@@ -59,7 +58,7 @@ export interface ReplicationTarget {
     to: SnapshotRef,
     unlessDuplicates?: boolean,
   ): Promise<string>;
-  /** As `ReplicationStorage.setAside`. */
+  /** Turns the whole copy into a recovery point, so that the volume can be resent. @returns its path or dataset */
   setAside(job: JobId, volume: GuestVolume): Promise<string>;
   /** Removes the job's copy of the volume. Refuses other volumes (`NotOurs`). */
   remove(job: JobId, volume: GuestVolume): Promise<void>;

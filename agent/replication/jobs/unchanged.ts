@@ -1,4 +1,4 @@
-/** Detects that a run has nothing to send. */
+/** Detects that a replication run has nothing to send, because the guest has not written since the last one. */
 import type { Host } from "../../host/index.ts";
 import {
   byStorage,
@@ -30,7 +30,7 @@ export interface Unchanged {
   readonly stamp: Stamp;
 }
 
-/** The sending side of a run. */
+/** The sending side of a replication run. */
 export interface Source {
   readonly request: ReplicationRequest;
   readonly parts: Pick<ReplicationParts, "host" | "survey">;
@@ -40,8 +40,8 @@ export interface Source {
 }
 
 /**
- * Checks whether the disks still match the copies, reading them after the data time is fixed. This is needed even after
- * a final sync, because the guest may have been started outside Quorate.
+ * Checks whether the disks still match the copies. It computes the stamp first, so that the check covers all writes up
+ * to the stamp's time. Even a stopped guest is checked, because it may have been started outside Quorate.
  */
 export async function unchangedByOwnCheck(
   source: Source,
@@ -56,7 +56,7 @@ export async function unchangedByOwnCheck(
   return (await areCurrent(source, current, observed)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
 }
 
-/** Like `unchangedByOwnCheck`, but uses the storage check that idle guests share, and its earlier time. */
+/** Checks whether the disks matched the copies at the time of a storage query that many idle jobs share. */
 export async function unchangedBySharedCheck(
   source: Source,
   copies: readonly VolumeState[],
@@ -69,7 +69,8 @@ export async function unchangedBySharedCheck(
   const stamp = await source.stamp(disks, surveyed.wallMs);
   const current = stamp && confirmable(request, disks, copies, stamp);
   if (stamp === undefined || current === undefined) return undefined;
-  // The guest may have written and stopped since the shared check, so a final sync needs a fresh one.
+  // The guest may have written and stopped since the disks were checked. So that check cannot prove that the copy has
+  // its last writes.
   if (stamp.final && current.some(({ last }) => last.stamp?.final !== true)) return undefined;
   if (current.some(({ last }) => Date.parse(last.stamp?.dataTime ?? "") > surveyed.wallMs)) return undefined;
   return (await areCurrent(source, current, surveyed.disks)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
@@ -88,8 +89,8 @@ async function areCurrent(
 }
 
 /**
- * The newest snapshot of each copy, if it is the same for all and the metadata allows that it is still current. The
- * caller must still check the disks for writes.
+ * The copies' common newest snapshot, for each volume, unless the metadata already show that something must be sent.
+ * The caller must still check the disks for writes.
  * @param stamp the stamp of a snapshot taken now
  */
 function confirmable(
@@ -103,7 +104,7 @@ function confirmable(
   for (const [i, ref] of volumes.entries()) {
     const [disk, copy] = [disks[i], copies[i]];
     const last = copy?.versions.at(-1);
-    // An older agent that reports no stamps does not support the `confirm` request.
+    // A target that reports no stamps runs an older agent, which cannot refresh a copy without a new snapshot.
     if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
     const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
     // A snapshot of a user or a backup must be sent even if nothing was written.
@@ -118,7 +119,7 @@ function confirmable(
 
 /** Caches the last pair of snapshot ids with equal content, by host, job and volume. Snapshots are immutable. */
 const compared = new WeakMap<Host, Map<string, string>>();
-/** Beyond this, the least recently used comparison is dropped, so entries of deleted jobs do not accumulate. */
+/** The size of the LRU cache of snapshot comparisons. It keeps entries of deleted jobs from accumulating. */
 export const MOST_COMPARED = 4096;
 
 /** Whether the observed disk had the content of this snapshot, even if other jobs have taken later ones. */

@@ -21,7 +21,7 @@ import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from ".
 import type { RunLog } from "./run-log.ts";
 import type { SnapshotMutex } from "./snapshot-mutex.ts";
 
-/** Data that all volumes of a run share. */
+/** Data that all volumes of a replication run share. */
 export interface RunContext {
   readonly request: ReplicationRequest;
   readonly parts: ReplicationParts;
@@ -36,7 +36,7 @@ export interface RunContext {
 interface PlannedVolume {
   readonly ref: GuestVolume;
   readonly storage: ReplicationStorage;
-  /** Both sides as they were when the plan was made. */
+  /** The volume's state on this node when the transfer was planned, before the new snapshot. */
   readonly source: VolumeState;
   readonly target: VolumeState;
   readonly plan: Exclude<VolumePlan, { kind: "conflict" }>;
@@ -47,7 +47,7 @@ const HAS_MORE: readonly string[] = ["TargetModified", "Diverged"];
 /** The errors of a resumed stream that sending from the beginning might avoid. */
 const NOT_RESUMED: readonly string[] = ["StreamRefused", "StreamBroken", "CommandFailed", "StorageFailed"];
 
-/** One volume in a run. The methods are the steps of the run, in this order. */
+/** Replicates one volume within a replication run. The public methods are called in the order of their definition. */
 export class VolumeRun {
   readonly ref: GuestVolume;
   readonly storage: ReplicationStorage;
@@ -82,7 +82,7 @@ export class VolumeRun {
     return [...source.versions, ...(source.cursors ?? []), ...target.versions].map(({ name }) => name);
   }
 
-  /** Holds the base, and removes what earlier runs left behind. */
+  /** Protects the incremental base from deletion, and removes the snapshots of earlier failed replication runs. */
   async prepare(): Promise<void> {
     const { request, retention, others, snapshotMutex } = this.#context;
     const { source, target } = this.#planned;
@@ -99,7 +99,7 @@ export class VolumeRun {
   }
 
   /**
-   * Call after the run has taken snapshot `name`. Holds the snapshot and computes the streams to send.
+   * Call once the new snapshot `name` is taken. Protects it from deletion, and computes the streams to send.
    * @param now the volume's current state on the source
    * @param whole the name of the newest snapshot that the target has of all volumes
    */
@@ -113,7 +113,7 @@ export class VolumeRun {
     if (this.#isMarked) await this.#baseTracker.begins(now, this.#base, steps, whole);
   }
 
-  /** Sends the streams that bring the target up to the run's snapshot. */
+  /** Sends the streams that bring the target up to the newly taken snapshot. */
   async send(steps = this.#begun().steps): Promise<Sent> {
     const { request, parts, clock } = this.#context;
     const { newest, now } = this.#begun();
@@ -122,7 +122,7 @@ export class VolumeRun {
     for (const [i, step] of steps.entries()) {
       const marks = step.to === newest && this.#isMarked ? this.#baseTracker.marksFor(now, newest) : undefined;
       const stream = (how: SendStep) => this.#stream(how, marks, meter);
-      // Hold another tool's snapshot, so that the tool cannot remove it while it is the only common one.
+      // Put a ZFS hold on another tool's snapshot, so that the tool cannot remove it while it is the only common one.
       if (step.isForeign) await this.#baseTracker.holdBase(step.to.name);
       const sent = await (i === 0 ? this.#sendFirst(step, stream) : stream(step));
       if (sent === "Skipped") return this.send(withoutFirst(steps));
@@ -136,7 +136,7 @@ export class VolumeRun {
     return { volume: this.ref.volume, kind, id: newest.id, bytes, createdAt: newest.createdAt };
   }
 
-  /** Sends the first stream, which must also deal with a partial receive and with the target's data after the base. */
+  /** Sends a volume's first stream. Resumes an interrupted receive, or rolls back a copy that has diverged. */
   async #sendFirst(step: SendStep, stream: (step: SendStep) => Promise<number>): Promise<number | "Skipped"> {
     const { request } = this.#context;
     const { target, plan } = this.#planned;
@@ -164,10 +164,10 @@ export class VolumeRun {
       )
         await this.#rollBackWithRecoveryPoint(plan.base);
       else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
-      // If the stream made progress, fail, so that the next run resumes it again.
+      // If the resumed stream made progress before it failed, keep that: the next replication run resumes it again.
       else if (!(await this.#isStuckAt(resumeToken))) throw error;
       else if (plan.resumes) {
-        // This snapshot may be permanently unreadable while later ones are intact.
+        // Skip the snapshot whose stream is stuck: it may be permanently unreadable while later ones are intact.
         this.#log(`${step.to.name} cannot be resumed, and is left out: ${message}`);
         return "Skipped";
       } else this.#log(`it cannot be resumed, and starts from the beginning: ${message}`);
@@ -175,7 +175,7 @@ export class VolumeRun {
     }
   }
 
-  /** Turns a copy that refused the incremental stream into a recovery point, and fails the run. */
+  /** Turns a copy that refused the incremental stream into a recovery point, and throws. A retry sends everything. */
   async #setAside(): Promise<never> {
     const { request, parts } = this.#context;
     const kept = await parts.target.setAside(request.job, this.ref);
@@ -190,8 +190,8 @@ export class VolumeRun {
   }
 
   /**
-   * Rolls the target back to the base as planned, with or without a recovery point.
-   * @returns true if it only discarded duplicate snapshots; the stream then reveals any later writes
+   * Rolls the copy back to the common snapshot if the plan says so, with or without a recovery point.
+   * @returns true if a planned recovery point was skipped, because the later snapshots had the same content
    */
   async #rollBack(): Promise<boolean> {
     const { request, parts } = this.#context;
@@ -202,7 +202,7 @@ export class VolumeRun {
     if (plan.beyond !== "RollBack") return false;
     this.#log(`taking the target back to ${plan.base.name}`);
     await parts.target.rollBack(request.job, this.ref, plan.base).catch((error: unknown) => {
-      // A newer snapshot is held or in use, so keep it as a recovery point.
+      // If a newer snapshot on the target cannot be destroyed (`Locked`), keep it as a recovery point instead.
       if (classify(error).reason !== "Locked") throw error;
       return this.#rollBackWithRecoveryPoint(plan.base);
     });
@@ -258,7 +258,7 @@ export class VolumeRun {
     throw new QuorateError("NotVerified", message);
   }
 
-  /** The snapshots to remove from each side after the run has been recorded. */
+  /** The snapshots to prune on source and target after a successful replication run. */
   async old(source: VolumeState, copy: VolumeState): Promise<ReturnType<typeof planCleanup>> {
     const { parts, request, retention, others } = this.#context;
     if (!this.#isMarked) return planMirrorCleanup(request.job, source, copy, retention, others);
@@ -279,9 +279,9 @@ export class VolumeRun {
     if (old.length > 0) this.#stays((await parts.target.discard(request.job, this.ref, old)).kept);
   }
 
-  /** Removes old snapshots from the source, along with outdated base marks, holds and bookmarks. */
+  /** Prunes old snapshots on the source, and moves the job's bookmark and pruning protection to the one just sent. */
   async tidySource(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
-    // Both must finish before the snapshot mutex is released, even if one fails.
+    // Wait for both pruning and the bookmark update, even if one fails, so that neither outlasts the snapshot mutex.
     const outcomes = await Promise.allSettled([
       this.#removeOld(source, old),
       this.#baseTracker.moveCursor(source, this.#begun().newest, this.#context.request.jobs),
@@ -305,8 +305,8 @@ export class VolumeRun {
   }
 
   /**
-   * Destroys old snapshots. One that another job also holds keeps both holds, as that job detects its own by the count.
-   * @returns the names of the snapshots that remain
+   * Destroys old snapshots, except those on which another job also has a ZFS hold. This job's hold stays on them too,
+   * as the other job recognizes its own only by a count above 1. @returns the names of the snapshots that remain
    */
   async #discard({ versions }: VolumeState, old: readonly SnapshotRef[]): Promise<string[]> {
     const { job } = this.#context.request;
@@ -316,7 +316,7 @@ export class VolumeRun {
     return [...old.filter(isShared).map(({ name }) => name), ...kept];
   }
 
-  /** Whether the target's base is marked on the snapshots: true for a node of this cluster, false for a mirror. */
+  /** Whether the target is listed in `Snapshot.newestOn`, to protect its incremental base. A mirror's peer is not. */
   get #isMarked(): boolean {
     return this.#context.request.mirror === undefined;
   }

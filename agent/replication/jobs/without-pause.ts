@@ -1,12 +1,12 @@
 import type { ReleaseHold } from "../../guests/drivers/index.ts";
 import type { ReplicationParts } from "./request.ts";
 
-/** A run makes three attempts at its snapshots, and the last one pauses the guest. */
+/** A replication run tries up to three times to take its snapshots. Only the last try pauses the guest outright. */
 const TRIES_WITHOUT_PAUSE = 2;
 
 /**
- * A `quiesce` function for one run of a guest that must stay responsive. An atomic snapshot needs nothing. For several
- * snapshots it holds back the guest's writes, and pauses the guest only as a fallback.
+ * A `quiesce` function for replicating a guest that must stay responsive. An atomic snapshot needs nothing. For several
+ * snapshots it delays the guest's disk writes, and pauses the guest only as a fallback.
  */
 export function withoutPause(
   holdWrites: () => Promise<ReleaseHold>,

@@ -2,7 +2,7 @@ import { TaskRunner } from "../../../lib/kube/index.ts";
 import { PATHS, type StateFile } from "../../runtime/index.ts";
 import type { MirrorParts } from "./parts.ts";
 
-/** A state file under `PATHS.mirrored` that a reconcile updates without waiting for the disk. */
+/** A state file about mirrored guests. It is written in the background, so a slow disk cannot block reconciling. */
 export class BackgroundFile<T> {
   readonly #host: MirrorParts["host"];
   readonly #file: StateFile<T>;
@@ -26,7 +26,7 @@ export class BackgroundFile<T> {
     return this.#file.read(this.#host, this.#path);
   }
 
-  /** Calls `next` once for each change of `input`, and again after a failure. It returns undefined to write nothing. */
+  /** Rewrites the file with the result of `next`, if defined. Runs once per change of `input`, or after a failure. */
   update(input: unknown, next: (stored: T | undefined) => T | undefined): void {
     const fingerprint = JSON.stringify(input);
     if (!this.#tasks.isDue(this.#path, fingerprint)) return;

@@ -7,7 +7,7 @@ import type { Peers, QueryLink } from "./network.ts";
 import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 
-/** Fallback polling interval. Peers announce changes, but not completed runs, and an announcement can be lost. */
+/** How often a peer is polled anyway. Its change notifications can be lost, and omit completed mirror runs. */
 const ASK_EVERY_MS = 15_000;
 /** Minimum time between polls, however often a peer announces changes. */
 const LEAST_PAUSE_MS = 100;
@@ -84,11 +84,11 @@ export class Contact {
       if (await this.exchange.pollPeer(link)) this.askSoon();
       [this.#lastContactMs, this.#failure] = [clock.wallMs(), undefined];
     } catch (error) {
-      // Try the next link: another host of the peer may still reach its API server.
+      // Use another connection for the next poll: another host of the peer may still reach its API server.
       this.#turn += 1;
       this.#failure = error;
       this.#askAt = Math.min(this.#askAt, clock.elapsedMs() + AFTER_FAILURE_MS);
-      // A failed probe is ignored, because the poll's failure is already reported.
+      // Check whether the peer is at least alive. Ignore errors, because the poll's failure is already reported.
       await this.exchange.probe(this.#links.of(this.#peer)).catch(() => undefined);
     }
     await clock.sleep(LEAST_PAUSE_MS);

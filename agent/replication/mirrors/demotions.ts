@@ -6,7 +6,7 @@ import type { MirrorParts } from "./parts.ts";
 
 const STOP_TIMEOUT_SECONDS = 60;
 
-/** Stops a guest that was promoted at the peer when the LRM does not: while HA is disarmed, or without quorum. */
+/** Stops a local guest after its promotion at the peer, if the LRM cannot: HA is disarmed, or quorum is lost. */
 export class Demotions {
   readonly #parts: MirrorParts;
   readonly #tasks: TaskRunner;
@@ -37,7 +37,7 @@ export class Demotions {
     const { client, drivers, log, namespace } = this.#parts;
     const { name } = guest.metadata;
     try {
-      // Use a quorum read, because the cache may predate a promotion of this site.
+      // Read from the API server before stopping the guest: the cache may predate a promotion of this site.
       if ((await client.get(GUEST_MIRRORS, { namespace, name }))?.status?.phase !== "Demoting") return;
       log.warn({ guest: name }, "stopping the guest, because it was promoted at the peer");
       await drivers.stop(guestDefinition(guest, namespace), { timeoutSeconds: STOP_TIMEOUT_SECONDS, signal });

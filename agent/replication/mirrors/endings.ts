@@ -13,7 +13,7 @@ const GRACE_MS = 30_000;
 
 /**
  * Removes an ended mirror's snapshots from local disks, where they would retain old data forever. Acts only on guests
- * that this node has seen mirrored, because objects may also be missing after a loss.
+ * that this node has seen mirrored: a missing GuestMirror alone could also mean that Kubernetes lost it.
  */
 export class Endings {
   readonly #parts: MirrorParts;
@@ -60,7 +60,8 @@ export class Endings {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
         const current = this.#parts.ledger.withoutSpentReleases(guest);
-        // An etcd restore also removes the annotation. Then only these snapshots show that the peer may run the guest.
+        // An etcd restore can make a mirror look ended, by removing the Guest's mirror annotation. Keep the snapshots
+        // then: they are the only evidence that the peer may be running the guest.
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(held.map(({ state }) => state)));
         if (hold !== undefined) throw new QuorateError("Locked", hold.message);
         for (const { volume, state } of held.filter(isOwn)) {

@@ -33,14 +33,14 @@ import type { MirrorParts } from "./parts.ts";
 import { replacing } from "./status.ts";
 import { withVmid } from "./volumes.ts";
 
-/** Limit on the statements in one response: half the maximum message size. The rest follow in the next poll. */
+/** Limit on the GuestMirror states in one response: half the maximum message size. The rest follow in later polls. */
 const PAGE_BYTES = 2 * 1024 * 1024;
 const LONGEST_DEFINITION = 262_144;
 /** The maximum number of GuestMirrors that one peer can create at this site. */
 const MOST_GUESTS = 1024;
 
 const retention = record({ last: number, grid: optional(text) });
-/** A site's statement: its view of one mirrored guest. Only types are checked here; the API server checks values. */
+/** What a site tells its peer about one mirrored guest. Only types are checked here; the API server checks values. */
 const statement = record({
   role: optional(text),
   phase: optional(text),
@@ -73,27 +73,27 @@ const statement = record({
 const guestReport = record({
   name: textThat((value) => checkedLabel("guest name", value) === value),
   id: textThat((value) => checkedUid(value) === value),
-  /** The statement's hash. Absent if the site has no statement yet. */
+  /** A hash of the site's state of this mirrored guest, to skip resending it. Absent if it has no state yet. */
   digest: optional(text),
-  /** Omitted if the requester already has this digest, or the response is full. */
+  /** The site's state of this mirrored guest. Omitted if the requester already has it, or the response is full. */
   statement: optional(statement),
 });
 /**
- * A poll. `known`: digests of the statements that the requester has. `ended`: ids of its mirrors that the last response
- * lacked. The response lists under `running` the ended ids whose guests still run.
+ * A request for the peer's GuestMirror states. `known`: hashes of those that the requester has. `ended`: ids of its
+ * mirrors that the last response lacked. The response lists under `running` the ended ids whose guests still run.
  */
 const question = record({ known: list(text), ended: optional(list(text)) });
 const answer = record({ guests: list(guestReport), running: optional(list(text)), time: optional(text) });
 
 type GuestReport = Of<typeof guestReport>;
 
-/** Exchanges statements, each site's view of its mirrors, with one peer (docs/internals/mirror-protocol.md). */
+/** Exchanges the state of GuestMirrors (role, phase, epoch) with one peer; see docs/internals/mirror-protocol.md. */
 export class Exchange {
   readonly #parts: MirrorParts;
   readonly #peer: string;
   /** The peer's last response, by guest. */
   #lastReports = new Map<string, GuestReport>();
-  /** The first error from recording the peer's last response. */
+  /** The first error from writing the peer's last response to the local GuestMirrors, for the ClusterPeer's status. */
   refusal: QuorateError | undefined;
   readonly peerClock: RemoteClock;
 
@@ -103,12 +103,12 @@ export class Exchange {
     this.peerClock = new RemoteClock(parts.clock, 0);
   }
 
-  /** Answers a peer's poll from a new quorum read, so that the response is never older than the request. */
+  /** Answers a peer's poll with this site's GuestMirror states. Bypasses the cache, so none predates the request. */
   async answer(body: unknown): Promise<Of<typeof answer>> {
     const { client, namespace, caches, clock } = this.#parts;
     const asked = question(body, "question");
     const known = new Set(asked.known);
-    // Promotions are read first, so that one that takes effect between the reads is not missed.
+    // List Promotions before GuestMirrors, so that a promotion that takes effect in between is not missed.
     const { items: promotions } = await client.list(PROMOTIONS, { namespace });
     const { items } = await client.list(GUEST_MIRRORS, { namespace });
     let bytes = 0;
@@ -117,7 +117,8 @@ export class Exchange {
       const about = { name: metadata.name, id: spec.id };
       const statement = statementOf(mirror, caches.guest(metadata.name));
       if (statement === undefined) return about;
-      // A standby's phase would let a primary that has just returned start the guest.
+      // Omit the phase while an unplanned Promotion is pending here. A primary that returns from an outage would take
+      // it as proof that this site remains the standby, and start the guest.
       if (awaitsUnplannedPromotion(mirror, promotions)) delete statement.phase;
       const json = JSON.stringify([metadata.name, spec.id, statement]);
       const digest = createHash("sha256").update(json).digest("base64url");
@@ -130,8 +131,8 @@ export class Exchange {
   }
 
   /**
-   * Polls the peer and records its statements. Each write is conditional on the revision read before the poll, so
-   * concurrent agents cannot replace a newer statement with an older one.
+   * Polls the peer, and writes its answers to `GuestMirror.status.peer`. Each write requires the resourceVersion from
+   * before the poll, so concurrent agents cannot replace a newer answer with an older one.
    * @returns whether another poll is needed
    */
   async pollPeer(link: Pick<Link, "ask">): Promise<boolean> {
@@ -174,8 +175,8 @@ export class Exchange {
   }
 
   /**
-   * Records that the peer is up although it gives no statements, as when its API server is down. The question needs
-   * no API server there, and every release answers it.
+   * Sets `GuestMirror.status.peerAlive` if an agent of the peer responds although polls fail, as when its API server is
+   * down. It sends the `changed` request, which needs no API server, and which every release answers.
    */
   async probe(links: readonly Pick<Link, "ask">[]): Promise<void> {
     const unanswered = this.#ofPeer(this.#parts.mirrors()).filter(
@@ -219,7 +220,7 @@ export class Exchange {
 
   async #create({ name, id }: GuestReport): Promise<void> {
     const { client, caches, mirrors, namespace, node } = this.#parts;
-    // The id must be unique, because it is the uid that identifies the guest's volumes.
+    // Refuse a peer's guest whose name or id is in use here. The id is the Guest uid that identifies its volumes.
     const isTaken =
       mirrors().some(({ metadata, spec }) => (metadata.name === name) !== (spec.id === id)) ||
       mirrors().some(({ metadata, spec }) => metadata.name === name && spec.peerName !== this.#peer) ||
@@ -239,7 +240,7 @@ export class Exchange {
   }
 }
 
-/** The statement for a guest that the peer has no GuestMirror for. Keeps the definition, to allow a promotion. */
+/** `status.peer` for a guest that has no GuestMirror at the peer. Keeps its definition, to allow a promotion. */
 function withoutRecord(running: boolean, { definition, settings, mirrorName }: Partial<PeerStatement> = {}): Statement {
   return {
     epoch: 0,

@@ -3,7 +3,7 @@ import { acceptsGuest, bytesOf, type ClusterPeer, type GuestMirror, receives } f
 import { QuorateError } from "../../../lib/errors.ts";
 import { mirroredVolumes, notAccepted, type SizedVolume } from "./volumes.ts";
 
-/** The identity that a sender claims. Only `peer` is authenticated. */
+/** The peer that sends a guest's volumes, and the guest and epoch that it claims. Only `peer` is authenticated. */
 export interface Sender {
   readonly peer: string;
   readonly name: string;

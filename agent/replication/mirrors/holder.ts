@@ -23,17 +23,17 @@ const POLL_MS = 600_000;
 const AT_ONCE = 4;
 
 /**
- * Gives the volumes on this node the role and the epoch of their GuestMirror, forwards standby copies, and reports them
- * in `status.nodes`.
+ * Converts this node's volumes between guest disks and standby copies, to match their GuestMirror's role and epoch.
+ * Also forwards standby copies to other nodes of this site, and reports them in `GuestMirror.status.nodes`.
  */
 export class Holder {
   readonly #parts: MirrorParts;
   readonly #reconciles: TaskRunner;
   /** Tasks that forward standby copies to other nodes, keyed by guest and target node. */
   readonly #forwards: TaskRunner;
-  /** By vmid: how often its volumes have changed. */
+  /** A change counter for each vmid's volumes. An increment makes the next reconcile inspect them again. */
   readonly #changes = new Map<number, number>();
-  /** The last forwarding failure, keyed by guest and target node. */
+  /** The last failure to forward a standby copy to another node, keyed by guest and target node. */
   readonly #failures = new Map<string, ReturnType<typeof failureOf>>();
 
   constructor(parts: MirrorParts, onEnd: () => void) {
@@ -46,7 +46,7 @@ export class Holder {
     this.#changes.set(vmid, (this.#changes.get(vmid) ?? 0) + 1);
   }
 
-  /** Starts the role changes and forwarding tasks that are due. */
+  /** Starts converting volumes to match their mirror's role, and forwarding standby copies to other nodes, if due. */
   reconcile(): void {
     const { node, clock, peer } = this.#parts;
     const mirrors = this.#parts
@@ -92,7 +92,7 @@ export class Holder {
     return first === this.#parts.node && receives(mirror) ? others : [];
   }
 
-  /** The mirror's volumes, or else the Guest's: a site that refuses the reverse mirror must still release its disks. */
+  /** The GuestMirror's volumes, or else the Guest's: a demoted site's disks become copies even if it accepts none. */
   #volumesOf(mirror: GuestMirror): GuestVolume[] {
     const [volumes, guest] = [mirroredVolumes(mirror), this.#parts.guestOf(mirror)];
     return volumes.length > 0 || guest === undefined ? volumes : this.#parts.storages.replicatedVolumes(guest);
@@ -106,9 +106,9 @@ export class Holder {
     let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };
     try {
       const volumes = this.#volumesOf(mirror);
-      // A refused guest has no accepted volumes, and keeps its last report.
+      // If this site's ClusterPeer does not accept the guest, it has no volumes. Leave `status.nodes` as it is.
       if (volumes.length === 0) return;
-      // Save synchronous clones before inspecting, because that temporarily activates the copies.
+      // End synchronous replication to this node before inspecting: that briefly turns the copies into guest disks.
       if (isReleased(mirror)) await replication.saveClones(vmid);
       let held = await this.#ours(mirror, volumes);
       entry = entryOf(node, held, volumes.length);
@@ -132,7 +132,7 @@ export class Holder {
     }
   }
 
-  /** @throws QuorateError OtherGuest */
+  /** The given volumes that exist on this node. Throws `OtherGuest` if one does not belong to the mirrored guest. */
   async #ours(mirror: GuestMirror, volumes: readonly GuestVolume[]): Promise<HeldData[]> {
     const guest = this.#parts.guestOf(mirror);
     const uids = [mirror.spec.id, volumeUidOf(mirror), ...(guest === undefined ? [] : uidsOf(guest))];
@@ -143,7 +143,7 @@ export class Holder {
     throw new QuorateError("OtherGuest", message);
   }
 
-  /** @returns whether the volumes were changed */
+  /** Gives the volumes the mirror's role (guest disks or standby copies) and epoch. @returns whether any changed */
   async #change(
     mirror: GuestMirror,
     volumes: readonly GuestVolume[],
@@ -172,7 +172,7 @@ export class Holder {
     return true;
   }
 
-  /** Destroys leftover disks of unmirrored `CreateEmpty` volumes, which are inconsistent with the peer's data. */
+  /** Before a promotion, destroys old disks of unmirrored `ifMissing: CreateEmpty` volumes: their data are outdated. */
   async #removeUnsent(mirror: GuestMirror): Promise<void> {
     const guest = this.#parts.guestOf(mirror);
     const sent = mirroredVolumes(mirror).map(({ volume }) => volume);
@@ -184,7 +184,7 @@ export class Holder {
     }
   }
 
-  /** Runs `work` with the guest locked and stopped, after a quorum read has confirmed the mirror's role and epoch. */
+  /** Runs `work` with the guest locked and stopped, once the API server has confirmed the mirror's role and epoch. */
   async #atRest(mirror: GuestMirror, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
     const { replication, client, locks, node, isAtRest } = this.#parts;
     const { metadata, status: { role, epoch, vmid = 0 } = {} } = mirror;
@@ -242,7 +242,7 @@ function entryOf(name: string, held: readonly HeldData[], wanted: number): Mirro
   if (used[0] === undefined) return { name };
   const role = used.every(isOwn) ? "Primary" : used.some(isOwn) ? undefined : "Standby";
   const { versions, tookOverAt } = used[0].state;
-  // For active disks, report the snapshot from which the guest was taken over.
+  // On the primary, report the snapshot at which the copy became the guest's disk; otherwise the newest complete one.
   const snapshotName = role === "Primary" ? versions.find(({ order }) => order === tookOverAt)?.name : set?.name;
   const times = used.flatMap(({ state }) => state.versions.filter((snapshot) => snapshot.name === snapshotName));
   const dataMs = Math.min(

@@ -1,4 +1,4 @@
-/** What mirrors need of the network between two sites. The simulator has one without sockets. */
+/** The interface through which mirrors reach peer sites. The simulator implements it without sockets. */
 import type { GuestMirror } from "../../../crds/index.ts";
 import type { ReplicationTarget } from "../jobs/index.ts";
 import type { Link, Links } from "./link/index.ts";
@@ -8,7 +8,7 @@ export type QueryLink = Pick<Link, "peer" | "node" | "ask">;
 
 export interface Peers extends Pick<Links, "keep" | "failureOf" | "close"> {
   of(peer: string): QueryLink[];
-  /** The standby copy of the guest on this node of its peer. */
+  /** A client for replicating the mirrored guest to `node`, a node of the peer. */
   target(mirror: GuestMirror, node: string): ReplicationTarget;
 }
 

@@ -35,11 +35,11 @@ import { isContainer, isReleased, mirroredGuest } from "./volumes.ts";
 
 const TICK_MS = 1_000;
 const IDENTITY_EVERY_MS = 30_000;
-/** How long a host shutdown waits for a mirror's final sync. Replication jobs have the same limit. */
+/** How long a host shutdown waits for a guest's last writes to reach the peer. ReplicationJobs have the same limit. */
 const LAST_WITHIN_MS = 60_000;
 const LAST_POLL_MS = 100;
 
-/** This node's part in all mirrors: links with peers, statements, sending, receiving, and the roles of the volumes. */
+/** Runs all mirrors on this node: connects to peers, exchanges state, and sends, receives and promotes volumes. */
 export class NodeMirrors {
   readonly #parts: MirrorParts;
   readonly #peers: WatchCache<ClusterPeer>;
@@ -102,7 +102,7 @@ export class NodeMirrors {
     });
   }
 
-  /** @param isQuorate without quorum, the node only exchanges statements, and stops demoted guests */
+  /** Runs until `signal` aborts. Without quorum, it only exchanges state with peers, and stops demoted guests. */
   async run(signal: AbortSignal, isQuorate: () => boolean): Promise<void> {
     const { clock, log, caches } = this.#parts;
     this.#mayAct = () => !signal.aborted && this.#parts.isInTouch() && isQuorate();
@@ -122,13 +122,13 @@ export class NodeMirrors {
     await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
   }
 
-  /** The uids on the volumes of standby copies whose peer is the primary. */
+  /** The Guest uids stored on this site's standby copies, for mirrors whose peer reports being the primary. */
   standbyUids(): string[] {
     const isFollowing = (mirror: GuestMirror) => receives(mirror) && mirror.status?.peer?.role === "Primary";
     return this.#parts.mirrors().filter(isFollowing).map(volumeUidOf);
   }
 
-  /** How long RecoveryPoints of this vmid must stay. A peer can move retained snapshots into one, by a rollback. */
+  /** How long the vmid's recovery points must stay, so that a peer cannot evade `minimumRetention` by a rollback. */
   retainedMs(vmid: number): number {
     const mirror = this.#parts.mirrors().find(({ status }) => status?.vmid === vmid);
     return gridSpanMs((mirror && this.#parts.peer(mirror.spec.peerName))?.spec.accept?.minimumRetention ?? "");
@@ -144,7 +144,7 @@ export class NodeMirrors {
     const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
     const held = heldOf(volumes, this.#parts);
     if (annotations[MIRROR_ANNOTATION] === undefined) {
-      // Later steps of the start report a failed storage.
+      // Ignore a storage failure here: the guest's start reports it when it opens the disks.
       const copies = await held.catch(() => []);
       const isStandby = copies.some(({ volume, state }) => state.replicaOf === ownerId(volume.vmid, "mirror"));
       const current = this.#parts.ledger.withoutSpentReleases(guest);
@@ -192,7 +192,7 @@ export class NodeMirrors {
     try {
       work();
     } catch {
-      // The periodic loop hits the same error and logs it.
+      // Ignored: the once-a-second reconcile loop hits the same error, and logs it.
     }
   }
 
@@ -203,14 +203,14 @@ export class NodeMirrors {
     for (const name of this.#contacts.keys()) if (this.#parts.peer(name) === undefined) this.#contacts.delete(name);
     if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).reconcile(peer);
     if (isInTouch()) this.#demotions.reconcile(this.#mayAct());
-    // When all hosts shut down together, the last ones have no quorum.
+    // A host that shuts down sends even without quorum, which the last hosts lack when all shut down together.
     if (this.#mayAct() || (isInTouch() && this.#parts.shutdown.requested)) this.#sender.reconcile();
     if (!this.#mayAct()) return;
     this.#holder.reconcile();
     this.#endings.reconcile();
   }
 
-  /** Requests a final sync. Waits only during a host shutdown, so that a slow link does not delay guest restarts. */
+  /** Sends a stopped guest's last writes to the peer. Waits only in a host shutdown, so as not to delay restarts. */
   async #finalSync(guest: string, signal: AbortSignal): Promise<void> {
     const { clock, shutdown, mirror } = this.#parts;
     if (mirror(guest) === undefined) return;
@@ -225,7 +225,7 @@ export class NodeMirrors {
   /** Updates the peer connections. Revoked trust roots take effect even while the own certificate cannot be renewed. */
   async #keepLinks(): Promise<void> {
     const { namespace, caches, clock, replication } = this.#parts;
-    // Without a Cluster the revocations are unknown, so no peer is trusted.
+    // The Cluster's annotations list revoked peer CAs. Without the Cluster, no peer is trusted.
     const cluster = caches.claimant();
     const peers = this.#peers.list(namespace).map(({ metadata: { name }, spec: { trustRoots, addresses = [] } }) => {
       return { name, trustRoots: cluster ? withoutRevoked(trustRoots, cluster.metadata.annotations) : [], addresses };
@@ -241,7 +241,7 @@ export class NodeMirrors {
     });
     if (before === undefined) return renewal.then(() => this.#keepLinks());
     this.#identity = { ...before, atMs: clock.elapsedMs() };
-    // The transfer server also renews the certificate, and logs failures.
+    // Ignore a failed certificate renewal: the transfer server attempts the same renewal, and logs failures.
     renewal.catch(() => undefined);
   }
 

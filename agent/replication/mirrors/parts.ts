@@ -18,13 +18,13 @@ export interface MirrorOptions
   readonly slots: TransferSlots;
   /** Whether the guest has no process here, and is not being started. */
   readonly isAtRest: (guest: Guest) => Promise<boolean>;
-  /** Resolves when the node has reported its disks. */
+  /** Updates this node's DiskInventory, and resolves when that is done. */
   readonly report: () => Promise<void>;
-  /** Defaults to `MIRROR_PORT`. */
+  /** The TCP port on which to listen for peers. Defaults to `MIRROR_PORT`. */
   readonly port?: number;
 }
 
-/** What the parts of this folder share. */
+/** The dependencies and cached objects that the agent's mirror components share. */
 export interface MirrorParts extends MirrorOptions {
   readonly mirrors: () => readonly GuestMirror[];
   readonly mirror: (name: string) => GuestMirror | undefined;

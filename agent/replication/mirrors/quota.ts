@@ -5,14 +5,14 @@ import { driverOf, notAccepted, type SizedVolume } from "./volumes.ts";
 
 /** Allowed ratio of stream length to volume size. With 4 KiB blocks, a stream is 8 % longer than its data. */
 const OVERHEAD = 1.25;
-/** The allowed ratio for containers, whose files may be stored compressed and each add records to the stream. */
+/** Allowed ratio of stream length to size for container volumes. Files may be compressed, and each adds metadata. */
 const FILES_OVERHEAD = 16;
 const SLACK_BYTES = 4 * 1024 * 1024;
 
 /** Aborts and discards a peer's stream when it exceeds its volume's size or the peer's remaining quota. */
 export class Quota {
   readonly #parts: MirrorParts;
-  /** The streams that are under way on this node. */
+  /** The streams that peers are sending to this node, with the bytes received so far. */
   readonly #streams = new Set<{ readonly peer: string; bytes: number }>();
 
   constructor(parts: MirrorParts) {
@@ -64,7 +64,7 @@ export class Quota {
       discard: async () => {
         this.#streams.delete(counted);
         await receiving.discard();
-        // Opening a stream from scratch drops the partial data that were kept for resuming.
+        // A stream over quota must not keep its partial data for resuming. Opening a fresh receive drops them.
         const { resumes: _, ...fromScratch } = stream;
         if (isRefused) await (await replication.receive(volume, fromScratch)).discard();
       },

@@ -34,7 +34,7 @@ import type { MirrorParts } from "./parts.ts";
 import { Quota } from "./quota.ts";
 import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "./volumes.ts";
 
-/** A sender's first message. The connection serves this guest alone. */
+/** A peer's first message on a transfer connection. It names the only guest that the connection may access. */
 const introduction = record({ name: text, id: text, epoch: number, vmid: number });
 /** The placeholder that a peer sees instead of this site's node names. */
 const OTHER_NODE = "standby";
@@ -42,8 +42,8 @@ const OTHER_NODE = "standby";
 type Change = Exclude<Request, { op: "describe" }>;
 
 /**
- * Serves the transfer protocol to peers. Each request is checked against `Grant`, translated to this site's vmid and
- * storages, and then executed like a request from a node of this cluster.
+ * Receives mirrored volumes from peers. Each request is authorized against the ClusterPeer and GuestMirror, translated
+ * to this site's vmid and storages, and then executed like a request from a node of this cluster.
  */
 export class Receiver {
   readonly #parts: MirrorParts;
@@ -53,7 +53,7 @@ export class Receiver {
   readonly #quota: Quota;
   /** Serializes requests per vmid. */
   readonly #mutex = new KeyedMutex();
-  /** By vmid: the result of the last request, if that was a `describe`. */
+  /** By vmid: the volume states last listed for a peer. Cleared by any request that may change the volumes. */
   readonly #described = new Map<number, VolumeState[] | undefined>();
 
   /**
@@ -73,12 +73,12 @@ export class Receiver {
     await serveRequests(connection, await next(), this.requests(sender, { connection }));
   }
 
-  /** Creates the request handler for one connection. @param receiveStream replaces reading streams from it */
+  /** Creates the handler for a peer's requests on one connection. Only the simulator passes `receiveStream`. */
   requests(
     sender: Sender & { readonly vmid: number },
     { connection, ...streams }: Pick<Secured, "connection"> & Pick<ServedVolumes, "receiveStream">,
   ): (request: Request) => Promise<Result> {
-    /** This connection's last `describe` result. Reused if no other request has arrived since. */
+    /** The volume states last listed on this connection. Reused if no other request for the guest has arrived since. */
     let known: VolumeState[] | undefined;
     const respond = async (request: Request) => {
       await this.#parts.replication.saveClones(this.#grant(sender).vmid);
@@ -122,7 +122,7 @@ export class Receiver {
     return grant;
   }
 
-  /** Reads the volumes and verifies their owner and epoch on disk, because the objects may be from a backup. */
+  /** Reads the volumes, and checks the Guest uid and epoch stored on them: the GuestMirror may be from a backup. */
   async #inspect({ name, id, epoch }: Sender, { volumes }: Grant): Promise<VolumeState[]> {
     const states = await inspectVolumes(volumes, (volume) => driverOf(this.#parts, volume));
     for (const [i, { exists, guest, replicaOf, id: volume }] of states.entries()) {
@@ -188,12 +188,13 @@ export class Receiver {
       case "discard": {
         const present = request.versions.filter(({ id }) => state.versions.some((snapshot) => snapshot.id === id));
         if (present.some(({ id }) => id === state.versions.at(-1)?.id)) throw refused("remove the newest snapshot");
-        // Keep snapshots within `minimumRetention`. The sender repeats the request in each run, so they expire later.
+        // Keep snapshots within the ClusterPeer's `minimumRetention`. The sender asks again after each mirror run.
         const history = state.versions.filter((snapshot) => snapshot.job === job);
         const kept = [this.#parts.clock, hostClock(this.#parts.clock)].flatMap((clock) => [
           ...keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", clock.wallMs()),
         ]);
-        // Keep the newest common snapshot: another peer host may have rolled volumes back since they were listed.
+        // Keep the newest snapshot that all volumes have. The sender's list may be stale, if another host of the peer
+        // has rolled volumes back since.
         const whole = latestSet(context.states)?.name;
         const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));
         return { op: "discard", ...target, versions: present.map(own).filter(({ id }) => !keptIds.has(id)) };
@@ -216,13 +217,14 @@ export class Receiver {
    * by the time in their names, which is the same for all volumes.
    */
   #stamp(name: string, received: Stamp | undefined, { sender, grant, states }: Context): Stamp {
-    // A stream that is resumed may be of an earlier epoch.
+    // The snapshot's epoch must not exceed the sender's. It may be lower, if an old stream is being resumed.
     if (received?.epoch === undefined || received.epoch > sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
     const snapshots = states.flatMap((state) => state.versions);
     const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
-    // The Guest's run number follows its disks, so it is used only for the first snapshot of an epoch.
+    // Pick a new run number only for an epoch's first snapshot. The Guest's run number follows these stamps, so it
+    // would otherwise grow with every snapshot.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = received;
@@ -253,7 +255,7 @@ export class Receiver {
     };
   }
 
-  /** Before a rollback, marks its target snapshot as the incremental base of the nodes that have later ones. */
+  /** Runs `work`. If it is a rollback, first keeps its snapshot as incremental base for nodes that have later ones. */
   async #keepingMarks(request: Change, volume: SizedVolume, state: VolumeState, work: () => Promise<Result>) {
     if (request.op !== "branch-off") return work();
     const { id } = request.to;
@@ -274,7 +276,6 @@ interface Context {
   readonly grant: Grant;
   readonly volume: SizedVolume;
   readonly state: VolumeState;
-  /** The states of all volumes of the guest. */
   readonly states: readonly VolumeState[];
 }
 

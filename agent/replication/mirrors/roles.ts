@@ -56,11 +56,11 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
 }
 
 /**
- * Partly restored disks must not become the newest copy. They are kept as recovery points of the last complete
- * snapshot.
+ * Demotes a guest whose restore was interrupted. Its partly restored disks must not become the newest copy, so they are
+ * rolled back to the last complete snapshot, and their content is kept as recovery points.
  */
 async function abandonRestore(vmid: number, held: readonly HeldData[], parts: MirrorParts): Promise<void> {
-  // Ignore the restore's own snapshots, which it takes under this job id one volume at a time.
+  // Ignore the snapshots of the interrupted restore (job id `<vmid>-0`), which it takes one volume at a time.
   const states = held.map(({ state }) => ({
     ...state,
     versions: state.versions.filter(({ job }) => job !== `${vmid}-0`),
@@ -69,7 +69,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
   for (const { volume, state } of held.filter(isOwn)) {
     const { replication } = driverOf(parts, volume);
     const snapshot = state.versions.find(({ name }) => name === set?.name);
-    // Recovery point names have a resolution of one second, and the restore may just have created one.
+    // Wait, to avoid a name clash: recovery points are named by the second, and the restore may just have made one.
     await parts.clock.sleep(1_000);
     if (snapshot === undefined) await replication.setAside(volume, parts.clock.wallMs());
     else
@@ -85,18 +85,18 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
   await parts.host.removeFile(journalFile(vmid));
 }
 
-/** Raises the epoch that copies record. */
+/** Writes the mirror's epoch into a snapshot stamp of each copy that has only lower epochs. */
 export async function recordEpoch(copies: readonly HeldData[], epoch: number, parts: MirrorParts): Promise<void> {
   for (const { volume, state } of copies) {
     const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
-    // Prefer the mirror's snapshot, which is the peer's next base. Later ones may move into a recovery point.
+    // Store the epoch on the mirror's last snapshot if possible: the peer's next send may roll back later ones.
     const snapshot = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
     if (snapshot?.stamp !== undefined && epochOn([state]) < epoch)
       await driverOf(parts, volume).replication.stamp(volume, { ...snapshot.stamp, epoch }, snapshot);
   }
 }
 
-/** Activates the newest complete copy as the guest's disks. A snapshot records the epoch, so that jobs replicate it. */
+/** Turns the standby copies into the guest's disks. A new snapshot carries the epoch, so that jobs replicate it. */
 export async function activate(volumes: readonly GuestVolume[], epoch: number, parts: MirrorParts): Promise<void> {
   const { clock, node, log, replication: ofNode } = parts;
   // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
@@ -110,9 +110,9 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   if (set === undefined || held[0] === undefined)
     throw new QuorateError("DataMissing", `node "${node}" has no complete copy of the guest`);
   const job = ownerId(held[0].volume.vmid, "mirror");
-  // Copies have replaced what an interrupted restore left. Its journal would block or roll back their data.
+  // If all volumes are copies, an interrupted restore's journal is obsolete. It would block the guest or roll it back.
   if (!found.some(isOwn)) await parts.host.removeFile(journalFile(held[0].volume.vmid));
-  // Set aside copies that arrived in an incomplete run, because they are inconsistent with the others.
+  // Copies from an incomplete mirror run become recovery points, as they are inconsistent with the other volumes.
   for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {
     await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());
     ofNode.onRecoveryPoint();

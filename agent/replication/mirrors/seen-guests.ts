@@ -5,9 +5,9 @@ import type { MirrorParts } from "./parts.ts";
 /** The uids of guests that were seen mirrored. If the file is lost, the snapshots of ended mirrors are not removed. */
 export const FILE = new StateFile<{ guests: readonly string[] }>(record({ guests: list(text) }), { use: undefined });
 
-/** The guests of this node that were seen mirrored. A file keeps them across restarts of the agent. */
+/** Remembers across agent restarts which guests had a mirror, so that its snapshots can be removed when it ends. */
 export class SeenGuests {
-  /** By the uid of a Guest: when it was last seen mirrored, on the clock's elapsedMs. */
+  /** By Guest uid: when the Guest last had the mirror annotation, on the monotonic clock. */
   readonly seenAt = new Map<string, number>();
   readonly #clock: MirrorParts["clock"];
   readonly #file: BackgroundFile<{ guests: readonly string[] }>;
@@ -18,7 +18,7 @@ export class SeenGuests {
     this.#file = new BackgroundFile(parts, FILE, parts.namespace);
   }
 
-  /** Saves the list of guests. The first call also loads the stored list. */
+  /** Saves the uids of this node's mirrored guests to a file. The first call also loads the stored ones. */
   reconcile(): void {
     this.#file.update([this.#isLoaded, ...this.seenAt.keys()], ({ guests: stored } = { guests: [] }) => {
       if (!this.#isLoaded) for (const uid of stored) this.seenAt.set(uid, this.#clock.elapsedMs());

@@ -44,30 +44,30 @@ const sentBytes = counter(
 
 export interface SenderOptions {
   readonly target: (mirror: GuestMirror) => ReplicationTarget;
-  /** A value whose change triggers an immediate retry of a failed run. */
+  /** A value, such as the number of connections to the peer, whose change retries a failed mirror run at once. */
   readonly news: (mirror: GuestMirror) => unknown;
   readonly onEnd: () => void;
   readonly onSent: (vmid: number) => void;
 }
 
-/** A successful run, remembered because the cached status lags behind. */
+/** A successful mirror run, remembered so that it is not repeated while the cached GuestMirror lags behind. */
 interface CompletedRun {
   readonly uid: string | undefined;
   readonly sent: MirrorRun;
-  /** When the run began, in `clock.elapsedMs()`. */
+  /** When the mirror run began, on the monotonic clock. */
   readonly beganMs: number;
   readonly nextSyncTime: string | undefined;
 }
 
-/** Sends the guests of this node to their peers, when their settings or a handover ask for it. */
+/** Replicates this node's mirrored guests to their peers: on schedule, on request, or for a planned promotion. */
 export class Sender {
   readonly #parts: MirrorParts;
   readonly #options: SenderOptions;
   readonly #tasks: TaskRunner;
   readonly #done = new Map<string, CompletedRun>();
-  /** By guest: the `runKeyOf` value with which its current or last run started. */
+  /** By guest: the epoch, receiving node and so on at the start of its mirror run. A change cancels the transfer. */
   readonly #runKeys = new Map<string, string>();
-  /** Guests that were stopped or restored since their last run began, with the time on the clock's elapsedMs. */
+  /** Guests that were stopped or restored since their last mirror run began, with the monotonic time of that. */
   readonly #last = new Map<string, number>();
 
   constructor(parts: MirrorParts, options: SenderOptions) {
@@ -76,7 +76,7 @@ export class Sender {
     this.#tasks = new TaskRunner({ name: "mirror-runs", clock: parts.clock, onEnd: options.onEnd });
   }
 
-  /** Starts the runs that are due, and cancels those made obsolete, such as by a handover. */
+  /** Starts the mirror runs that are due, and cancels obsolete ones, as after a change of epoch or receiving node. */
   reconcile(): void {
     const { locks, slots } = this.#parts;
     const ours = this.#parts.mirrors().flatMap((mirror) => {
@@ -91,7 +91,7 @@ export class Sender {
     for (const { mirror, guest, name } of ours.sort((a, b) => since(a) - since(b) || 0)) {
       const why = this.#why(mirror);
       const { phase, sent, peer } = mirror.status ?? {};
-      // A handover, during which the guest is down, and a host shutdown do not wait for a transfer slot.
+      // Exceed the limit on parallel transfers for a planned promotion (the guest is down) or a host shutdown.
       const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
       const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
       const peerState = [
@@ -123,13 +123,13 @@ export class Sender {
     }
   }
 
-  /** Requests an unscheduled run after the guest was stopped or restored. */
+  /** Requests an unscheduled mirror run after the guest was stopped or restored. */
   requestFinalSync(guest: string): void {
     const { phase, settings } = this.#parts.mirror(guest)?.status ?? {};
     if (phase === "Active" && settings?.suspend === false) this.#last.set(guest, this.#parts.clock.elapsedMs());
   }
 
-  /** Whether a final sync is pending and worth waiting for: a copy exists, and the last transfer did not fail. */
+  /** Whether a stopped guest's last writes are unsent, and worth waiting for: a copy exists, and sending works. */
   awaitsFinalSync(guest: string): boolean {
     const { sent, transfer } = this.#parts.mirror(guest)?.status ?? {};
     return this.#last.has(guest) && sent !== undefined && transfer?.state !== "Failed";
@@ -229,7 +229,7 @@ export class Sender {
     const { vmid = 0, epoch = 0, settings } = mirror.status ?? {};
     const target = `peer "${mirror.spec.peerName}"`;
     const { bandwidth, intervalSeconds = Infinity, setAside } = settings ?? {};
-    // A volume that was added has no disk before the next start.
+    // Send only volumes that have a disk. One that was just added to the spec may get it only at the next start.
     const hasDisk = (volume: string) => guest.status?.volumes?.some(({ name }) => name === volume) === true;
     return {
       job: ownerId(vmid, "mirror"),
@@ -282,10 +282,10 @@ export class Sender {
 
 type RunTrigger = "Handover" | "Asked" | "Schedule" | "Interval";
 
-/** Clears the transfer's fields explicitly, because a merge patch keeps omitted ones. */
+/** Clears the fields of `GuestMirror.status.transfer` explicitly, because a merge patch keeps omitted ones. */
 const NO_TRANSFER = { bytes: null, total: null, reason: null, message: null };
 
-/** A key whose change cancels the current run, so that a copy does not continue to a node that the peer replaced. */
+/** A key whose change cancels a mirror run in progress, as when the peer names another node to receive it. */
 function runKeyOf({ metadata, status }: GuestMirror): string {
   return JSON.stringify([
     metadata.uid,

@@ -1,4 +1,4 @@
-/** A mirror's volumes and snapshots under the names of this site. Pure. */
+/** Maps a mirror's volumes and snapshot names to this site's vmid and storages. Pure. */
 import { type Guest, type GuestMirror, isGuestOf, volumeBytes, volumeUidOf } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { GuestVolume, StorageDriver, VolumeRef } from "../../storage/drivers/index.ts";
@@ -9,7 +9,8 @@ export interface SizedVolume extends GuestVolume {
 }
 
 /**
- * The mirror's Guest. One that a Promotion created and did not prepare has no vmid of its own, and gets the mirror's.
+ * `guest`, if it belongs to the mirror. If it has no vmid yet, as when a Promotion has just created it, the result has
+ * the mirror's.
  */
 export function mirroredGuest(mirror: GuestMirror, guest: Guest | undefined): Guest | undefined {
   if (guest === undefined || !isGuestOf(mirror, guest)) return undefined;
@@ -19,7 +20,7 @@ export function mirroredGuest(mirror: GuestMirror, guest: Guest | undefined): Gu
     : { ...guest, status: { ...guest.status, vmid } };
 }
 
-/** The volumes that this site sends, or has accepted. */
+/** The volumes in the GuestMirror's status: those that this site sends as primary, or accepts as standby. */
 export function mirroredVolumes(mirror: GuestMirror): SizedVolume[] {
   const { vmid, volumes = [] } = mirror.status ?? {};
   if (vmid === undefined) return [];
@@ -37,7 +38,7 @@ export function isContainer({ status }: GuestMirror): boolean {
   }
 }
 
-/** Whether this site's volumes should be standby copies. Unlike `receives`, also true while the guest is refused. */
+/** Whether this site's volumes should be standby copies, even if its ClusterPeer does not accept the guest. */
 export function isReleased({ status }: GuestMirror): boolean {
   return status?.role === "Standby" && status.phase !== "Demoting";
 }
@@ -55,7 +56,6 @@ export function withVmid(vmid: number, name: string): string {
 
 export type Replicable = StorageDriver & Required<Pick<StorageDriver, "replication">>;
 
-/** @throws QuorateError StorageMissing, StorageNotReplicable */
 export function driverOf(
   { storages, node }: Pick<MirrorParts, "storages" | "node">,
   { storage }: VolumeRef,

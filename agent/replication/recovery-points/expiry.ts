@@ -29,7 +29,7 @@ export function inExcess(
   const share = (poolBytes * limits.maxPoolPercent) / 100;
   let used = 0;
   for (const point of recoveryPoints.filter(({ isExempt }) => !isExempt).sort((a, b) => b.keptAt - a.keptAt)) {
-    // A point that exceeds the limit on its own does not make older ones expire.
+    // A point that alone exceeds `maxPoolPercent` expires itself. It is not counted, so older ones can stay.
     if (point.bytes <= share) used += point.bytes;
     if (wallMs >= endByAge(point, limits) - NOTICE_MS) excess.set(point.name, "TooOld");
     else if (Math.max(used, point.bytes) > share) excess.set(point.name, "TooLarge");

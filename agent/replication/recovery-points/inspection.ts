@@ -5,16 +5,16 @@ import { jobVmid } from "../../storage/drivers/index.ts";
 import { newestCompleteSet } from "../jobs/index.ts";
 import type { DriverWithRecoveryPoints } from "./point.ts";
 
-/** How long an inspection request is valid. A leftover annotation must not recreate a discarded recovery point. */
+/** How long a job's annotation to inspect its copy is valid. A stale one must not recreate a discarded point. */
 const VALID_MS = 300_000;
 
 interface Inspection {
   readonly vmid: number;
-  /** Milliseconds since the epoch, in whole seconds. */
+  /** When the user asked to inspect the copy, in Unix milliseconds, rounded down to a second. Names the points. */
   readonly keptAt: number;
 }
 
-/** The valid inspection requests in the annotations of the jobs that target this node. */
+/** Users' recent requests to inspect a copy on this node, read from the annotations of ReplicationJobs. */
 export function inspections(jobs: readonly ReplicationJob[], node: string, wallMs: number): Inspection[] {
   return jobs.flatMap(({ metadata, status }) => {
     const keptAt = Math.floor(Date.parse(metadata.annotations?.[INSPECT_ANNOTATION] ?? "") / 1000) * 1000;
@@ -23,7 +23,7 @@ export function inspections(jobs: readonly ReplicationJob[], node: string, wallM
   });
 }
 
-/** Creates the missing recovery points of an inspection, from the newest snapshot that the storage's copies share. */
+/** Exposes a guest's copies for inspection, by creating recovery points from their newest common snapshot. */
 export async function showCopies(storage: DriverWithRecoveryPoints, { vmid, keptAt }: Inspection): Promise<void> {
   const shown = (await storage.recoveryPoints.list()).filter(
     (point) => point.volume.vmid === vmid && point.keptAt === keptAt,

@@ -38,7 +38,7 @@ export interface Point extends Found {
   readonly isOfStandby: boolean;
   /** The point is younger than the minimum retention of its guest's ClusterPeer. */
   readonly isRetained?: boolean;
-  /** The Guest with a volume that is waiting to be filled from this point. */
+  /** The name of a Guest that still has to copy this point into a new volume (`source.recoveryPointName`). */
   readonly readerName?: string | undefined;
 }
 
@@ -47,7 +47,7 @@ export interface Outcome extends Pick<RecoveryPointStatus, "path" | "basePath" |
   readonly ready: Omit<Finding, "type">;
 }
 
-/** When a recovery point expires, in Unix milliseconds. If `excess` is set, users are warned. */
+/** When a recovery point expires, in Unix milliseconds. `excess` names the exceeded limit once a warning is due. */
 export interface Expiry {
   readonly wallMs: number;
   readonly excess?: Excess;
@@ -74,7 +74,7 @@ export function newObject(
   const usual = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(stored.keptAt).toLowerCase()].join(
     ".",
   );
-  // Two storages may each create a recovery point of the volume in the same second.
+  // Two storages may each create a point of the volume in the same second. The later name gets a storage suffix.
   const isTaken = others.some(
     ({ metadata, spec }) => metadata.name === usual && spec.location.storage !== storage.name,
   );

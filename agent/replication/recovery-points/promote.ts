@@ -8,7 +8,7 @@ import { type Point, storageOfVolume } from "./point.ts";
 export interface PromoteParts extends Pick<NodeContext, "node" | "namespace" | "client" | "clock"> {
   readonly storages: Pick<Storages, "of">;
   readonly stopped: Pick<StoppedGuests, "whileStopped">;
-  /** Runs the final sync to the copies and the peer site. Never throws. */
+  /** Replicates the stopped guest's current disks to its copies and its peer site. Never throws. */
   readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
 }
 

@@ -77,7 +77,7 @@ export class RecoveryPoints {
   /** Only triggers reconciliation. Decisions use consistent reads from the API server. */
   readonly #watched: WatchCache<RecoveryPoint>;
   readonly #again: Recheck;
-  /** When this agent warned of each point's expiry, by uid. The notice runs on monotonic time, as clocks can jump. */
+  /** When this agent warned of each point's expiry, by uid. The grace period is monotonic, as clocks can jump. */
   readonly #warned = new Map<string | undefined, { readonly elapsedMs: number; readonly wallMs: number }>();
   #checked: string | undefined;
   #retryAt = Number.POSITIVE_INFINITY;
@@ -89,8 +89,8 @@ export class RecoveryPoints {
   }
 
   /**
-   * Called about once a second, while the host is quorate. Asks the storages only when something has changed, and every
-   * ten minutes.
+   * Updates this node's RecoveryPoint objects, and acts on their specs. Called about once a second while the host has
+   * quorum, but reads the storages only after a change, and every ten minutes.
    */
   async reconcile(signal: AbortSignal): Promise<void> {
     const { caches, storages, clock, log, news, node } = this.#options;
@@ -185,7 +185,7 @@ export class RecoveryPoints {
     return points;
   }
 
-  /** Whether the volume is on another storage of this host. */
+  /** Whether the recovery point's volume has moved to another storage of this host. */
   async #hasMoved(found: Found): Promise<boolean> {
     const name = storageOfVolume(found);
     const other = name === undefined || name === found.storage.name ? undefined : this.#options.storages.of(name);
@@ -243,8 +243,8 @@ export class RecoveryPoints {
   }
 
   /**
-   * Attempts a promotion once per request, and records the attempt first. A request that was retried until the guest
-   * happens to stop would replace its disk unexpectedly.
+   * Restores a recovery point onto its volume (`spec.state: Promoted`). Tries once per request, noting that in the
+   * status first: retrying until the guest happens to stop would replace its disk unexpectedly.
    */
   async #promoteOnce(point: Point, end: Expiry, signal: AbortSignal): Promise<Outcome> {
     const { metadata, status } = point.object;
@@ -309,7 +309,7 @@ export class RecoveryPoints {
     this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
   }
 
-  /** Maps a RecoveryPoint's name to a guest of this node with a volume that is waiting to be filled from it. */
+  /** Maps a RecoveryPoint's name to a guest of this node that still has to copy it into a new volume. */
   #readers(): Map<string, string> {
     const { caches, node } = this.#options;
     const readers = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** The target's persistent state for its clones, and how its DiskInventory reports them. */
+/** Stores the state of the disk clones that receive synchronous writes here, and adds it to the DiskInventory. */
 import { type DiskReport, type Guest, syncInForce } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
@@ -13,46 +13,52 @@ import {
 import type { Session } from "./mechanics/index.ts";
 
 export const READ_EVERY_MS = 5_000;
-/** A longer gap between two reads of the record could hide an `OutOfSync` and an etcd restore. */
+/**
+ * The longest gap between reads of `Guest.status.synchronous` in which the target still trusts `InSync`. In a longer
+ * one, the state could have become `OutOfSync`, and been reverted by an etcd restore.
+ */
 const LONGEST_GAP_MS = 30_000;
 const ABOVE_ALL_SECONDS = 2 ** 30;
 
-/** One quorum read of the Guest's `status.synchronous` (the record). */
+/** When, and in which boot, the target read `Guest.status.synchronous` from the API server. */
 export interface Reading {
   readonly bootId: string;
-  /** When the request was sent, as the clock's elapsedMs and wallMs. */
+  /** When the Guest was requested from the API server, on the monotonic clock. */
   readonly askedAt: number;
   readonly askedWallMs: number;
-  /** Changes with the condition StoreWentBack. */
+  /** The status and transition time of the Cluster's StoreWentBack condition. A change indicates an etcd restore. */
   readonly restores: string;
 }
 
-/** A copy's job and newest snapshot. */
+/** A copy's job and newest snapshot, saved so that the copy can be restored after synchronous writes are applied. */
 export interface Base extends SnapshotRef {
   readonly volume: string;
   readonly job: JobId;
 }
 
-/** The clones of one session. The `Reading` fields are from the last read that confirmed them. */
+/**
+ * The target's state for the disk clones that receive one guest's synchronous writes. The inherited times are those of
+ * the last read of `Guest.status.synchronous` that confirmed the clones as current.
+ */
 export interface SyncCopy extends Session, Reading {
   readonly source: string;
   readonly run: number;
   readonly volumes: readonly VolumeRef[];
   readonly isConfirmed: boolean;
-  /** An etcd restore, or a reboot that could hide one, occurred since the last confirmation. */
+  /** Why `InSync` in the Guest's status may be stale: etcd was restored, or this host rebooted and could miss that. */
   readonly doubt?: "Reboot" | "Restore";
-  /** The record was observed as InSync, so the clones are crash-consistent. */
+  /** This node has seen `InSync` in the Guest's status, so the synchronous copy is complete and crash-consistent. */
   readonly wasInSync?: boolean;
-  /** Why the clones are promoted. Persisted before the promotion begins. */
+  /** Why the synchronous writes are being applied to this node's volumes. Persisted before that begins. */
   readonly use?: "Start" | "RecoveryPoint" | undefined;
-  /** Each volume's job and newest snapshot before the promotion. */
+  /** Each copy's job and newest snapshot before the synchronous writes were applied to it, for rolling back. */
   readonly bases?: readonly Base[];
-  /** The clones are gone. */
+  /** The disk clones that received the synchronous writes were applied to the volumes, and removed. */
   readonly isPromoted?: true;
 }
 
 const VOLUMES = list(record({ vmid: number, volume: text, storage: text }));
-/** Without the file, the clones are not used. A failover then starts from a snapshot, and shows its loss. */
+/** The state file of a synchronous copy. If it is lost, a failover uses the last snapshot, and reports data loss. */
 export const FILE = new StateFile<SyncCopy>(
   record({
     guest: text,
@@ -67,7 +73,10 @@ export const FILE = new StateFile<SyncCopy>(
   { use: undefined },
 );
 
-/** Applies a read that was answered at `now`. An unconfirmed copy is never confirmed again. */
+/**
+ * Updates a synchronous copy's state after a read of its Guest that was answered at `now`. An etcd restore, a reboot or
+ * a long gap between reads clears `isConfirmed` for good, because `InSync` may then be stale.
+ */
 export function afterReading(copy: SyncCopy, reading: Reading, now: number): SyncCopy {
   if (copy.restores !== reading.restores) return { ...copy, isConfirmed: false, doubt: "Restore" };
   if (copy.bootId !== reading.bootId) return { doubt: "Reboot", ...copy, isConfirmed: false };
@@ -77,10 +86,10 @@ export function afterReading(copy: SyncCopy, reading: Reading, now: number): Syn
 }
 
 /**
- * The stamp of clones that are recorded as InSync, but unconfirmed. They outrank the snapshots of their run; with
- * `doubt`, only those up to the last confirmation. Their data time is backdated, because that confirmation may have
- * followed an etcd restore that was detected later.
- * @returns undefined if the newest snapshot may be newer than the clones
+ * The stamp of a synchronous copy whose `InSync` status the target can no longer confirm. It ranks above all snapshots
+ * of its guest run or, after a reboot or etcd restore, those up to the last confirmation. Its time is backdated,
+ * because that confirmation may have followed an etcd restore that was detected later.
+ * @returns undefined if the newest snapshot may have newer data
  */
 export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp): Stamp | undefined {
   const [snapshotMs, marginMs] = [Date.parse(newest.dataTime), 2 * LONGEST_GAP_MS];
@@ -90,7 +99,7 @@ export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp
 }
 
 export class SyncCopies {
-  /** By guest: when a promotion last lacked space, on the clock's elapsedMs. No guest can start from those copies. */
+  /** By guest: when (monotonic time) applying its synchronous writes ran out of space. That blocks starts here. */
   readonly noSpaceAt = new Map<string, number>();
   readonly #options: Pick<NodeContext, "host" | "namespace">;
   #all = new Map<string, SyncCopy>();
@@ -100,7 +109,7 @@ export class SyncCopies {
     this.#options = options;
   }
 
-  /** By guest. Only the first call reads files. */
+  /** The synchronous copies on this node, by guest name. Only the first call reads their state files. */
   async all(): Promise<ReadonlyMap<string, SyncCopy>> {
     this.#loaded ??= this.#load().catch((error: unknown) => {
       this.#loaded = undefined;
@@ -122,7 +131,7 @@ export class SyncCopies {
     else this.#all.set(guest, copy);
   }
 
-  /** Adds the state of the clones to a guest's disk reports. */
+  /** Amends a guest's DiskInventory entries to show its synchronous copy, which is newer than the last snapshot. */
   async shownIn(reports: readonly DiskReport[], guest: Guest): Promise<readonly DiskReport[]> {
     const copy = (await this.all()).get(guest.metadata.name);
     if (!copy || copy.isPromoted) return reports;

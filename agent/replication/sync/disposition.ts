@@ -1,12 +1,15 @@
-/** What a target does with the data of a session that has ended there (docs/internals/sync-protocol.md). Pure. */
+/** Decides what a target does with the writes it received, once synchronous replication has ended. Pure. */
 import { type DiskInventory, type Guest, volumesOf } from "../../../crds/index.ts";
 import { isRetainedId, type VolumeState } from "../../storage/drivers/index.ts";
 import type { Base, SyncCopy } from "./copies.ts";
 
-/** `SetAside` makes recovery points. `AskSource` keeps the clones until the source reports having their writes. */
+/**
+ * What to do with a synchronous copy that gets no more writes (docs/internals/sync-protocol.md). `SetAside`: keep it as
+ * recovery points. `AskSource`: keep it until the source node's DiskInventory shows the guest's disks.
+ */
 export type Disposition = "Discard" | "SetAside" | "Wait" | "AskSource";
 
-/** @param volumes the session's volumes on this node */
+/** Decides whether a synchronous copy that gets no more writes must be kept. @param volumes its volumes on `node` */
 export function dispositionOf(
   copy: SyncCopy,
   guest: Guest | undefined,
@@ -16,22 +19,25 @@ export function dispositionOf(
   const { nodeName, lastNodeName = copy.source, run } = guest?.status ?? {};
   if (!copy.wasInSync) return "Discard";
   if (copy.use === "RecoveryPoint") return "SetAside";
-  // The volumes keep the content.
+  // The synchronous writes are already in this node's volumes, so discarding removes only the bookkeeping.
   if (copy.isPromoted && (guest === undefined || lastNodeName === node)) return "Discard";
   const laterRuns = (run?.number ?? 0) - copy.run;
-  // Until the guest has started elsewhere, these disks may be its newest.
+  // The synchronous copy became disks here, but the guest has not started since. They may be its newest data.
   if (copy.isPromoted && laterRuns <= 0) return nodeName === copy.source ? "AskSource" : "Wait";
   if (copy.isPromoted) return nodeName === node ? "Wait" : "SetAside";
-  // A migration has brought newer disks. A mirror saves the clones before it activates the copies.
+  // If a volume is no longer a copy, a migration has brought newer data than the synchronous copy has. A mirror's
+  // promotion cannot be the cause, because it saves the synchronous copy first.
   if (volumes.some(({ exists, replicaOf }) => exists && replicaOf === undefined)) return "Discard";
   if (haveAllOfRun(volumes, copy.run)) return "Discard";
-  // A live migration may be writing to the copies. After an adoption, the start sets the clones aside.
+  // The guest is arriving here, so wait: a live migration may be writing to the copies. If the Guest object was
+  // recreated instead, its start turns the synchronous copy into recovery points.
   if (lastNodeName === node) return "Wait";
-  // After two starts, the guest may have returned to its source by way of an older copy.
+  // If the guest has started twice since, it may have failed over to an older copy and then moved back. The source's
+  // disks would then lack the synchronous writes, so keep those as recovery points.
   return lastNodeName === copy.source && laterRuns <= 1 ? "AskSource" : "SetAside";
 }
 
-/** A clone becomes a disk or a recovery point only by way of its copy. */
+/** Whether every volume is still a copy with a snapshot. Synchronous writes can be applied only to such a copy. */
 export function areCopies(volumes: readonly VolumeState[], copy: SyncCopy): boolean {
   const copies = volumes.filter(({ replicaOf, versions }) => replicaOf !== undefined && versions.length > 0);
   return copies.length === copy.volumes.length;
@@ -41,7 +47,7 @@ export function haveAllOfRun(volumes: readonly VolumeState[], run: number): bool
   return volumes.every(({ versions }) => versions.some(({ stamp }) => stamp?.final === true && stamp.run === run));
 }
 
-/** Whether the source reports the disks with which the guest ran in this session. */
+/** Whether the source node's DiskInventory lists all synchronously replicated disks, on healthy storages. */
 export function holdsWrites(inventory: DiskInventory | undefined, guest: Guest | undefined, copy: SyncCopy): boolean {
   const { disks = [], storages = [] } = inventory?.status ?? {};
   const isWell = (storage: string) =>
@@ -55,8 +61,8 @@ export function holdsWrites(inventory: DiskInventory | undefined, guest: Guest |
 }
 
 /**
- * Whether the disks on the source can only have continued from the session. In a later run, a stopped guest may have
- * restored disks, or have returned from an older copy. Its next start would be a second run.
+ * Whether the source's disks must include all writes of the synchronous copy. Not so for a guest that is stopped with a
+ * higher run number: its disks may since have been restored, or replaced from an older copy.
  */
 export function continuesSession(guest: Guest | undefined, copy: SyncCopy): boolean {
   const { run, state } = guest?.status ?? {};
@@ -69,21 +75,25 @@ export function basesOf(volumes: readonly VolumeState[]): Base[] {
   );
 }
 
-/** Infers the base snapshot if the promoting agent stored no `bases`. */
+/** The volume's last snapshot from a ReplicationJob. A fallback for state files that name none to roll back to. */
 function lastReceived(volume: VolumeState): Base[] {
   const noJob = `${volume.id.vmid}-0`;
   const last = volume.versions.findLast(({ job = noJob }) => job !== noJob && !isRetainedId(job));
   return last?.job === undefined ? [] : [{ ...last, volume: volume.id.volume, job: last.job }];
 }
 
-/** The snapshot to roll a promoted volume back to. Undefined if it is an ordinary copy, or has a later run. */
+/**
+ * The snapshot to roll a volume back to, so that the synchronous writes applied to it become a recovery point.
+ * Undefined if it is already an ordinary copy, or has data from a later guest run.
+ */
 export function baseToRestore(volume: VolumeState, { run, bases }: SyncCopy): Base | undefined {
   const { id, replicaOf, versions } = volume;
   const base = (bases ?? lastReceived(volume)).find(
     (each) => each.volume === id.volume && versions.some((snapshot) => snapshot.id === each.id),
   );
   const newest = versions.at(-1);
-  // A start that was interrupted may have added a snapshot of no job, and made the volume a copy of that.
+  // A copy needs no rollback, unless an interrupted guest start made it one: that snapshots the synchronous writes
+  // under the placeholder job id `<vmid>-0`.
   if (replicaOf !== undefined && (replicaOf !== `${id.vmid}-0` || newest?.id === base?.id)) return undefined;
   return ((replicaOf === undefined ? volume : newest)?.stamp?.run ?? 0) > run ? undefined : base;
 }

@@ -1,10 +1,10 @@
-/** `SyncMechanics` for a real host, including the prepare request between agents. */
+/** Connects synchronous replication to a real host's QEMU and storages, and to the other node's agent. */
 import { record, text } from "../../runtime/index.ts";
 import { HostSyncSource, HostSyncTarget, type SyncExport } from "./mechanics/index.ts";
 import type { SyncMechanics, SyncParts } from "./parts.ts";
 
 const REQUEST = record({ guest: text, id: text });
-/** Sent in place of a migration's name. Agents without synchronous replication reject it. */
+/** Names a connection for synchronous replication, in the field that otherwise names a migration. Old agents refuse. */
 const CHANNEL = "synchronous";
 
 export function hostMechanics(parts: SyncParts): SyncMechanics {
@@ -17,7 +17,7 @@ export function hostMechanics(parts: SyncParts): SyncMechanics {
       const close = () => channel.close();
       signal.addEventListener("abort", close);
       try {
-        // `SyncSource.join` validates the response.
+        // The cast is safe because `SyncSource.join` validates the target's response before using it.
         return (await channel.ask({ guest: guest.metadata.name, id })) as SyncExport;
       } finally {
         signal.removeEventListener("abort", close);

@@ -1,6 +1,6 @@
 /**
- * The agent's side of synchronous replication (docs/internals/sync-protocol.md). While a copy is recorded as InSync,
- * its guest completes no write without the target.
+ * The agent's side of synchronous replication (docs/internals/sync-protocol.md). While `Guest.status.synchronous` is
+ * InSync, a guest's write completes only once the target node has it too, in a writable clone of its copy.
  */
 
 export { SyncCopies } from "./copies.ts";

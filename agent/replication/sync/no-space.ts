@@ -1,10 +1,10 @@
-/** A target that cannot write its clones to the volumes, because it lacks the space or a copy. */
+/** Errors for a target that cannot save its synchronously received writes, as its pool is full or a copy is missing. */
 import { DISCARD_SYNC_COPY_ANNOTATION } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { SyncCopy } from "./copies.ts";
 import type { SyncParts } from "./parts.ts";
 
-/** The delay between promotion attempts, each of which may fill the pool. */
+/** The delay before applying synchronous writes to the copies is retried. Each attempt may fill the pool again. */
 export const AFTER_NO_SPACE_MS = 60_000;
 
 export function noSpace(parts: SyncParts, copy: SyncCopy, cause?: unknown): QuorateError {
@@ -20,7 +20,7 @@ function explain({ node, namespace }: SyncParts, { guest, id }: SyncCopy, lackin
   return `${node} lacks ${lacking} to save the synchronous copy of Guest "${guest}", whose last writes may exist nowhere else. ${remedy}, or discard those writes: ${command}`;
 }
 
-/** Whether an administrator has asked to discard the copy. Applies only while its promotion is pending. */
+/** Whether a ClusterNode annotation asks to discard this synchronous copy, which is still waiting to be saved. */
 export function isGivenUp({ caches }: SyncParts, { id, use, isPromoted }: SyncCopy): boolean {
   return use !== undefined && !isPromoted && caches.self()?.metadata.annotations?.[DISCARD_SYNC_COPY_ANNOTATION] === id;
 }

@@ -19,9 +19,9 @@ export class NodeSync {
   readonly #mechanics: SyncMechanics;
   readonly #target: Target;
   readonly #sources = new Map<string, Source>();
-  /** The guests that may have clones here, with their record and the time at the last check. */
+  /** The guests that may have a synchronous copy here, with their status at the last check, and its time. */
   readonly #cloned = new Map<string, { readonly record: string; readonly at: number } | undefined>();
-  /** Running work, including its error backoff, keyed by role and guest. */
+  /** The running reconciles, including their backoff after an error, keyed by `source <guest>` or `target <guest>`. */
   readonly #busy = new Map<string, Promise<void>>();
   #knowsClones = false;
   #knowsSessions = false;
@@ -52,37 +52,37 @@ export class NodeSync {
     if (copy && (volume === undefined || covers(copy, volume))) await this.#target.save(copy.guest);
   }
 
-  /** Without their copies, clones can become neither disks nor recovery points. */
+  /** Refuses to remove a copy while its clone has synchronous writes, which can be recovered only through the copy. */
   async #beforeRemoval(ref: VolumeRef, job: string): Promise<void> {
     const { node, storages, syncCopies } = this.#parts;
     const copy = await syncCopies.ofVmid(ref.vmid);
     if (copy === undefined || !covers(copy, ref)) return;
     if (!(await this.#target.reconcile(copy.guest))) return;
-    // The storage driver itself rejects removal by any other job.
+    // Only the copy's own job must be stopped here. The storage driver rejects a removal by any other.
     if ((await storages.of(ref.storage)?.inspect([ref]))?.[0]?.replicaOf !== job) return;
     if (copy.use === "RecoveryPoint") throw notSaved(this.#parts, copy);
     const message = `${node} keeps the synchronous copy of "${copy.guest}" until its writes are safe elsewhere`;
     throw new QuorateError("Locked", message);
   }
 
-  /** Resolves the clones of an ended session before a replication run changes the copies. */
+  /** Discards or saves a synchronous copy that gets no more writes, before a replication run changes its volumes. */
   async #beforeRun(vmid: number): Promise<void> {
     const { caches, syncCopies } = this.#parts;
     const copy = await syncCopies.ofVmid(vmid);
     if (copy && syncInForce(caches.guest(copy.guest))?.id !== copy.id) await this.#target.reconcile(copy.guest);
   }
 
-  /** See `Target.promote`. */
+  /** Before a guest starts here, makes its synchronous copy its disks, if the Guest's status shows that as InSync. */
   async promote(guest: string): Promise<void> {
     if (this.#cloned.has(guest) || (await this.#parts.syncCopies.all()).has(guest)) await this.#target.promote(guest);
   }
 
-  /** See `runBeforeMove`. */
+  /** Sends a snapshot to the guest's synchronous target, because moving the guest ends synchronous replication. */
   beforeMove(guest: string, signal: AbortSignal): Promise<void> {
     return runBeforeMove(this.#parts, guest, signal);
   }
 
-  /** Call it several times a second. Without synchronous guests, only the first call asks the host. */
+  /** Reconciles synchronous replication. Call it several times a second; it is cheap if no guest uses the feature. */
   async tick(signal: AbortSignal): Promise<void> {
     try {
       await this.#tickSources(signal);
@@ -108,7 +108,7 @@ export class NodeSync {
     }
   }
 
-  /** Call it after the signal has aborted. Sessions continue. */
+  /** Waits for running work, after the signal of `tick` has aborted. Guests keep replicating without the agent. */
   async close(): Promise<void> {
     await Promise.all(this.#busy.values());
     this.#mechanics.source.close();
@@ -123,7 +123,7 @@ export class NodeSync {
       ...caches.guests().flatMap(({ metadata, status }) => (status?.synchronous ? metadata.name : [])),
     ].filter((name) => caches.guest(name)?.status?.nodeName === node);
     if (this.#knowsSessions && wanted.length + this.#sources.size === 0) return;
-    // Work that finishes during `observe` may make its result stale.
+    // Skip guests whose reconcile is running now: if it ends during `observe`, the observed state may be stale.
     const busy = new Set(this.#busy.keys());
     const [sessions, held] = await Promise.all([this.#mechanics.source.observe(), this.#mechanics.source.held()]);
     this.#knowsSessions = true;

@@ -17,18 +17,18 @@ export interface SyncParts extends NodeContext {
   readonly report: () => Promise<void>;
 }
 
-/** The host operations, which the simulator replaces. */
+/** The QEMU, storage and network operations of synchronous replication, which the simulator replaces. */
 export interface SyncMechanics {
   readonly source: SyncSource;
   readonly target: SyncTarget;
-  /** Asks the target's agent to prepare the session. */
+  /** Asks the target's agent to export writable clones of the guest's copies, for synchronous writes. */
   ask(guest: Guest, target: string, id: string, signal: AbortSignal): Promise<SyncExport>;
   serve(prepare: (from: string, session: Session) => Promise<SyncExport>): void;
 }
 
 /**
- * The replicated volumes. Only runs send the `others`: UEFI variables, TPM state, and pending volumes, which the guest
- * cannot get during a session. A pending one is left out until its first copy is complete, which may take hours.
+ * Splits a guest's replicated volumes into `disks`, which replicate synchronously, and `others`, sent only as
+ * snapshots: UEFI variables, TPM state, and volumes awaiting hot-plug. The last count only after their first copy.
  */
 export function syncVolumes(
   { caches, storages }: SyncParts,

@@ -1,4 +1,4 @@
-/** The replication runs that a session needs, and the checks before the source ends a session. */
+/** The snapshot transfers that synchronous replication needs, and the source's checks before it detaches a target. */
 import { bytesOf, type Guest, type ReplicationJob, syncInForce, syncJobOf } from "../../../crds/index.ts";
 import type { GuestLock } from "../../runtime/index.ts";
 import { targetOf } from "../jobs/index.ts";
@@ -17,8 +17,8 @@ export function sendRun(parts: SyncParts, guest: Guest, job: ReplicationJob, sig
 }
 
 /**
- * A move ends the session, so a snapshot takes the clones' place first.
- * @throws if the run fails, unless the guest is stopped and its disks are intact
+ * Sends a snapshot to the synchronous target before the guest moves, since the move invalidates the synchronous copy.
+ * Skipped if the guest is stopped and its disks are intact. @throws if the transfer fails
  */
 export async function runBeforeMove(parts: SyncParts, name: string, signal: AbortSignal): Promise<void> {
   const { node, caches, guests } = parts;

@@ -18,11 +18,11 @@ import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
 import { hasOwnDisks, lockForRun, sendRun } from "./runs.ts";
 import { type Action, awaitsVolume, hasMajorityContact, type Leave, type SourceView, sourceStep } from "./step.ts";
 
-/** The delay before rejoining, so that operations that poll for their lock, or take none, can run. */
+/** The delay before synchronous replication restarts, so that the operations that it blocks get a chance to run. */
 const PAUSE_MS = 5_000;
-/** Each failure stalls the guest, so a target that keeps failing is joined only this often. */
+/** The delay before reconnecting to a synchronous target that keeps failing, since each failure stalls the guest. */
 const LONG_PAUSE_MS = 30_000;
-/** If the copies of a new volume take longer, the guest joins without it. */
+/** How long synchronous replication stays off for a volume's hot-plug. Then it restarts without the new volume. */
 const HOT_PLUG_MS = 15_000;
 const QUICK_JOINS = 6;
 const QUICK_LEAVES = 3;
@@ -30,7 +30,7 @@ const CAUGHT_UP_MS = 5_000;
 const STATE_EVERY_MS = 2_000;
 const LOCK = { operation: "Synchronous" } as const;
 
-/** A session, as this agent has observed it. */
+/** When this agent first saw a guest's current connection to its synchronous target, and when that failed. */
 interface ObservedSession {
   readonly id: string;
   readonly since: number;
@@ -44,7 +44,7 @@ interface Run {
   succeeded?: boolean;
 }
 
-/** Executes `sourceStep` for one guest. Its memory only affects timing. Times are the clock's elapsedMs. */
+/** Drives synchronous replication from this node for one guest. Its in-memory state affects only timing. */
 export class Source {
   readonly #parts: SyncParts;
   readonly #mechanics: SyncMechanics;
@@ -53,10 +53,10 @@ export class Source {
   #seen: ObservedSession | undefined;
   #failedAt = -Infinity;
   #joinAt = -Infinity;
-  /** Consecutive failures since the target's agent became ready. */
+  /** Consecutive failures to start synchronous replication since the target's agent became ready. */
   #failedJoins = 0;
   #joining: { readonly job: ReplicationJob; readonly outdated: AbortController } | undefined;
-  /** Sessions ended for other operations since the Guest's spec last changed. */
+  /** How often other operations have interrupted synchronous replication since the Guest's spec last changed. */
   #leaves: { readonly generation?: number | undefined; readonly count: number; readonly at: number } = {
     count: 0,
     at: -Infinity,
@@ -70,7 +70,10 @@ export class Source {
     this.#name = name;
   }
 
-  /** Calls must not overlap, and `session` must have been observed after the previous call. */
+  /**
+   * Takes the next action for the guest's synchronous replication. Calls must not overlap, and the host's state
+   * (`session`) must have been read after the previous call. @param isHeld the guest is paused to wait for its target
+   */
   async reconcile(session: SourceStatus | undefined, isHeld: boolean, signal: AbortSignal): Promise<void> {
     const { caches, clock, guests } = this.#parts;
     this.#note(session);
@@ -82,13 +85,13 @@ export class Source {
     if (this.#seen && cached.running !== false && !cached.hasMajority) this.#warnOfWait(this.#seen);
     if (type === "Wait") return this.#followState(cached, signal);
     if (type === "Replicate") return this.#execute({ type }, cached, signal);
-    // The end of the process also breaks the session, and must not be taken for a failure of the target.
+    // Refresh the guest's state: QEMU's exit also breaks replication, and must not count as a failure of the target.
     if (session?.state === "Broken") await guests.observe();
     const view = this.#view(await this.#read(), session, isHeld);
     await this.#execute(sourceStep(view), view, signal);
   }
 
-  /** Aborts a running join if its job was removed or replaced, or its `onTargetFailure` has changed. */
+  /** Aborts the target's initial catch-up if the job was removed or replaced, or its `onTargetFailure` has changed. */
   applyJob(): void {
     const { job, outdated } = this.#joining ?? {};
     const now = job && syncJobOf(this.#name, this.#parts.caches.jobs());
@@ -131,7 +134,8 @@ export class Source {
     const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
     const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
     const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
-    // A restarted agent holds Activation until it has loaded the mirrors. A real one never overlaps a session.
+    // Ignore the Activation lock (a mirror's promotion) during synchronous replication. The two never overlap, so the
+    // lock is only the precaution that a restarted agent takes until it has loaded the GuestMirrors.
     const busy = session && locks.isHeld(this.#name, "Activation") ? undefined : locks.whyBusy(this.#name, LOCK);
     const changeMs = caches.cluster()?.status?.timings?.membershipChange?.milliseconds ?? Infinity;
     return {
@@ -181,14 +185,15 @@ export class Source {
     if (action.type === "Hold") return this.#hold(guest, job);
     if (action.type === "Join") return this.#join(guest, job, signal);
     if (action.type !== "Replicate") return;
-    // An operation that waits for the lock would block the run. The mechanics refuse what a session cannot survive.
+    // Release the guest's lock, or an operation that is queued for it would block the replication run. That is safe:
+    // the guest's driver itself refuses changes that would break synchronous replication.
     if (view.conflict !== undefined) this.#unlock();
     void this.#replicate(guest, job, signal);
   }
 
   /**
-   * Throws if the local disks are unreadable, since the clones are then the only current data. A waiting operation gets
-   * its lock, and fails.
+   * Throws if the local disks are unreadable: the synchronous copy is then the only current data, and must stay InSync.
+   * It releases the guest's lock, so that a waiting operation fails instead of hanging.
    */
   async #requireDisks(guest: Guest, session: SourceStatus | undefined): Promise<void> {
     if (syncInForce(guest)?.state !== "InSync") return;
@@ -197,7 +202,7 @@ export class Source {
     throw new QuorateError("DataMissing", "its disks cannot be read here, so its copy stays on record as in sync");
   }
 
-  /** The only place where a joined guest continues alone. @param guest from a quorum read */
+  /** Sets the status to OutOfSync, and only then detaches the guest from its target. `guest` must be freshly read. */
   async #leave(guest: Guest | undefined, id: string | undefined, { reason, message, hold }: Leave): Promise<void> {
     const { node, clock } = this.#parts;
     const { nodeName, lastNodeName, synchronous } = guest?.status ?? {};
@@ -245,7 +250,7 @@ export class Source {
     const run = { run: currentRun(guest) ?? 0, reservedRun: guest.status?.reservedRun ?? 0 };
     await this.#record(guest, { state: "Joining", id, sourceNodeName: node, targetNodeName: targetOf(job), ...run });
     try {
-      // No other run may replace the snapshot before it is cloned.
+      // Lock out other replication runs to the target, which could replace the new snapshot before it is cloned there.
       using turn = await lockForRun(this.#parts, job, signal);
       const replicate = () => sendRun(this.#parts, guest, job, turn.signal);
       const prepare = () => ask(guest, targetOf(job), id, signal).finally(turn.release);
@@ -254,13 +259,13 @@ export class Source {
     } catch (error) {
       const reason = signal.aborted ? "OtherOperation" : "JoinFailed";
       if (!signal.aborted) this.#failedJoins++;
-      // InSync was never sent for this session, so the guest need not wait for the API server.
+      // InSync was never written for this attempt, so it is safe to detach the guest before updating its status.
       await source.leave({ guest: this.#name, id });
       await this.#leave(await this.#read(), undefined, { type: "Leave", reason, message: classify(error).message });
     }
   }
 
-  /** UEFI variables and TPM state reach the target only by a run. */
+  /** Starts a replication run when UEFI variables or TPM state change, as they are not replicated synchronously. */
   async #followState({ guest, job, session }: SourceView, signal: AbortSignal): Promise<void> {
     const now = this.#parts.clock.elapsedMs();
     if (!guest || !job || session?.state !== "Joined" || now - this.#state.checkedAt < STATE_EVERY_MS) return;
@@ -273,7 +278,7 @@ export class Source {
     });
   }
 
-  /** Never throws. Do not await it: a failure of the target must be noticed meanwhile. @returns whether it succeeded */
+  /** Sends a snapshot to the target, and returns false on failure. Awaiting it would delay noticing a lost target. */
   async #replicate(guest: Guest, job: ReplicationJob, signal: AbortSignal): Promise<boolean> {
     const { clock, log } = this.#parts;
     if (this.#run && clock.elapsedMs() - (this.#run.endedAt ?? Infinity) < PAUSE_MS) return false;
@@ -294,7 +299,7 @@ export class Source {
     return this.#parts.client.get(GUESTS, { namespace: this.#parts.namespace, name: this.#name });
   }
 
-  /** A compare-and-swap. After a failure, the next step decides on a new read. */
+  /** Patches `Guest.status.synchronous`, unless the Guest has changed. The next reconcile then decides again. */
   async #record(guest: Guest, change: SyncRecord | null): Promise<void> {
     const synchronous = change && { reason: null, message: null, ...change };
     await patchStatus(this.#parts, GUESTS, guest, { synchronous }, guest.metadata);

@@ -15,13 +15,13 @@ import type { Quorum } from "../../cluster/corosync/index.ts";
 import { targetOf } from "../jobs/index.ts";
 import type { SourceStatus } from "./mechanics/index.ts";
 
-/** A new session frees the space that the clones and their snapshots hold. */
+/** How often synchronous replication restarts from a new snapshot, to free the space that the target's clones use. */
 const RENEW_MS = 3_600_000;
-/** A disk resize that keeps failing ends a session at most this often. */
+/** A disk resize that keeps failing interrupts synchronous replication at most this often. */
 const GROW_AGAIN_MS = 600_000;
-/** Until a session is this old, the job's condition may describe the previous session. */
+/** For this long after synchronous replication restarts, the job's InSync condition may be left over from before. */
 const SHOWN_WITHIN_MS = 15_000;
-/** The keeper notices a ping up to this much later. */
+/** The longest delay between another host's corosync ping and the keeper's noticing it. */
 const PING_NOTICED_MS = 600;
 
 export interface SourceView {
@@ -30,23 +30,23 @@ export interface SourceView {
   /** The guest's synchronous job, if it sends from here. */
   readonly job: ReplicationJob | undefined;
   readonly session: SourceStatus | undefined;
-  /** The volumes that a session must cover. */
+  /** The names of the volumes that must be replicated synchronously. */
   readonly disks: readonly string[];
   readonly sessionAgeMs: number;
   readonly running: boolean | "unknown";
-  /** The guest is kept paused between two sessions. */
+  /** The guest is paused until its target is in sync again (`onTargetFailure: Pause`). */
   readonly isHeld: boolean;
-  /** Names an operation that cannot run beside a session. */
+  /** Describes an operation on the guest, such as a migration, for which synchronous replication must stop. */
   readonly conflict: string | undefined;
-  /** This node is quorate, and has had contact with a majority since any failure of the session. */
+  /** This node has quorum and, if the synchronous target has failed, has heard from a majority since then. */
   readonly hasMajority: boolean;
-  /** A run has just succeeded, which began after any failure of the session. */
+  /** A replication run to the target has just succeeded, and it began after any failure of synchronous writes. */
   readonly isCaughtUp: boolean;
-  /** The target's agent is ready, the retry delay has passed, and the guest is not starting. */
+  /** Synchronous replication may start: the target's agent is ready, no backoff runs, and the guest is not starting. */
   readonly mayJoin: boolean;
-  /** Other operations have ended several sessions since the Guest's spec last changed. */
+  /** Other operations have interrupted synchronous replication several times since the Guest's spec last changed. */
   readonly keepsLeaving: boolean;
-  /** The target's agent is not ready, or joins have failed repeatedly. */
+  /** The target's agent is not ready, or starting synchronous replication to it has failed repeatedly. */
   readonly isTargetDown: boolean;
 }
 
@@ -79,7 +79,7 @@ export function sourceStep(view: SourceView): Action {
   if (session !== undefined) {
     if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
     const { reservedRun = 0, synchronous } = guest?.status ?? {};
-    // A live migration reserves its run before it requests its lock.
+    // A live migration raises `status.reservedRun` before it requests the guest's lock, so detect it by that field.
     const isMigrating = session.state === "Joined" && reservedRun > (synchronous?.reservedRun ?? Infinity);
     if (isMigrating || synchronous?.reason === "OtherOperation")
       return leave("OtherOperation", "a migration has begun");
@@ -103,17 +103,18 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   const { guest, job, conflict, sessionAgeMs } = view;
   const record = syncInForce(guest);
   if (job === undefined) return leave("Inactive", "no job asks for it");
-  // An isolated host must not void the copy from which its guest is about to be recovered.
+  // Without a majority, do not write OutOfSync: the guest may be about to fail over to the synchronous copy.
   if (!view.hasMajority || guest === undefined) return WAIT;
   if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed", pauses(view));
   if (view.running === false) {
     if (conflict !== undefined) return leave("OtherOperation", conflict);
-    // Until the final sync completes, the clones may be the only other copy of the last writes.
+    // Stay InSync until the stopped guest's last snapshot has arrived. Only the synchronous copy protects its last
+    // writes until then.
     return shownReason(view) === SYNC_REASONS.complete
       ? leave("Pending", "the guest was stopped, and joins after its start")
       : WAIT;
   }
-  // The old clones are discarded before there are new ones, so a snapshot takes their place.
+  // Restarting synchronous replication discards the writes that the target received, so send them as a snapshot first.
   const afterRun = (action: Action): Action => (view.isCaughtUp ? action : { type: "Replicate" });
   if (session.state !== "Joined") {
     const failed = leave("TargetFailed", session.message ?? "the target does not answer", pauses(view));
@@ -127,7 +128,8 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))
     return leave("OtherOperation", `volume "${grown.name}" grows`);
   if (!needsRenewal(view)) return WAIT;
-  // Only a run of the paused guest has all its writes. The run before it keeps the pause short.
+  // With `onTargetFailure: Pause`, pause the guest before replication restarts, so that a snapshot has all its writes.
+  // Send another snapshot beforehand, to keep that pause short.
   if (pauses(view) && !view.isHeld) return afterRun({ type: "Hold" });
   return afterRun(leave("Renewing", "the target gets new clones", pauses(view)));
 }
@@ -140,12 +142,12 @@ function needsRenewal(view: SourceView): boolean {
   return shownReason(view) === SYNC_REASONS.unconfirmed || view.sessionAgeMs >= RENEW_MS;
 }
 
-/** A hot-plug holds no lock while it waits for the copies. */
+/** Whether a volume awaits hot-plug. The guest's locks do not show that while its first copies are being sent. */
 export function awaitsVolume(guest: Guest): boolean {
   return volumesOf(guest).some(({ name }) => pendingVolumes(guest).has(name));
 }
 
-/** Whether the guest must pause when the session ends. Never for a session of an earlier process. */
+/** Whether the guest must pause when synchronous replication ends. Not if it has stopped or restarted meanwhile. */
 function pauses({ guest, job, running }: SourceView): boolean {
   const isSameRun = guest !== undefined && guest.status?.synchronous?.run === currentRun(guest);
   return job?.spec.onTargetFailure === "Pause" && running !== false && isSameRun;
@@ -156,13 +158,13 @@ function leave(reason: string, message: string, hold = false): Leave {
 }
 
 /**
- * Whether a majority was in contact within `withinMs` before corosync's answer. Corosync reports quorum for seconds
- * after a partition, and a QDevice's vote counts only once the silent members have left the ring.
+ * Whether this host heard from a majority in the last `withinMs` before `quorum` was read. Corosync's own flag stays
+ * set for seconds after a partition. A QDevice's vote counts only once the silent members have left the membership.
  * @param membershipChangeMs assumed if a member's silence is unknown: corosync drops a host that is silent for longer
  */
 export function hasMajorityContact(quorum: Quorum | undefined, withinMs: number, membershipChangeMs: number): boolean {
   if (quorum?.state !== "Running" || withinMs < PING_NOTICED_MS) return false;
-  // A host has a link to itself, which carries no pings.
+  // Milliseconds since each member's last ping. This host does not ping itself, so it counts as just heard.
   const silences = new Map(quorum.contact?.silences).set(quorum.nodeId, 0);
   const inContact = quorum.members.filter(
     ({ nodeId }) => (silences.get(nodeId) ?? membershipChangeMs) <= withinMs - PING_NOTICED_MS,

@@ -28,7 +28,10 @@ import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/
 import { AFTER_NO_SPACE_MS, isGivenUp, noSpace, notSaved } from "./no-space.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
-/** How long a source must report its disks before clones are discarded. It reports a lost pool only after a minute. */
+/**
+ * How long the source's DiskInventory must list the guest's disks before a leftover synchronous copy is discarded. It
+ * exceeds the minute that a node takes to report a lost pool.
+ */
 const SOURCE_HOLDS_MS = 90_000;
 
 interface Found {
@@ -36,12 +39,12 @@ interface Found {
   readonly copy: SyncCopy;
 }
 
-/** Manages this node's clones. Each decision follows a quorum read of the Guest's `status.synchronous`. */
+/** Manages the synchronous copies on this node. Each decision follows an uncached read of the Guest's status. */
 export class Target {
   readonly #parts: SyncParts;
   readonly #clones: SyncTarget;
   readonly #mutex = new KeyedMutex();
-  /** By guest: since when its source reports the writes of a session that has ended. */
+  /** By guest with a leftover synchronous copy here: since when the source's DiskInventory has listed its disks. */
   readonly #heldSince = new Map<string, number>();
 
   constructor(parts: SyncParts, clones: SyncTarget) {
@@ -49,7 +52,7 @@ export class Target {
     this.#clones = clones;
   }
 
-  /** @param from the authenticated peer */
+  /** Exports clones of the copies for synchronous writes. @param from the authenticated source node. */
   prepare(from: string, session: Session): Promise<SyncExport> {
     const { node, caches, replication, syncCopies, report } = this.#parts;
     const { guest: name, id } = session;
@@ -65,7 +68,7 @@ export class Target {
       const left = await this.#check(name, caches.cluster());
       const mustKeep = left && (left.guest === undefined || left.copy.use === "RecoveryPoint");
       if (mustKeep && (await this.#setAside(left.copy))) throw notSaved(this.#parts, left.copy);
-      // The source has just sent a snapshot, which has the writes of any clones that this guest has left.
+      // An earlier synchronous copy is redundant: the source has just sent a snapshot that includes its writes.
       await this.#discard(name);
       const { volumes, disks, others } = syncVolumes(this.#parts, guest);
       const exported = await this.#clones.prepare(session, { disks, others, address });
@@ -76,7 +79,7 @@ export class Target {
     });
   }
 
-  /** Confirms, discards or saves the guest's clones. @returns whether anything is left of the session */
+  /** Keeps the guest's synchronous copy, discards it, or makes it recovery points. @returns whether it remains */
   reconcile(name: string): Promise<boolean> {
     return this.#mutex.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
@@ -84,19 +87,19 @@ export class Target {
     });
   }
 
-  /** Ends the session here, regardless of its record. Clones that may be needed become recovery points. */
+  /** Ends synchronous replication to this node, even if InSync. Writes that may be needed become recovery points. */
   save(name: string): Promise<void> {
     return this.#mutex.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
       if (found === undefined || found.copy.isPromoted) return;
-      // Recovery points are named by the second, and the caller may create another one.
+      // Wait, to avoid a name clash: recovery points are named by the second, and the caller may create another one.
       if (!(await this.#end(found, await this.#inspect(found.copy.volumes)))) await this.#parts.clock.sleep(1_000);
     });
   }
 
   /**
-   * Makes the clones the guest's disks, if they are on record as in sync. The guest must have no process anywhere, and
-   * no run may be received.
+   * Makes the synchronous copy the guest's disks, if `Guest.status.synchronous` shows it as InSync. The guest must not
+   * be running anywhere, and no replication run may arrive meanwhile.
    */
   async promote(name: string): Promise<void> {
     const { node, namespace, caches, client, log } = this.#parts;
@@ -113,13 +116,13 @@ export class Target {
     });
   }
 
-  /** Discards or saves the clones without waiting for their source. @returns as `#setAside` */
+  /** Discards the synchronous copy if redundant, or else makes it recovery points. @returns it, if it has to stay */
   async #end({ guest, copy }: Found, volumes: readonly VolumeState[]): Promise<SyncCopy | undefined> {
     if (dispositionOf(copy, guest, this.#parts.node, volumes) !== "Discard") return this.#setAside(copy);
     return void (await this.#discard(copy.guest));
   }
 
-  /** The stamp for the promoted clones, or undefined if the guest must start from snapshots. */
+  /** The stamp for the disks that the synchronous copy becomes. Undefined if the guest must start from snapshots. */
   #stampFor(guest: Guest, copy: SyncCopy, volumes: readonly VolumeState[]): Stamp | undefined {
     const record = syncInForce(guest);
     if (record?.state !== "InSync" || record.id !== copy.id) return undefined;
@@ -128,16 +131,17 @@ export class Target {
     const stamps = volumes.filter(({ id }) => used.includes(id.volume)).map(({ versions }) => versions.at(-1)?.stamp);
     const [newest] = stamps;
     if (newest === undefined || newest.run !== record.run || stamps.every((each) => each?.final)) return undefined;
-    // A run's stamp on a node's own disk means that the disk has every write of that run.
+    // A copy that is confirmed as in sync has every write of the guest run, so it gets the stamp of the original disk.
     return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
   }
 
-  /** @returns undefined if nothing is left of the session */
+  /** Checks the synchronous copy against its Guest, and discards or saves it if due. Undefined if none remains. */
   async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
     const { node, clock, log, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
-    // A discard undoes what a promotion has staged, in the place where a live migration writes.
+    // Half-applied synchronous writes are undone by rolling the copies back. That must not happen while a live
+    // migration writes to those copies.
     if (before.use && !before.isPromoted) this.#requireNoArrival(name);
     if (isGivenUp(this.#parts, before)) {
       log.warn(
@@ -146,7 +150,8 @@ export class Target {
       );
       return void (await this.#discard(name));
     }
-    // Only another start repeats this promotion, so the copies are offered again.
+    // A start from this synchronous copy ran out of space, and only another start retries it. So after the backoff,
+    // report the copies as usable again.
     if (before.use === "Start" && !this.#awaitsSpace(before) && syncCopies.noSpaceAt.delete(name)) await report();
     const { guest: named, reading } = await this.#read(name, cluster);
     const guest = named?.status?.vmid === before.volumes[0]?.vmid ? named : undefined;
@@ -169,7 +174,7 @@ export class Target {
     const isOrderly =
       guest !== undefined && continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
     const heldMs = await this.#heldBySource({ guest, copy });
-    // Without a Guest, nothing else would end the wait.
+    // The Guest is deleted and the source does not report its disks. Make recovery points rather than wait forever.
     if (heldMs === undefined && guest === undefined) return setAside();
     if (heldMs === undefined || (!isOrderly && heldMs < SOURCE_HOLDS_MS)) return { guest, copy };
     return copy.isPromoted || !continues ? setAside() : void (await this.#discard(name));
@@ -183,7 +188,7 @@ export class Target {
     return remove.some(({ vmid, uid }) => vmid === first?.id.vmid && uid === first.guest);
   }
 
-  /** The session, if its clones or their promoted content are here. It completes a promotion that was interrupted. */
+  /** The stored state of the guest's synchronous copy, if its data are here. Finishes an interrupted `#promote`. */
   async #stored(name: string): Promise<SyncCopy | undefined> {
     const copy = (await this.#parts.syncCopies.all()).get(name);
     const { state } = (await this.#clones.observe()).find(({ id }) => id === copy?.id) ?? {};
@@ -191,7 +196,7 @@ export class Target {
     return copy?.use && (await this.#promoted(copy));
   }
 
-  /** For how many milliseconds the source has been a member that reports its disks. Undefined if it is not. */
+  /** For how many ms the source node has been a corosync member and listed the guest's disks, if it still does. */
   async #heldBySource({ guest, copy }: Found): Promise<number | undefined> {
     const { caches, client, clock, corosync, namespace } = this.#parts;
     const [{ quorum }, sourceId] = [corosync, caches.node(copy.source)?.status?.nodeId];
@@ -204,7 +209,7 @@ export class Target {
     return holds ? clock.elapsedMs() - since : undefined;
   }
 
-  /** @throws QuorateError NoSpace */
+  /** Applies the synchronous writes to the copies, and makes them the guest's disks. @throws QuorateError NoSpace */
   async #promote(found: SyncCopy, stamp: Stamp): Promise<SyncCopy> {
     const { clock, log, report, syncCopies } = this.#parts;
     if (this.#awaitsSpace(found)) throw noSpace(this.#parts, found);
@@ -219,7 +224,8 @@ export class Target {
         await report();
         throw noSpace(this.#parts, copy, error);
       }
-      // Without its clones, the node reports its snapshots, and the guest is placed again.
+      // If the synchronous copy is lost, carry on: the node then reports only its snapshots, and HA chooses a node
+      // again.
       if (reason !== "DataMissing") throw error;
       log.error({ guest: copy.guest }, `the synchronous copy is lost: ${message}`);
     }
@@ -240,8 +246,8 @@ export class Target {
   }
 
   /**
-   * Keeps the clones' content as recovery points, and restores the copies. It can be interrupted and repeated.
-   * @returns the session, if its clones must stay until a run has replaced a missing copy
+   * Turns the synchronous writes into recovery points, and returns the copies to their last snapshots. Repeatable.
+   * @returns the synchronous copy, if it must stay until a replication run has replaced a missing volume
    */
   async #setAside(found: SyncCopy): Promise<SyncCopy | undefined> {
     const { clock, log, replication, storages, syncCopies } = this.#parts;
@@ -255,7 +261,8 @@ export class Target {
       return copy;
     }
     await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
-    // The snapshots may be of a later run, and their stamp would make this content count as the newest.
+    // Stamp the synchronous writes with their own guest run. The copy's snapshots may be from a later one, whose stamp
+    // would make these old data count as the newest.
     const stamp = { run: copy.run, sequence: 1, dataTime: rfc3339(copy.askedWallMs) };
     if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
     else copy = await this.#promote(copy, stamp);
@@ -286,7 +293,7 @@ export class Target {
     if (copy && !copy.isPromoted) await report();
   }
 
-  /** Completes any promotion first. Failing to remove leftover clones must not keep the guest down. */
+  /** Removes the clones that received synchronous writes. Undeletable leftovers do not block a guest start. */
   async #removeClones(name: string): Promise<void> {
     const session = await this.#session(name);
     if (session === undefined) return;

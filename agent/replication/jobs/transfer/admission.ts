@@ -16,7 +16,6 @@ export interface CacheView<T> {
 }
 
 export interface AdmissionOptions {
-  /** This node. */
   readonly node: string;
   readonly nodes: CacheView<ClusterNode>;
   readonly guests: CacheView<Guest>;

@@ -21,7 +21,7 @@ import { releaseStaleHolds } from "./stale-holds.ts";
 /** The storages that this node serves to other agents, with the access checks and hooks for their requests. */
 export interface ServedVolumes {
   readonly host: Host;
-  /** The cluster's storages on this node, by name. Peers can reach nothing else. */
+  /** Looks up one of the cluster's storages on this node. Other agents can access nothing outside these. */
   readonly storage: (name: string) => StorageDriver | undefined;
   /**
    * Whether a node of this name belongs to the cluster now. Asked with each request, and again with `mayReceive`. An
@@ -33,25 +33,22 @@ export interface ServedVolumes {
    * refusal.
    */
   readonly vmidOf: (guest: string) => number | undefined;
-  /**
-   * Asked before a peer gets the list of a guest's snapshots. Must allow only the guest's owner. An error counts as a
-   * refusal.
-   */
+  /** Whether node `from` may list a guest's snapshots. Must allow only the guest's bound node. An error refuses. */
   readonly mayList: (vmid: number, from: string) => Promise<Verdict>;
   /**
-   * Asked before every change, and again before a received volume takes effect. Must allow it only if `from` owns the
-   * guest, and this node neither owns nor runs it. An error counts as a refusal.
+   * Whether node `from` may change a guest's copies: only if the guest is bound to it, and does not run here. Checked
+   * before every change, and again before received data take effect. An error counts as a refusal.
    */
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
-  /** Throws if the copy must stay for now. */
+  /** Called before a copy is removed. Throws if synchronous replication still has unsaved writes in a clone of it. */
   readonly beforeRemoval?: (volume: VolumeRef, job: string) => Promise<void> | undefined;
-  /** Saves the clones that depend on a copy, before it becomes a recovery point. May take a long time. */
+  /** Saves a copy's synchronously replicated writes, before the copy becomes a recovery point. May take long. */
   readonly beforeSetAside?: (volume: VolumeRef) => Promise<void> | undefined;
   /** Whether the guest's volumes are file systems. The sender is not trusted on this. */
   readonly hasFileSystems?: (vmid: number) => boolean;
   /** The rate limit shared by all streams received at this local address. */
   readonly sharedLimit?: (address: string) => Limit | undefined;
-  /** Resolves when the node has reported its disks. A final sync is acknowledged only after that. */
+  /** Updates the DiskInventory. Awaited before a stopped guest's last snapshot is acknowledged to the sender. */
   readonly report?: () => Promise<void>;
   /** Called after a request that may have changed volumes of this vmid. */
   readonly onChanged?: (vmid: number) => void;
@@ -59,18 +56,18 @@ export interface ServedVolumes {
   readonly onRecoveryPoint?: () => void;
   readonly log: Logger;
   readonly clock?: Clock;
-  /** Replaces the receive step, for a simulated transport without processes and sockets. */
+  /** Replaces the function that pipes a stream into the storage, for the simulator, which has no processes. */
   readonly receiveStream?: typeof receiveStream;
 }
 
-/** A change of a volume that is under way. */
+/** A receive, rollback or other change that another agent has requested on a local volume, while it runs. */
 export interface Receive {
   readonly vmid: number;
   readonly abort: AbortController;
   readonly done: Promise<void>;
 }
 
-/** What all connections of a server share. */
+/** The state that all connections of a transfer server share: running receives, and the unencrypted listener. */
 export interface Streams {
   readonly receives: Map<string, Receive>;
   /** Accepts unencrypted streams. If absent, all streams use TLS. */
@@ -79,7 +76,7 @@ export interface Streams {
 
 const CLEAN_UP_MS = 5_000;
 
-/** Carries out the requests of peers, if they are allowed. */
+/** Authorizes and executes one replication request from the agent of node `peer`. */
 export async function answer(
   request: Request,
   peer: string,
@@ -96,7 +93,7 @@ export async function answer(
     await requireAllowed(options.mayReceive, "change", volume.vmid, peer);
   };
   const limit = options.sharedLimit?.(connection.addresses.local);
-  // Only framed streams can be rate-limited, so a limit rules out an unencrypted socket.
+  // Only streams over the TLS connection can be rate-limited, so a limit rules out the unencrypted (bare) socket.
   const isBare = request.op === "receive" && request.bare && limit === undefined;
   using socket = isBare && plain ? await admit().then(() => plain.invite(connection)) : undefined;
   if (request.op === "set-aside") await admit().then(() => options.beforeSetAside?.(volume));
@@ -163,7 +160,8 @@ async function keep(
     if (state !== undefined && (await discardDuplicates(storage, state, job, request.to))) return "";
   }
   const wallMs = (options.clock ?? systemClock).wallMs();
-  // `ranElsewhere` is true: `mayReceive` has checked that the guest neither runs nor last ran on this node.
+  // The final `true` also allows rolling back the guest's former disk. That is safe: admission has checked that the
+  // guest neither runs nor last ran on this node.
   const kept = await (request.op === "set-aside"
     ? storage.setAside(volume, wallMs)
     : storage.rollBackWithRecoveryPoint(volume, job, request.to, wallMs, true));
@@ -232,7 +230,7 @@ async function exclusively<T>(
   }
 }
 
-/** Ends the changes of one guest's volumes, or of all, and waits until their commands have ended. */
+/** Aborts the running receives of one vmid, or of all, and waits until their commands have exited. */
 export async function abortReceives(receives: ReadonlyMap<string, Receive>, vmid?: number): Promise<void> {
   const chosen = [...receives.values()].filter((receive) => receive.vmid === (vmid ?? receive.vmid));
   for (const receive of chosen) receive.abort.abort();
@@ -245,7 +243,7 @@ export async function requireMember({ isMember }: ServedVolumes, peer: string): 
   throw new QuorateError("NotAMember", `node "${peer}" is not a member of this cluster`);
 }
 
-/** Denies by default, also when the check itself fails. */
+/** Throws unless `ask` allows node `peer` to access the guest's volumes. An error in `ask` counts as a refusal. */
 async function requireAllowed(
   ask: (vmid: number, from: string) => Promise<Verdict>,
   what: "change" | "list",

@@ -21,7 +21,7 @@ export function watchChild(child: ChildProcess): { ended: Promise<ChildEnd>; kil
   child.stderr?.setEncoding("utf8").on("data", (text: string) => {
     stderr = (stderr + text).slice(-STDERR_LIMIT);
   });
-  // `ended` reports the end of the child. A late write must not cause an unhandled error.
+  // Ignore pipe errors, such as a write after the child's exit. `ended` reports the exit itself.
   child.stdin?.on("error", () => {});
   child.stdout?.on("error", () => {});
   const ended = new Promise<ChildEnd>((resolve) => {
@@ -52,7 +52,6 @@ export async function withinStall<T>(what: string, work: Promise<T>): Promise<T>
   }
 }
 
-/** The error of a child that did nothing for too long. */
 function stalled(what: string): QuorateError {
   const message = `${what} made no progress for ${STALL_MS / 1000} s; is the pool suspended?`;
   return new QuorateError("StorageStalled", message);
@@ -63,7 +62,7 @@ async function unkillable(): Promise<ChildEnd> {
   return { code: null, signal: "SIGKILL", stderr: `not ended ${KILL_WITHIN_MS} ms after its kill` };
 }
 
-/** The child's last output as an error. The caller knows the command and classifies it. */
+/** A generic `CommandFailed` error with a child process's exit status and last lines of standard error. */
 export function childFailure(what: string, end: ChildEnd): QuorateError {
   const how = end.code === null ? (end.signal ?? "not started") : `exit code ${end.code}`;
   const stderrTail = end.stderr.split("\n").slice(-5).join(" | ");

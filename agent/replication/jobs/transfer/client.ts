@@ -53,7 +53,7 @@ export interface TransferPeer {
   readonly sharedLimit?: (address: string) => Limit | undefined;
 }
 
-/** An agent of another cluster. Either side may have dialled, and the protocol's version is agreed. */
+/** An agent of a peer cluster. `open` returns a connection to it that needs no further version negotiation. */
 export interface RemotePeer extends Pick<TransferPeer, "node" | "compression"> {
   readonly open: (signal: AbortSignal | undefined) => Promise<Connection>;
 }
@@ -64,8 +64,8 @@ interface Line {
 }
 
 /**
- * The agent of another node as a replication target. Outside of a `session`, each call uses its own connection. Errors:
- * the remote ones, unchanged, and `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`,
+ * The agent of another node as a replication target. Each call opens a connection, unless `session()` wraps several to
+ * share one. Errors: the remote ones, unchanged, and `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`,
  * `NoCommonProtocol`, `ProtocolError`.
  */
 export class TransferClient implements ReplicationTarget {
@@ -76,9 +76,9 @@ export class TransferClient implements ReplicationTarget {
   /** Cached, because creating a TLS context costs as much as a handshake. */
   #secureContext: SecureContext | undefined;
   #sessions = 0;
-  /** Aborts the calls of the current session. */
+  /** The signal passed to the running `session()` call. It aborts every request made within that call. */
   #signal: AbortSignal | undefined;
-  /** The connection that is kept open for the session's next call. */
+  /** The connection that is kept open between the requests of one replication run. */
   #idle: (Line & { readonly sinceMs: number }) | undefined;
 
   constructor(peer: TransferPeer | RemotePeer, clock: Clock = systemClock) {
@@ -173,7 +173,7 @@ export class TransferClient implements ReplicationTarget {
     await this.#ask({ op: "remove", job, volume });
   }
 
-  /** Opens a channel, such as one of a live migration. The caller closes it. */
+  /** Opens a dedicated connection to the other agent, as for a live migration. The caller closes it. */
   async channel(request: ChannelRequest, signal?: AbortSignal): Promise<Channel> {
     const connection = await this.#connect(signal);
     const limit = this.#peer.sharedLimit?.(connection.addresses.remote);

@@ -22,7 +22,7 @@ export const WINDOW_BYTES = 512 * 1024;
 const FRAMES_AT_ONCE = 256;
 const PROGRESS_EVERY_MS = 250;
 
-/** Reads a stream from frames on the TLS connection. @param sender the features that the request offered */
+/** Reads a stream from frames on the TLS connection. @param sender whether it supports zstd and flow control */
 export function framed(
   connection: Connection,
   sender: { zstd?: true; paced?: true },
@@ -81,7 +81,7 @@ export function bare(connection: Connection, socket: SocketReader): Incoming {
 }
 
 function report(connection: Connection, what: Report): void {
-  // The next read notices a lost connection.
+  // Ignore a failure to send this feedback to the sender: the next read detects a lost connection.
   connection.send(what).catch(() => {});
 }
 

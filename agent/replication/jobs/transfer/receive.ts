@@ -18,12 +18,12 @@ export interface ReceiveParts {
   readonly storage: ReplicationStorage;
   readonly connection: Connection;
   readonly volume: VolumeId;
-  /** The expected stream, and what the volume must record about it. */
+  /** The snapshot and incremental base that the incoming stream must have. */
   readonly stream: ExpectedStream;
   readonly arrival: ReceiveMetadata;
   /** Aborts the receive: the server closes, or the guest is about to be started here. */
   readonly signal: AbortSignal;
-  /** Asked again before the received data take effect. Throws when they must not. */
+  /** Rechecks the sender's permission just before the received snapshot is committed. Throws if it has lapsed. */
   readonly admit: () => Promise<void>;
   readonly incoming: Incoming;
 }
@@ -59,15 +59,15 @@ export async function receiveStream({
   try {
     await connection.send({ ok: true, result: "ready" });
     const failure = (end: ChildEnd) => storage.failure(receiveFailure(volume.volume, end));
-    // A stream contains its own end. So the command may exit successfully before the sender announces the end. Only a
-    // failure of the command counts at once.
+    // The receive command sees the stream's end marker, and may exit successfully before the sender's end message. So
+    // only a nonzero exit interrupts the copying.
     const failed = new Promise<never>((_, reject) => {
       void ended.then((end) => end.code !== 0 && reject(failure(end)));
     });
     failed.catch(() => {});
     const copied = copy(incoming, child.stdin, receiving, stopped.signal).catch(async (error: unknown) => {
       if (error instanceof QuorateError) throw error;
-      // If the command stops reading, it reports the reason when it exits.
+      // A pipe error means that the receive command stopped reading. Throw its own error, which names the cause.
       throw failure(await withinStall("ending", ended));
     });
     const bytes = await Promise.race([copied, failed]);
@@ -89,7 +89,7 @@ export async function receiveStream({
   }
 }
 
-/** Copies the stream to the command. It begins only after the head of the stream has been checked. */
+/** Pipes the stream into the receive command, once the driver has validated its header. @returns the byte count */
 async function copy(
   incoming: Incoming,
   sink: Writable | null,

@@ -90,7 +90,7 @@ export async function sendStream(
   }
 }
 
-/** Like `sendStream`, but the command writes directly to the socket. The receiver counts bytes and detects stalls. */
+/** Lets the send command write its stream directly to `socket`. The receiver counts bytes and detects stalls. */
 export async function sendUnencrypted(connection: Connection, stream: VolumeStream, socket: Socket): Promise<number> {
   if (socket.destroyed)
     throw await receiverError(
@@ -113,7 +113,7 @@ export async function sendUnencrypted(connection: Connection, stream: VolumeStre
     count({ bytes: parseResult("receive", await finalAnswer(connection, count)) });
     return counted;
   } catch (error) {
-    // A receiver's failure also breaks the command, so report the command's error only if it was the cause.
+    // A receiver's failure also breaks the send command, so report that command's error only if it was the cause.
     throw classify(error).message.startsWith(SENDER_GAVE_UP) ? (failure ?? error) : error;
   } finally {
     stopAlive();

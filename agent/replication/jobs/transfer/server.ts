@@ -35,7 +35,7 @@ const FINISH_WITHIN_MS = 5_000;
 
 export interface TransferServerOptions extends ServedVolumes {
   readonly identity: TlsIdentity;
-  /** Serves live migrations. */
+  /** Returns the handler for connections that carry a live migration instead of replication requests. */
   readonly channels?: () => ChannelHandler | undefined;
   readonly listen: { readonly address: string; readonly port: number };
   /** Time limit for the TLS handshake; 10 s by default. */
@@ -46,7 +46,7 @@ export interface TransferServerOptions extends ServedVolumes {
 
 export interface TransferServer {
   readonly port: number;
-  /** See `Listeners.listenOn`. */
+  /** Listens on exactly these addresses, skipping any that the host lacks. Open connections are kept. */
   listenOn(addresses: readonly string[]): Promise<void>;
   /** Uses a renewed certificate for new connections. */
   setIdentity(identity: TlsIdentity): void;
@@ -103,7 +103,7 @@ export async function startTransferServer(options: TransferServerOptions): Promi
   };
 }
 
-/** Counts the connection for its node until it is closed. @throws QuorateError TooManyConnections */
+/** Counts an authenticated connection towards its node's limit, until it closes. Throws `TooManyConnections`. */
 function countProven(socket: TLSSocket, node: string, proven: Map<string, number>): void {
   const before = proven.get(node) ?? 0;
   if (before >= PROVEN_LIMIT) {

@@ -1,8 +1,8 @@
 import { isRetainedId, type StorageDriver, type VolumeId } from "../../../storage/drivers/index.ts";
 
 /**
- * Releases the holds that jobs left on other jobs' snapshots. A job holds its base until its next run, which never
- * comes if the guest leaves the node. Call this only for a copy.
+ * On a copy, releases the deletion locks (holds) that jobs left on other jobs' snapshots. A job locks its incremental
+ * base until its next replication run from this node, which never comes once the guest has left.
  * @param names if given, only these snapshots are released
  * @returns whether a hold may have been released
  */
@@ -16,7 +16,7 @@ export async function releaseStaleHolds(
   if (held.length === 0) return false;
   const heldNames = held.map(({ name }) => name);
   const listed = (await driver.replication?.holdsOn?.(volume, heldNames)) ?? [];
-  // ZFS in user space does not list holds, so each job that has a snapshot here is tried.
+  // Userland ZFS lacks `zfs holds`, so try to release the hold of every job that has a snapshot here.
   const jobs = new Set((listed.length > 0 ? listed : snapshots).map(({ job }) => job));
   let isReleased = false;
   for (const job of jobs) {

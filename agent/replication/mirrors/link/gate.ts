@@ -15,7 +15,7 @@ import {
 import { agentOf, type Peer, type Root, type Trust, trustOf } from "./trust.ts";
 
 const WITHIN_MS = 10_000;
-/** Connection limit per peer: enough for a link and several transfers from each of its hosts. */
+/** Connection limit per peer: enough for a control connection and several transfers from each of its hosts. */
 const MOST_CONNECTIONS = 200;
 
 /** An authenticated connection to a peer's agent. */
@@ -26,7 +26,7 @@ export interface Secured {
 }
 
 export interface GateOptions extends Pick<NodeContext, "clock" | "log"> {
-  /** Defaults to `MIRROR_PORT`. */
+  /** The TCP port on which to listen for peers. Defaults to `MIRROR_PORT`. */
   readonly port?: number | undefined;
   readonly accept: (secured: Secured) => void;
 }
@@ -94,12 +94,12 @@ export class Gate {
     }
   }
 
-  /** See `Listeners.listenOn`. */
+  /** Listens on exactly these addresses, skipping any that the host lacks. Open connections are kept. */
   listenOn(addresses: readonly string[]): Promise<void> {
     return this.#listeners.listenOn(addresses);
   }
 
-  /** @throws QuorateError NetworkUnreachable, PeerNotTrusted */
+  /** Connects to a peer's agent with mutual TLS. @throws QuorateError NetworkUnreachable, PeerNotTrusted */
   async dial(peer: string, address: string, signal?: AbortSignal): Promise<Secured> {
     const untrusted = (why: string) =>
       new QuorateError("PeerNotTrusted", `${address} is not known as an agent of ClusterPeer "${peer}": ${why}`);
@@ -132,7 +132,7 @@ export class Gate {
     for (const socket of this.#open.keys()) socket.destroy();
   }
 
-  /** Accepts a socket after checking its certificate against the current roots, which may change during a handshake. */
+  /** Accepts a socket if its certificate matches a peer's current CAs, which may have changed during the handshake. */
   #admit(socket: TLSSocket, expected?: string): Secured | undefined {
     const leaf = socket.authorized ? socket.getPeerX509Certificate() : undefined;
     const agent = leaf && agentOf(leaf, this.#trust.roots);

@@ -40,7 +40,7 @@ export class Link {
     });
   }
 
-  /** @returns the unchecked answer @throws the other side's error; QuorateError ConnectionLost, NoAnswer */
+  /** Sends a request, and returns the unvalidated response. Throws the peer's error, ConnectionLost or NoAnswer. */
   async ask(op: string, body: object = {}): Promise<unknown> {
     const [ask, waiting] = [++this.#asked, Promise.withResolvers<unknown>()];
     const late = `node "${this.node}" of ClusterPeer "${this.peer}" did not answer within ${ANSWER_WITHIN_MS} ms`;

@@ -7,8 +7,8 @@ import { type Answerer, Link } from "./link.ts";
 import type { Peer } from "./trust.ts";
 
 /**
- * The link protocol's version, which implies version 2 of the transfer protocol. Later releases may add request types
- * without changing it. Any other version is refused.
+ * The version of the protocol between sites, which implies version 2 of the volume transfer protocol. Later releases
+ * may add request types without changing it. Any other version is refused.
  */
 const VERSION = 1;
 const OPENING_WITHIN_MS = 10_000;
@@ -26,15 +26,15 @@ const calling = record({ call: text });
 
 export interface LinksOptions extends Omit<GateOptions, "accept"> {
   readonly answer: Answerer;
-  /** Serves the requests of a sender, until it ends. */
+  /** Serves a connection over which a peer sends volumes, until it closes. */
   readonly receive: (secured: Secured) => Promise<void>;
   /** Called when a link to the peer opens or closes. */
   readonly onChange: (peer: string) => void;
 }
 
 /**
- * This agent's connections with the agents of all peers. It keeps a link to each address of a peer, and accepts links.
- * Volumes go over connections of their own. An agent that cannot dial asks over a link to be called.
+ * This agent's connections with the agents of all peers. It keeps a control connection (link) to each peer address, and
+ * accepts inbound ones. Volumes use separate connections: an agent that cannot dial asks the peer to call back.
  */
 export class Links {
   readonly #options: LinksOptions;
@@ -56,7 +56,7 @@ export class Links {
     return this.#gate.port;
   }
 
-  /** Updates trust, links and listeners to match `peers`. Called about once a second. @param addresses to listen on */
+  /** Updates trusted CAs and connections to match `peers`, and listens on `addresses`. Called about once a second. */
   async keep(identity: TlsIdentity, peers: readonly Peer[], addresses: readonly string[]): Promise<void> {
     this.#gate.trust(identity, peers);
     const wanted = new Map(
@@ -78,7 +78,7 @@ export class Links {
     );
   }
 
-  /** The open links to a peer, outbound ones first. */
+  /** The open control connections to a peer, outbound ones first. */
   of(peer: string): Link[] {
     const links = [...this.#links].filter((link) => link.peer === peer);
     return links.sort((a, b) => Number(a.address === undefined) - Number(b.address === undefined));
@@ -131,7 +131,7 @@ export class Links {
     await this.#gate.close();
   }
 
-  /** The links to a peer's node. Waits for the next dial, because links return one by one after an outage. */
+  /** The control connections to a peer's node. If none is open, waits briefly for it to be redialled. */
   async #linksTo(peer: string, node: string, signal: AbortSignal | undefined): Promise<Link[]> {
     const { clock } = this.#options;
     const deadline = clock.elapsedMs() + 2 * DIAL_AGAIN_MS;

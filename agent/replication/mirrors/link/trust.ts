@@ -17,7 +17,7 @@ export interface Root {
 
 export interface Trust {
   readonly roots: readonly Root[];
-  /** By peer: why one of its roots is not used. */
+  /** By ClusterPeer name: why one of its `spec.trustRoots` is rejected. */
   readonly problems: ReadonlyMap<string, string>;
 }
 

@@ -3,13 +3,13 @@ import type { NodeContext } from "../../../context.ts";
 import type { Guests } from "../../../guests/drivers/index.ts";
 import { inspectVolumes, type Storages, type VolumeRef, type VolumeState } from "../../../storage/drivers/index.ts";
 
-/** Dependencies of the source and the target. */
+/** The dependencies of both ends of synchronous replication's data path. */
 export interface SyncParts extends Pick<NodeContext, "namespace" | "host"> {
   readonly storages: Pick<Storages, "of">;
   readonly drivers: Pick<Guests, "sync">;
 }
 
-/** @throws QuorateError StorageMissing, NotSupported */
+/** The volume's storage driver. Throws if the storage is missing, or cannot replicate synchronously. */
 export function storageOf({ storages }: SyncParts, { storage, volume }: VolumeRef) {
   const driver = storages.of(storage);
   const what = `storage "${storage}" of volume "${volume}"`;

@@ -4,10 +4,10 @@ import { mapSettled } from "../../../runtime/index.ts";
 import { type SyncParts, statesOf, storageOf } from "./parts.ts";
 import type { JoinOptions, Session, SourceStatus, SyncSource } from "./types.ts";
 
-/** See `SyncSource` for each method. */
+/** The sending end of synchronous replication on a real host, implemented through the guest's QEMU. */
 export class HostSyncSource implements SyncSource {
   readonly #parts: SyncParts;
-  /** By guest. Volumes do not move during a session. */
+  /** Cached paths of each guest's UEFI and TPM volumes, which cannot move during synchronous replication. */
   readonly #statePaths = new Map<string, { readonly id: string; readonly paths: readonly string[] }>();
 
   constructor(parts: SyncParts) {
@@ -27,7 +27,8 @@ export class HostSyncSource implements SyncSource {
       await options.replicate();
       const exported = await options.prepare();
       const endpoint = nbdEndpoint(exported, "export");
-      // QEMU's mirror jobs track only writes since their start, so the cloned snapshot must be newer.
+      // The target must have cloned a snapshot taken just now. QEMU resends only the writes since its block mirror jobs
+      // started, so an older snapshot would leave a gap.
       for (const [i, { id: disk, versions }] of (await statesOf(this.#parts, disks)).entries()) {
         const isCloned = (snapshot: { id: string }) => snapshot.id === exported.versions?.[disk.volume];
         if (!versions.some(isCloned) || before[i]?.versions.some(isCloned))

@@ -6,9 +6,9 @@ import { type SyncParts, statesOf, storageOf } from "./parts.ts";
 import type { PrepareOptions, Session, SyncExport, SyncTarget, TargetStatus } from "./types.ts";
 
 interface Journal extends Session, Pick<PrepareOptions, "disks" | "others"> {
-  /** In `Closed`, volumes may be staged, which can be undone. From `Promoting` on, they are taken over. */
+  /** In `Closed`, applying the synchronous writes to the copies can be undone. From `Promoting` on, it must finish. */
   readonly state: TargetStatus["state"];
-  /** By volume. */
+  /** The stamps that the copies get when they become the guest's disks, by volume name. */
   readonly stamps?: Readonly<Record<string, Stamp | undefined>>;
 }
 
@@ -18,7 +18,7 @@ export const JOURNAL = new StateFile<Journal>(
   { remedy: "It lists the disks of a synchronous copy. Remove it once the guest runs on another host" },
 );
 
-/** See `SyncTarget` for each method. */
+/** The receiving end of synchronous replication on a real host: exports writable clones of the copies over NBD. */
 export class HostSyncTarget implements SyncTarget {
   readonly #parts: SyncParts;
   readonly #mutex = new KeyedMutex();
@@ -65,7 +65,7 @@ export class HostSyncTarget implements SyncTarget {
       copies.forEach(newestOfCopy);
       const stamps = Object.fromEntries(copies.map((copy) => [copy.id.volume, stampOf(copy)]));
       await this.#takeOver(await this.#save({ ...journal, stamps, state: "Closed" })).catch(async (error: unknown) => {
-        // Staged data would keep the pool full for other guests.
+        // Undo the partial writes to the copies, which would keep the pool full for other guests.
         if (classify(error).reason === "NoSpace") await this.#unstage(guest).catch(() => {});
         throw error;
       });
@@ -91,7 +91,7 @@ export class HostSyncTarget implements SyncTarget {
     for (const ref of volumesOf(journal)) await storageOf(this.#parts, ref).incoming.drop(ref);
   }
 
-  /** Stages all volumes before committing any, so that a lack of space leaves all of them copies. */
+  /** Makes the synchronous copy the guest's disks. Writes all before committing any, so a full pool changes none. */
   async #takeOver(journal: Journal): Promise<void> {
     const [parts, volumes] = [this.#parts, volumesOf(journal)];
     await mapSettled(volumes, async (ref) => {

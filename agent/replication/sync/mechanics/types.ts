@@ -1,92 +1,91 @@
 /**
- * What synchronous replication needs from a host. The mechanics move bytes and decide nothing: in particular, they
- * never let a joined guest continue alone. All state is on the host, so each method works after a restart of the agent,
- * and all but `join` and `prepare` can be repeated. A guest has at most one session at each end of a host.
+ * The host operations for synchronous replication. They move bytes and decide nothing: a guest never continues without
+ * its target unless told to. All state is on the host, so each method works after an agent restart, and all but `join`
+ * and `prepare` can be repeated. A host has at most one sending and one receiving end for each guest.
  */
 import type { Stamp, VolumeRef, VolumeState } from "../../../storage/drivers/index.ts";
 
-/** One attempt to keep one copy in sync with one process of a guest. */
+/** One uninterrupted period of synchronous replication, from one QEMU process to one target node. */
 export interface Session {
   readonly guest: string;
-  /** Unique. Up to 64 lowercase letters, digits and hyphens. */
+  /** Identifies one period of synchronous replication, and is never reused. Up to 64 of a-z, 0-9 and "-". */
   readonly id: string;
 }
 
-/** How the source reaches the clones. Plain JSON with a secret: send it only over the agents' TLS, and never log it. */
+/** The target's NBD export for synchronous writes. It has a secret: send it only over TLS, and never log it. */
 export interface SyncExport {
   readonly address: string;
   readonly port: number;
-  /** The pre-shared TLS key of this session. */
+  /** The pre-shared TLS key for the target's NBD export. */
   readonly key: string;
-  /** The ids of the snapshots that were cloned, by volume. */
+  /** By volume name: the id of the snapshot that the target cloned to receive the synchronous writes. */
   readonly versions: Readonly<Record<string, string>>;
 }
 
 export interface JoinOptions {
   /** The replicated disks, without UEFI variables and TPM state. The machine must have each of them. */
   readonly disks: readonly VolumeRef[];
-  /** Begins an ordinary run that takes new snapshots, and resolves when the target has them. Called once. */
+  /** Performs an ordinary replication run with new snapshots, and resolves when the target has them. Called once. */
   readonly replicate: () => Promise<void>;
-  /** Has the target call `SyncTarget.prepare`. Called once, after `replicate`. */
+  /** Asks the target to export writable clones of the snapshots just replicated. Called once, after `replicate`. */
   readonly prepare: () => Promise<SyncExport>;
   readonly signal: AbortSignal;
 }
 
 export interface SourceStatus extends Session {
   /**
-   * - `Joining`: `join` is running.
+   * - `Joining`: the target is catching up.
    * - `Joined`: each write completes on both hosts.
-   * - `Stalled`: joined, but the target has not answered for 2 s. Writes wait. It may become `Joined` again.
-   * - `Broken`: a link has failed, the process has ended, or `join` or `leave` did not finish. Only `leave` ends it.
+   * - `Stalled`: the target has not answered for 2 s. Writes wait. It may become `Joined` again.
+   * - `Broken`: a connection failed, QEMU exited, or `join` or `leave` did not finish. Only `leave` ends this state.
    *
-   * From the success of `join` until the call of `leave`, the clones have each write that this process saw completed,
-   * in any state.
+   * From the success of `join` until the call of `leave`, the target has every completed guest write, in any state.
    */
   readonly state: "Joining" | "Joined" | "Stalled" | "Broken";
   readonly message?: string;
-  /** The session is `Broken` because the guest's process has ended or is exiting. */
+  /** Synchronous replication broke because the guest's QEMU has exited or is exiting, not because the target failed. */
   readonly hasEnded?: true;
-  /** The sizes of the joined disks in bytes, by volume. */
+  /** The sizes of the synchronously replicated disks in bytes, by volume name. */
   readonly sizes: Readonly<Record<string, number>>;
 }
 
 export interface SyncSource {
-  /** Why this running machine or this host cannot be a source. */
+  /** Why the running guest cannot replicate synchronously from this host. Undefined if it can. */
   whyUnsupported(guest: string): Promise<string | undefined>;
   /**
-   * Sends the difference, and resolves when the clones are durable and get each write. Call `leave` after a failure.
-   * Until `leave`, the machine's disks are not added, removed, grown or moved, and it does not migrate live.
+   * Starts synchronous replication. Resolves when the target has durably caught up and gets each write. Call `leave`
+   * after a failure. Until `leave`, disks cannot be added, removed, grown or moved, and the guest cannot migrate live.
    */
   join(session: Session, options: JoinOptions): Promise<void>;
-  /** All sessions of this host. It waits for neither QEMU nor the target. Call it about twice a second. */
+  /** The state of all synchronous replication from this host. Never waits for QEMU or a target. Call twice a second. */
   observe(): Promise<SourceStatus[]>;
   /**
-   * Detaches the guest from the target, which may be unreachable, and aborts a running `join`. Other sessions and later
-   * processes are unaffected. With `hold`, the guest stays paused until `release`, even across runs and joins.
+   * Detaches the guest from its synchronous target, which may be unreachable, and aborts a running `join`. Affects only
+   * this `session.id`. With `hold`, the guest stays paused until `release`, even across replication runs and `join`.
    */
   leave(session: Session, options?: { readonly hold?: boolean }): Promise<void>;
   /**
-   * Pauses the process until `release`. If the pause fails, the guest's next reconcile repeats it.
+   * Pauses the guest until `release`, so that it makes no unreplicated writes. Its next reconcile retries a failure.
    * @throws QuorateError Locked during a live migration
    */
   hold(guest: string): Promise<void>;
-  /** The guests that wait for `release`. */
+  /** The guests that synchronous replication keeps paused until `release` is called. */
   held(): Promise<string[]>;
-  /** @throws QuorateError Locked until an interrupted `leave` is repeated */
+  /** Resumes a guest that was paused to wait for its target. Throws `Locked` until an interrupted `leave` is redone. */
   release(guest: string): Promise<void>;
   /**
-   * Changes with the UEFI variables and the TPM state. Empty without them, or without a session.
-   * @param uid of the present Guest object. After an adoption, it is not the one that started the machine.
+   * A checksum of the guest's UEFI variables and TPM state. Empty without them, or without synchronous replication.
+   * @param uid of the current Guest object, which may have been recreated since the guest started
    */
   stateFingerprint(guest: string, uid: string | undefined): Promise<string>;
-  /** Called when the agent exits. Sessions continue. */
+  /** Called when the agent exits. Synchronous replication continues without the agent. */
   close(): void;
 }
 
 export interface PrepareOptions {
-  /** As in `JoinOptions`, but from the target's own view of the guest. */
+  /** The disks that receive synchronous writes, taken from the target's own read of the Guest. */
   readonly disks: readonly VolumeRef[];
-  /** The other replicated volumes. `promote` takes over their newest snapshots, so that all get one stamp. */
+  /** Volumes replicated only by snapshots, such as TPM state. A failover activates them together with `disks`. */
   readonly others: readonly VolumeRef[];
   /** This host's address in the replication network. */
   readonly address: string;
@@ -94,30 +93,31 @@ export interface PrepareOptions {
 
 export interface TargetStatus extends Session {
   /**
-   * - `Incomplete`: `prepare` or `discard` has not finished.
-   * - `Exported`: the source can write. Only the source knows whether the clones are in sync.
-   * - `Closed`: the export has ended permanently. After a reboot, the clones have each write that the guest flushed.
-   * - `Promoting`: some disks may be taken over. The guest must not start until `promote` or `discard` has succeeded.
-   * - `Promoted`: the disks are this node's own. `discard` removes the clones and the session.
+   * The state of the disk clones that receive a guest's synchronous writes.
+   * - `Incomplete`: they are being created or removed.
+   * - `Exported`: the source can write. Only the source knows whether they are in sync.
+   * - `Closed`: the export has ended permanently. After a reboot, they have each write that the guest flushed.
+   * - `Promoting`: they are becoming the guest's disks. It must not start until `promote` or `discard` has succeeded.
+   * - `Promoted`: the guest's disks here have their content. `discard` removes the clones.
    */
   readonly state: "Incomplete" | "Exported" | "Closed" | "Promoting" | "Promoted";
 }
 
 export interface SyncTarget {
   /**
-   * Clones the newest snapshot of each copy, and exports the clones. Call `discard` after a failure.
-   * @throws QuorateError Locked while the guest has any session here; NotSupported
+   * Clones each copy's newest snapshot, and exports the clones for synchronous writes. Call `discard` after a failure.
+   * @throws QuorateError Locked while the guest has earlier clones here; NotSupported
    */
   prepare(session: Session, options: PrepareOptions): Promise<SyncExport>;
-  /** All sessions of this host. */
+  /** The state of all synchronous copies on this host. */
   observe(): Promise<TargetStatus[]>;
   /**
-   * Closes the export, flushes, and makes the volumes this node's own, with the clones' content and all their
-   * snapshots. No run may be received meanwhile. On ZFS, the time grows with what was written since `prepare`.
-   * @param stampOf is given each copy
-   * @throws QuorateError DataMissing if this host lacks the session or a clone; StaleData if a volume is no copy
+   * Stops accepting synchronous writes, applies them to the copies, and makes those the guest's disks, keeping all
+   * snapshots. No replication run may arrive meanwhile. On ZFS, the time grows with the writes since `prepare`.
+   * @param stampOf returns the stamp for the disk that a copy becomes
+   * @throws QuorateError DataMissing if this host lacks the synchronous copy; StaleData if a volume is no copy
    */
   promote(session: Session, stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void>;
-  /** Removes the export and the clones, after completing a `Promoting` session. Does nothing for another session. */
+  /** Removes the synchronous copy with this id, if any, and its export. First completes an interrupted `promote`. */
   discard(session: Session): Promise<void>;
 }
