@@ -22,7 +22,7 @@ interface Place {
 /** Lists the object names of a resource. For "namespaces", it lists only those that have a Cluster. */
 export type Names = (plural: string, flags: ReadonlyMap<string, string>) => Promise<readonly string[]>;
 
-/** @param words the last is the one to complete, and may be empty. @returns the lines for kubectl */
+/** The shell completions for the last of `words`, which may be empty, as lines for kubectl. */
 export async function completions(
   top: Command,
   words: readonly string[],
@@ -88,7 +88,7 @@ const BY_NAME: Readonly<Record<string, string>> = {
   store: "backupstores",
 };
 
-/** The resources whose names complete this argument, inferred from its help text so that new commands need no entry. */
+/** Which Kubernetes resources supply the completions of an argument. They are inferred from its name and help text. */
 function kindsOf({ command, given, option }: Place, slot: Option | Argument, placeholder: string): string[] {
   if (slot.name() === "namespace") return ["namespaces"];
   const isNew = /\bnew\b|another name/.test(slot.description) && slot.name() !== "node";

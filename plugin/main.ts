@@ -20,7 +20,7 @@ export async function main(args: string[]): Promise<void> {
   try {
     if (args[0] === "__complete") {
       const words = args.slice(1);
-      // The last word is incomplete, so it names no command yet.
+      // Choose the command to load without the last word, which is the one that the shell is still completing.
       return print(`${(await completions(await program(words.slice(0, -1)), words)).join("\n")}\n`);
     }
     await (await program(args)).parseAsync(args, { from: "user" });

@@ -79,7 +79,7 @@ export async function program(args: readonly string[] = []): Promise<Command> {
   return top;
 }
 
-/** The first argument after the connection flags, each of which has a value. */
+/** Finds the subcommand's name, skipping leading connection flags, such as `--context`, and their values. */
 function commandIn([first = "", ...rest]: readonly string[], top: Command): string {
   if (top.options.some(({ short, long }) => first === short || first === long)) return commandIn(rest.slice(1), top);
   return top.options.some(({ long }) => first.startsWith(`${long}=`)) ? commandIn(rest, top) : first;

@@ -19,10 +19,10 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
 
 /**
- * Consents to the proposal in the condition `Adopted` of the namespace's Cluster. The consent holds only for this
- * Cluster object.
- * @returns what is to be printed
- * @throws QuorateError ClusterNotFound; NothingToAdopt, or the reason for which nothing can be adopted now
+ * Lets the Cluster take over hosts that already run corosync, as its condition `Adopted` proposes. The consent is an
+ * annotation with the Cluster's uid, so it does not carry over to a recreated Cluster.
+ * @returns the message for the user
+ * @throws QuorateError NoCluster, NothingToAdopt, or the condition's reason if the takeover is blocked
  */
 export async function adopt(client: Api, namespace: string): Promise<string> {
   const { items } = await client.list(CLUSTERS, { namespace });
@@ -52,7 +52,7 @@ export async function adopt(client: Api, namespace: string): Promise<string> {
 }
 
 /**
- * Records whether a Guest adopts the disks that hosts have from an earlier guest. It holds only for this Guest object.
+ * Annotates a Guest with the user's decision on reusing disks that an earlier guest left on the hosts.
  * @param asNew create new disks, and leave the existing ones untouched
  * @param node the node whose disks to use, if it is unclear which node has the newest data
  * @returns the message for the user
@@ -87,7 +87,7 @@ export async function adoptGuest(
     );
   if (node !== undefined) await requireDisksOn(client, guest, node);
   const decided = asNew ? startAsNew(uid) : node === undefined ? uid : adoptOn(uid, node);
-  // An exported Guest is marked as having had disks, which keeps it from getting empty ones.
+  // A Guest from an export has an annotation that forbids empty disks. Remove it if the user asks for new disks.
   const isMarked = guest.metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined;
   const unmarked = asNew && isMarked && { [PROVISIONED_ANNOTATION]: null };
   await client.mergePatch(
@@ -113,7 +113,7 @@ async function requireDisksOn(client: Api, { metadata: { namespace = "", name } 
 }
 
 /**
- * Allows a host's foreign corosync configuration to be replaced, so that it can join. Valid for this ClusterNode only.
+ * Allows the agent to replace another cluster's corosync configuration on a host, so that the host can join this one.
  * @returns the message for the user
  * @throws QuorateError ClusterNodeNotFound, NothingToAdopt
  */

@@ -3,7 +3,10 @@ import { findCluster } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 import { type Waiter, waitForObject } from "../shared/waiting.ts";
 
-/** Waits until the guest or host is adopted, or the Cluster if neither is given. @returns the message for the user */
+/**
+ * Waits for `kubectl quorate adopt` to take effect: `guest` is bound to a node, `host` has joined or, with neither, the
+ * Cluster has taken over its hosts. Returns the message for the user.
+ */
 export async function waitForAdoption(
   at: Connection,
   guest: string | undefined,

@@ -1,4 +1,4 @@
-/** Adds a volume with a data source to a Guest, and waits until it is filled and attached. */
+/** Adds a volume to a Guest, and waits until it has the data of a backup, snapshot or recovery point. */
 import {
   awaitsSource,
   bytesOf,
@@ -21,13 +21,15 @@ export interface AttachFlags extends WaitFlags, VolumeFlags {
   readonly volume?: string;
 }
 
-/** How long to wait for a hot-plug. Until then RestartRequired is ignored: it may be transient or unrelated. */
+/**
+ * How long to wait for a new volume's hot-plug before trusting the condition RestartRequired, which may be transient.
+ */
 const HOT_PLUG_MS = 15_000;
 const NEXT_START = "it gets the volume at its next start";
 const DUPLICATE_IDS =
   "The copy has the UUIDs and labels of its original, so a machine that boots with both may mount the wrong one";
 
-/** @returns the message for the user */
+/** Restores a volume as an additional volume of the guest named by `--attach-to`. Returns the message for the user. */
 export async function attach(at: Connection, offer: SourceVolume, flags: AttachFlags): Promise<string> {
   const { client, namespace } = at;
   const { attachTo: name = "" } = flags;
@@ -63,7 +65,7 @@ export function whyRestart({ spec: { machine }, status }: Guest, { bus }: GuestV
     : undefined;
 }
 
-/** The kubectl command that removes the new volume, guarded by its name. @param guest before the volume was added */
+/** The `kubectl patch` command with which the user can remove the new volume. Takes the Guest from before the edit. */
 function removal({ metadata, spec }: Guest, { name }: GuestVolume, namespace: string): string {
   const path = `/spec/volumes/${spec.volumes?.length ?? 0}`;
   const patch = [
@@ -73,7 +75,7 @@ function removal({ metadata, spec }: Guest, { name }: GuestVolume, namespace: st
   return `kubectl patch guest ${metadata.name} -n ${namespace} --type=json -p '${JSON.stringify(patch)}'`;
 }
 
-/** Waits until the volume is filled from its source. Grows it if it is too small, and removes it on failure. */
+/** Waits until the agent has restored data into the new volume. Grows it if it is too small; removes it on failure. */
 function awaitFill(at: Connection, name: string, volumeName: string, waiter: Waiter): Promise<true> {
   const subject = `${name}: volume "${volumeName}"`;
   const advice = "The operation continues, unless you remove the volume from spec.volumes";

@@ -44,7 +44,7 @@ export async function attachBackup(at: Connection, backup: Backup, flags: Attach
   const store = await client.get(BACKUP_STORES, { namespace, name: storeName });
   if (store === undefined) throw notFound("BackupStore", "backupstores", storeName, namespace);
   const guest = await client.get(GUESTS, { namespace, name: guestName });
-  // Only the store lists the backup's volumes. The Guest's current spec is a best guess.
+  // A Backup object does not list its volumes, so take them from the Guest's current spec as a best guess.
   const spec = guest && isBackupOf(backup, guest) ? guest.spec : undefined;
   const what = `Backup "${backup.metadata.name}"`;
   const volume = flags.volume ?? onlyVolume(what, spec?.volumes?.filter(({ source }) => !source) ?? []);

@@ -1,4 +1,4 @@
-/** The volume that `--attach-to` adds to a Guest. Pure. */
+/** Builds the `spec.volumes` entry with which `--attach-to` restores old data as an extra volume of a Guest. Pure. */
 import {
   type ClusterStorage,
   type Guest,
@@ -18,13 +18,13 @@ export interface VolumeFlags {
 
 /** One volume of a backup, a snapshot or a recovery point. */
 export interface SourceVolume {
-  /** Names the object in messages. */
+  /** The kind and name of the backup, snapshot or recovery point, for messages. */
   readonly what: string;
   readonly source: VolumeSource;
   readonly volume: string;
   /** The spec of the guest that the volume comes from, if known. */
   readonly spec: GuestSpec | undefined;
-  /** The nodes that can read the source; undefined means all. */
+  /** The nodes that can read the backup, snapshot or recovery point; undefined means all. */
   readonly nodeNames: readonly string[] | undefined;
 }
 
@@ -32,7 +32,7 @@ export function sizeOf({ spec, volume }: SourceVolume): string | undefined {
   return spec?.volumes?.find(({ name }) => name === volume)?.size;
 }
 
-/** @throws QuorateError Usage, NotSupported, DataMissing, NameTaken, StorageMissing */
+/** Builds the volume that receives the restored data. @throws QuorateError if the guest cannot take it */
 export function newVolume(
   guest: Guest,
   storages: readonly ClusterStorage[],
@@ -69,7 +69,8 @@ export function newVolume(
       "StorageMissing",
       `${node} has no storage "${storageName}" that ${subject} can use; choose one with --storage: ${usable.join(", ")}`,
     );
-  // The guest is known to have a driver for the bus of its first disk. The agent reports a size that is too small.
+  // Put a machine's new disk on the bus of its first disk, for which it surely has a driver. An unknown size starts as
+  // 1Mi, and is raised when the agent reports the size that it needs.
   const place = container === undefined ? first?.bus && { bus: first.bus } : { mountPath };
   const replicate = volumes.some((each) => each.replicate);
   return { name, storageName, size: sizeOf(offer) ?? "1Mi", replicate, source: offer.source, ...place };
@@ -116,7 +117,7 @@ function nameOf({ metadata, spec, status }: Guest, { volume }: SourceVolume, { v
     const message = `Guest "${metadata.name}" has or had a volume "${volumeName}"; choose another --volume-name`;
     throw new QuorateError("NameTaken", message);
   }
-  // The first 20 characters become the disk's serial number, which must be unique too.
+  // Keep a generated volume name within 20 characters: they become the disk's serial number, which must be unique.
   for (let number = 1; ; number++) {
     const suffix = number === 1 ? "" : `-${number}`;
     const name = `restored-${volume}`.slice(0, 20 - suffix.length).replace(/-+$/, "") + suffix;

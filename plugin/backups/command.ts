@@ -29,7 +29,6 @@ interface RestoreFlags extends AttachFlags {
   readonly node?: string;
 }
 
-/** `kubectl quorate backup …`. */
 export function addBackups(top: Command): void {
   const backup = top
     .command("backup")
@@ -167,7 +166,7 @@ function guestOf({ spec, status }: Backup): string {
   return status?.origin === undefined ? spec.guestName : `${status.origin}/${spec.guestName}`;
 }
 
-/** Waits until each BackupStore has been listed, because a newly created one would otherwise appear empty. */
+/** Waits until agents have listed the backups in each BackupStore, or a newly created store would appear empty. */
 async function awaitListings({ client, namespace }: Connection, refresh: boolean): Promise<void> {
   const stores = async () => (await client.list(BACKUP_STORES, { namespace })).items;
   const before = new Map(
@@ -207,7 +206,7 @@ async function createBackup(at: Connection, guestName: string, flags: WaitFlags 
   await follow(at, BACKUPS, await startBackup(at, guestName, storeName), flags);
 }
 
-/** @returns the name of the Backup */
+/** Creates a Backup of the guest, and returns its name without waiting for it. */
 export async function startBackup(at: Connection, guestName: string, storeName: string): Promise<string> {
   const metadata = { namespace: at.namespace, name: `${guestName}-${stamp()}` };
   await at.client.create(BACKUPS, { metadata, spec: { guestName, storeName, state: "Kept" } }, AS_PLUGIN);

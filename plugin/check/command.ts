@@ -44,7 +44,7 @@ async function addMachineTypes({ client, namespace }: Connection, answers: Map<s
         answers.set(name, { ...answer, findings: [...answer.findings, ...checkMachineTypes(node, guests)] });
     }
   } catch (error) {
-    // Hosts can be checked without access to a cluster's namespace.
+    // Skip the check of guests' machine types if RBAC forbids it. The other host checks need no such access.
     if (!(error instanceof ForbiddenError)) throw error;
   }
 }

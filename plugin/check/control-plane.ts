@@ -5,7 +5,7 @@ import { ForbiddenError } from "../../lib/kube/index.ts";
 import { listIfServed } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 
-/** Runs the check behind the condition `ControlPlaneRedundant`, without needing a Cluster. */
+/** Checks whether the Kubernetes control plane survives the loss of one of the hosts. It needs no Cluster object. */
 export async function checkControlPlane(
   { client, namespace }: Pick<Connection, "client" | "namespace">,
   hosts: readonly string[],

@@ -8,10 +8,13 @@ import { AGENTS } from "../shared/agent-log.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 
 const AT_ONCE = 8;
-/** Extra time per storage: its test waits for several commits of a busy pool, and for the agent's own test. */
+/**
+ * Added to a host check's timeout for each storage. Testing a storage may wait for several commits of a busy pool, and
+ * for a test of it that the agent is already running.
+ */
 const TRIAL_MS = 120_000;
 
-/** @returns for each host, its check results or an error message */
+/** Runs `quorate check` in each host's agent pod. Returns, by host, the results or an error message. */
 export async function askHosts(
   { client }: Connection,
   named: readonly string[],

@@ -1,11 +1,14 @@
-/** A machine keeps its type permanently, but QEMU deletes types after six years, and Ubuntu drops its own. Pure. */
+/**
+ * Finds guests whose pinned QEMU machine type may vanish in an upgrade: QEMU removes types after six years, and Ubuntu
+ * drops its release-specific ones. Pure.
+ */
 import type { Finding } from "../../agent/cluster/host-check/index.ts";
 import type { ClusterNode, Guest } from "../../crds/index.ts";
 
-/** QEMU has one major release a year. */
+/** Warn of a machine type that is this many major QEMU releases (one a year) old. QEMU removes it after six. */
 const OLD_RELEASES = 5;
 
-/** Warns of the machines on the node that an upgrade of its QEMU may leave without their type. */
+/** Warns of the node's guests whose machine type, such as pc-q35-4.2, a later QEMU may not support. */
 export function checkMachineTypes({ metadata, status }: ClusterNode, guests: readonly Guest[]): Finding[] {
   const qemu = Number.parseInt(status?.machines?.version ?? "", 10);
   const old = guests.flatMap((guest) => {

@@ -8,12 +8,15 @@ import type { Style } from "../shared/palette.ts";
 export interface CheckReport {
   /** The findings per host. `ready`: no prerequisite is missing. */
   readonly hosts: readonly { readonly name: string; readonly ready: boolean; readonly findings: readonly Finding[] }[];
-  /** Present if Kubernetes itself runs on the hosts, or in guests. */
+  /**
+   * Whether Kubernetes' control plane survives the loss of a host. Present only if it runs on the hosts or in guests.
+   */
   readonly controlPlane?: Finding;
 }
 
 /**
- * @param links the planned Cluster's links; without them, the report lists the networks that all hosts share
+ * Combines the hosts' prerequisite checks into one report.
+ * @param links the planned Cluster's corosync links; without them, it lists the networks that all hosts share
  * @throws QuorateError Usage
  */
 export function checkReport(

@@ -7,9 +7,9 @@ import { printLog } from "./logs.ts";
 import { type SerialOptions, serialConsole } from "./serial.ts";
 import { serveScreen } from "./vnc.ts";
 
-/** `kubectl quorate console`, `vnc`, `logs` and `exec`. */
+/** Registers `kubectl quorate console`, `vnc`, `logs` and `exec`. */
 export function addConsoles(top: Command): void {
-  // Ctrl-C ends the process, and with it the connection.
+  // This signal never aborts: Ctrl-C ends the process, which closes the connection to the guest.
   const { signal } = new AbortController();
   const add = (verb: string, description: string, example: string) =>
     top

@@ -3,8 +3,8 @@ import { Transform } from "node:stream";
 const QUERY = "\x1b[6n";
 
 /**
- * Drops requests for the cursor's position, which BusyBox sends with each prompt. With piped input, the terminal's
- * reply would go to the user's shell.
+ * Filters cursor position queries, which BusyBox sends with each prompt, out of a guest's console output. With piped
+ * input, nothing reads the terminal's replies, so they would appear as typed text in the user's shell.
  */
 export function withoutCursorQueries(): Transform {
   let pending = "";

@@ -9,7 +9,7 @@ export interface ExecOptions {
   readonly tty: boolean;
 }
 
-/** Runs a command in a container, on this process's streams. It is never repeated. @returns its exit code */
+/** Runs a command in a container guest with this process's stdio, without retries. @returns its exit code */
 export async function execIn(place: SessionContext, name: string, command: readonly string[], options: ExecOptions) {
   const { stdin, stdout, stderr } = process;
   if (options.tty && !stdin.isTTY) throw usageError("--tty needs a terminal as input; leave it out");
@@ -27,7 +27,7 @@ export async function execIn(place: SessionContext, name: string, command: reado
       const { kind, data } = await readFrame(tunnel);
       if (kind === "ExitCode") return Number(data.toString()) & 255;
       if (kind === "Size") {
-        // The window may have changed while the session was opened.
+        // Send the terminal's size again, because the user may have resized it while connecting.
         sendSize();
         stdout.on("resize", sendSize);
       } else await new Promise((resolve) => (kind === "Errors" ? stderr : stdout).write(data, resolve));

@@ -5,7 +5,7 @@ import { notFound } from "../shared/failures.ts";
 import { openWithReplay, type SessionContext } from "./session.ts";
 
 const AGAIN_MS = 1_000;
-/** A longer retry delay after an agent's refusal, because each attempt creates a new ConsoleSession. */
+/** The delay before reconnecting to a console that the agent refused. It is long: each try creates an API object. */
 const REFUSED_AGAIN_MS = 3_000;
 
 export interface GuestSession {
@@ -15,7 +15,7 @@ export interface GuestSession {
   readonly replay?: boolean;
 }
 
-/** Opens a session on the guest's present node. @throws QuorateError */
+/** Opens a console, VNC, log or exec connection to a guest, through its node's agent. @throws QuorateError */
 export async function openGuest(
   place: SessionContext,
   { name, ...request }: GuestSession,
@@ -48,7 +48,7 @@ export async function openScreen(
   }
 }
 
-/** The guest's current node. @throws QuorateError if the guest's kind or state rules out this type of session */
+/** The node to connect to for a guest's console. @throws QuorateError if its kind or state rules out the connection */
 async function nodeOf({ client, namespace, signal }: SessionContext, { name, type }: GuestSession): Promise<string> {
   const guest = await client.get(GUESTS, { namespace, name }, { signal });
   if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
@@ -66,9 +66,9 @@ async function nodeOf({ client, namespace, signal }: SessionContext, { name, typ
 }
 
 /**
- * Keeps a session open until the signal aborts, reconnecting to the guest's current node whenever it ends. Throws if
+ * Keeps a guest's console or log connected until the signal aborts, reconnecting to the guest's current node. Throws if
  * the first attempt fails without `wait`, if the guest is deleted, or if the user loses permission.
- * @param use resolves or throws when the tunnel has ended
+ * @param use handles one connection, and settles when that has ended
  * @param tell receives a message for the user whenever the connection state changes
  */
 export async function stayConnected(

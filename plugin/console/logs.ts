@@ -30,7 +30,7 @@ export async function printLog(
   }
   let seen: Buffer = Buffer.alloc(0);
   const use = async (tunnel: Duplex) => {
-    // Each session begins with the whole log.
+    // The agent resends the whole console log on each reconnect, so print only the part that is new.
     const log = await nextPiece(tunnel);
     await print(newInLog(seen, log));
     for (seen = log; ; ) {

@@ -4,7 +4,7 @@ import { withoutCursorQueries } from "./cursor-queries.ts";
 import { stayConnected } from "./guest.ts";
 import type { SessionContext } from "./session.ts";
 
-/** Ctrl-], as in telnet and virsh. */
+/** The key that leaves the serial console: Ctrl-], as in telnet and virsh. */
 const ESCAPE = 0x1d;
 const CTRL_C = 0x03;
 
@@ -48,7 +48,7 @@ export async function serialConsole(
 
 type Attach = (tunnel: Duplex) => Promise<unknown>;
 
-/** Keys that are pressed between two connections are dropped: they were meant for a prompt that is gone. */
+/** Forwards keystrokes to the guest's console. It drops them while disconnected, as their prompt may be gone. */
 function fromTerminal(leave: AbortController): Attach {
   let current: Duplex | undefined;
   process.stdin.setRawMode(true).on("end", () => leave.abort());
@@ -81,7 +81,7 @@ function fromPipe(leave: AbortController, idleMs: number): Attach {
     stdin.off("end", awaitSilence).unpipe(tunnel);
     clearTimeout(idle);
     if (stdin.readableEnded) return end();
-    // The input may end before the next connection, and a paused stream does not report that.
+    // Keep reading stdin while disconnected, putting any data back: a paused stream would never report its EOF.
     stdin.once("end", end).once("data", putBack).resume();
   };
 }

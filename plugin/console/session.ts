@@ -9,9 +9,9 @@ import { ForbiddenError, type KubeClient, type ObjectKey } from "../../lib/kube/
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 
 const POLL_MS = 150;
-/** How long to wait for the agent's answer. It exceeds the agent's own timeout for reaching the relay. */
+/** How long to wait for an agent to accept a ConsoleSession. It exceeds the agent's own connect timeout. */
 const ANSWER_MS = 20_000;
-/** The reasons for a refused session that are transient, and worth a retry. */
+/** If an agent refuses a ConsoleSession for one of these reasons, a retry may succeed. */
 const TRANSIENT_REASONS = ["NetworkUnreachable", "ClusterNotFound", "ConnectionLost"];
 const MAX_REPLAY_BYTES = 1024 * 1024;
 const ROLES: Partial<Record<SessionRequest["type"], string>> = {
@@ -26,20 +26,20 @@ export interface SessionContext {
   readonly client: KubeClient;
   readonly namespace: string;
   readonly clock: Clock;
-  /** Aborts the session, both while connecting and once it is open. */
+  /** Aborts the connection to the agent, both while it is being set up and once it is open. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Creates a ConsoleSession and connects to the agent that answers it. The agent deletes the object when the caller
- * destroys the stream.
- * @throws QuorateError of the API server, the relay or the agent
+ * Opens a byte stream to a node's agent, as for a console or an upload, by creating a ConsoleSession object. The agent
+ * deletes that object when the caller destroys the stream.
+ * @throws QuorateError if the connection fails or is refused
  */
 export async function openSession(place: SessionContext, request: SessionRequest): Promise<Duplex> {
   return (await openWithReplay(place, request)).tunnel;
 }
 
-/** Like `openSession`, but also returns the tail of the console log, if requested and supported by the agent. */
+/** Opens a byte stream to a node's agent. `replayed` is the guest's recent console output, if requested and sent. */
 export async function openWithReplay(
   place: SessionContext,
   request: SessionRequest,

@@ -11,7 +11,7 @@ import {
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { openSession, type SessionContext } from "./session.ts";
 
-/** A session for querying one agent's resource usage. It connects on demand, and closes when the signal aborts. */
+/** A connection for querying one agent's resource usage statistics. It opens on demand, and closes on abort. */
 export class UsageSession {
   readonly #place: SessionContext;
   readonly #node: string;
@@ -24,14 +24,14 @@ export class UsageSession {
   }
 
   /**
-   * The usage history of the guest with this uid, or of the host if no uid is given.
-   * @throws QuorateError as `openSession`; NotSupported for an older release
+   * The resource usage history of the guest with this uid, or of the host if no uid is given.
+   * @throws QuorateError if the agent cannot be reached; NotSupported if it is of an older release
    */
   history(range: UsageRange, guestUid?: string): Promise<UsageHistory> {
     return this.#ask({ ask: "History", range, guestUid });
   }
 
-  /** The usage of the node's storage pools. @throws QuorateError as `history` */
+  /** The space used in the node's storage pools. @throws QuorateError if the agent is unreachable or too old */
   pools(): Promise<PoolUsage[]> {
     return this.#ask({ ask: "Pools" });
   }
@@ -59,7 +59,7 @@ export class UsageSession {
       const { reason, message } = classify(error);
       const older = (what: string) =>
         new QuorateError("NotSupported", `${what} of an older release, which reports no usage; upgrade Quorate`);
-      // An older agent mistakes the target for the name of a guest, and answers WrongNode.
+      // An agent too old for usage statistics takes the request for an unknown guest's console, and answers WrongNode.
       if (reason === "WrongNode") throw older(`the agent of node "${this.#node}" is`);
       if (message.includes('Unsupported value: "Usage"')) throw older("the CRDs are");
       throw error;

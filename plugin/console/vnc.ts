@@ -6,10 +6,7 @@ import { sanitize } from "../shared/sanitize.ts";
 import { openScreen } from "./guest.ts";
 import type { SessionContext } from "./session.ts";
 
-/**
- * Serves the screen of a guest on a loopback port, until the process ends. Each viewer gets a session on the guest's
- * present node.
- */
+/** Serves a guest's VNC screen on a loopback port. Each viewer gets its own tunnel to the guest's current node. */
 export async function serveScreen(place: SessionContext, name: string, port: number): Promise<void> {
   const notify = (line: string) => process.stderr.write(`[${sanitize(line)}]\n`);
   // Connect once, to report a missing permission or screen before a viewer connects.

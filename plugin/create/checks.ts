@@ -28,7 +28,7 @@ export interface Verdict {
   readonly warnings: readonly string[];
 }
 
-/** @throws QuorateError Usage */
+/** Checks a new guest's options against the cluster, and chooses its storage. @throws QuorateError Usage */
 export function check(request: Request, context: CreateContext): Verdict {
   const { name, node, copies } = request;
   const storage = storageOf(request, context.cluster.spec.storages ?? []);
@@ -43,7 +43,8 @@ export function check(request: Request, context: CreateContext): Verdict {
     isSelected(spec.guestSelector, { metadata: { labels: { [GUEST_LABEL]: name } } });
   const policy = context.replicationPolicies.find(selectsIt)?.metadata.name;
   if (copies > 0) checkCopies(copies, storage, context.nodes);
-  // A policy with the guest's own name is reported later, as a name conflict.
+  // `--copies` conflicts with a ReplicationPolicy that already selects the guest. If that policy has the guest's name,
+  // the later dry run reports it as a name conflict instead.
   if (copies > 0 && policy !== undefined && policy !== name)
     throw usageError(`ReplicationPolicy "${policy}" selects ${name} and decides on its copies; leave out --copies`);
   const starts = request.ha === true || context.haPolicies.some(selectsIt);
@@ -58,7 +59,7 @@ export function check(request: Request, context: CreateContext): Verdict {
   return { storageName: storage.name, starts, warnings };
 }
 
-/** @throws QuorateError Usage */
+/** Throws a usage error unless the storage can be replicated, and enough nodes have it for that many copies. */
 export function checkCopies(copies: number, storage: ClusterStorage, nodes: readonly ClusterNode[]): void {
   const { length } = nodesWith(storage, nodes);
   if (storage.type === "Directory")
@@ -96,7 +97,7 @@ function storageOf({ storage }: Request, storages: readonly ClusterStorage[]): C
 
 function checkContainer({ name, type }: ClusterStorage, nodes: readonly ClusterNode[]): void {
   if (type === "Directory") throw usageError(`storage "${name}" is a Directory; a container needs ZFS or Btrfs`);
-  // A node that has not reported yet may have LXC.
+  // Refuse a container only if every node has reported that it lacks LXC. A node without a status may have it.
   if (
     nodes.length > 0 &&
     nodes.every(({ status }) => status?.machines !== undefined && status.containers === undefined)
@@ -121,9 +122,9 @@ function checkImage({ image, disk, namespace }: Request, images: readonly GuestI
     );
 }
 
-/** @throws QuorateError Usage */
+/** Throws a usage error if every node reports that it lacks the network bridge. */
 export function checkBridge(bridge: string | undefined, nodes: readonly ClusterNode[]): void {
-  // A node that has not reported yet may have the bridge.
+  // A node whose status does not list its network bridges yet is assumed to have the requested one.
   const mayHaveIt = ({ status }: ClusterNode) => status?.machines?.bridges?.includes(bridge ?? "") !== false;
   if (bridge === undefined || nodes.length === 0 || nodes.some(mayHaveIt)) return;
   const others = [...new Set(nodes.flatMap(({ status }) => status?.machines?.bridges ?? []))];

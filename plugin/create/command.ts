@@ -96,7 +96,7 @@ async function createGuest({ client, namespace }: Connection, name: string, flag
   print(`${summary(await follow(client, request, waiterOf(flags), advice), request)}\n`);
 }
 
-/** @throws QuorateError Usage */
+/** Validates the flags of `create guest`, and reads the files that they name. @throws QuorateError Usage */
 async function requestOf(namespace: string, name: string, flags: Flags): Promise<Request> {
   const needs = (given: unknown, needed: unknown, message: string) => {
     if (given !== undefined && !needed) throw usageError(message);

@@ -1,4 +1,4 @@
-/** Reads the cluster, and creates all objects of a machine or none. */
+/** Creates a new guest's Kubernetes objects, and rolls them back if one of them fails. */
 import { byAge, CLUSTER_NODES, CLUSTERS, GUEST_IMAGES, HA_POLICIES, REPLICATION_POLICIES } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import {
@@ -13,7 +13,7 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 import type { CreateContext } from "./checks.ts";
 import { GUEST_LABEL, type NewObject } from "./objects.ts";
 
-/** @throws QuorateError NoCluster */
+/** Reads the objects against which a new guest is validated. @throws QuorateError NoCluster */
 export async function readCreateContext(client: Pick<KubeApi, "list">, namespace: string): Promise<CreateContext> {
   const all = async <T extends KubeObject>(type: ResourceType<T>) => (await client.list(type, { namespace })).items;
   const [clusters, nodes, images, haPolicies, replicationPolicies] = await Promise.all([
@@ -39,7 +39,7 @@ export async function validate(client: Pick<KubeApi, "create">, objects: readonl
         const remedy = `choose another name, or delete it: kubectl delete ${type.plural} ${name} -n ${namespace}`;
         throw new QuorateError("NameTaken", `${type.kind} "${name}" exists; ${remedy}`);
       }
-      // A Guest is refused if it names a Secret that the user may not read.
+      // Add advice if admission refused the Guest for referring to a Secret that the user may not read.
       if (!(error instanceof ForbiddenError) || !/\bSecret /.test(error.message)) throw error;
       const remedy =
         "--password-stdin and --user-data need the right to create and get Secrets, which no role of Quorate has";
@@ -60,7 +60,7 @@ export async function createAll(
     await finish?.();
   } catch (error) {
     const failure = classify(error);
-    // Do not roll back after a lost response: the last object may exist, and would need the others.
+    // Do not roll back after a lost response: the Guest may have been created, and would need the earlier objects.
     const isUndone = !(error instanceof UnreachableError) && (await deleteAll(client, made));
     const left = isUndone ? "nothing was created" : `some objects may exist; remove them: ${howToDelete(objects)}`;
     throw new QuorateError(failure, `${failure.message}; ${left}`, { cause: error });

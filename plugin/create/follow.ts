@@ -9,16 +9,16 @@ import { type Seen, type Step, stepsOf } from "./progress.ts";
 
 type Api = Pick<KubeApi, "get" | "list">;
 
-/** Long enough for the nodes of a new cluster to come online. */
+/** How long a new guest may wait to be bound to a node. It allows for a new cluster's nodes to come online. */
 const PLACEMENT_TIMEOUT_MS = 120_000;
-/** Added to the outer timeout, so that `follow` can first accept a guest that only lacks an IP address. */
+/** Delays the generic timeout error, so that at `--timeout` a guest that only lacks an IP address can still succeed. */
 const MARGIN_MS = 5_000;
 /** How long to wait for an IP address before succeeding without one. Many images have no guest agent. */
 const ADDRESS_TIMEOUT_MS = 300_000;
 
 /**
- * Prints each step of a new machine as it ends.
- * @returns the Guest that runs; without an address if its guest agent stays silent
+ * Waits until a new guest runs, and prints each completed stage, such as its placement, disks and start.
+ * @returns the running Guest; without an IP address if its QEMU guest agent stays silent
  * @throws QuorateError GuestNotReady, with the cause
  */
 export function follow(client: Api, request: Request, waiter: Waiter, advice?: string): Promise<Guest> {

@@ -84,7 +84,7 @@ export function userDataOf(saved: string, name: string): string {
   return text;
 }
 
-/** Trims the password as the agent does, and requires a single line. @throws QuorateError Usage */
+/** Trims a guest's login password, as the agent does. @throws QuorateError Usage unless it is a single line */
 export function passwordOf(text: string): string {
   const password = text.trim();
   if (password === "" || password.includes("\n"))

@@ -1,4 +1,4 @@
-/** The objects of a new machine or container. Pure. */
+/** Builds the Kubernetes objects for a new guest: the Guest, and those for its HA, replication and cloud-init. Pure. */
 import { dump } from "js-yaml";
 import { GUESTS, type GuestTemplate, HA_RESOURCES, REPLICATION_POLICIES } from "../../crds/index.ts";
 import { type KubeObject, type ResourceType, SECRETS } from "../../lib/kube/index.ts";

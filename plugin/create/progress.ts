@@ -13,7 +13,7 @@ export interface Seen {
 
 export interface Step {
   readonly name: "node" | "image" | "disks" | "start" | "copies" | "address";
-  /** Failed: the step cannot complete without an administrator. */
+  /** The state of one stage of a guest's creation. Failed means that it cannot complete without an administrator. */
   readonly state: "Done" | "Waiting" | "Failed";
   readonly text: string;
 }
@@ -44,7 +44,7 @@ function image({ metadata, status }: GuestImage, guest: Guest): Step {
   const here = status?.nodes?.find(
     ({ name, observedGeneration }) => name === guest.status?.nodeName && observedGeneration === metadata.generation,
   );
-  // A node may remove an image as soon as the disk is made.
+  // Existing disks also prove that the image was fetched: the node may delete it once it has created them.
   if (here?.state === "Ready" || hasDisks(guest)) return { name: "image", state: "Done", text: metadata.name };
   const text = `${metadata.name}: ${here?.message ?? here?.state ?? "waiting for the node"}`;
   return { name: "image", state: here?.state === "Failed" ? "Failed" : "Waiting", text };
@@ -63,11 +63,11 @@ function start(seen: Seen): Step {
   return trouble(seen) ?? { name: "start", state: "Waiting", text: "starting" };
 }
 
-/** What blocks the guest's start, if anything. Only state Error is a failure: HA retries first, on other nodes too. */
+/** What blocks a new guest's start. Only the HAResource state Error counts as failed: until then, HA retries. */
 function trouble({ guest, resource }: Seen): Step | undefined {
   const { state, message, result } = resource?.status ?? {};
   if (state === "Error") return { name: "start", state: "Failed", text: message ?? result?.message ?? state };
-  // The image has a step of its own.
+  // Omit a wait for the GuestImage here, because the image has its own progress line.
   const text = findCondition(guest, "Ready")?.reason === "ImageNotReady" ? undefined : obstacleOf(guest);
   return text === undefined ? undefined : { name: "start", state: "Waiting", text };
 }

@@ -13,7 +13,7 @@ interface RemoveFlags extends WaitFlags {
   readonly confirm?: string;
 }
 
-/** `kubectl quorate disks` and `remove`. */
+/** Registers `kubectl quorate disks` and `kubectl quorate remove`. */
 export function addDisks(top: Command): void {
   top
     .command("disks")

@@ -24,7 +24,10 @@ export function listDisks(inventories: readonly DiskInventory[], guests: readonl
   return disks.sort((a, b) => a.vmid - b.vmid || a.volume.localeCompare(b.volume));
 }
 
-/** Whether the disk belongs to the guest. A disk without a uid may belong to other software with the same naming. */
+/**
+ * Whether a disk with the guest's vmid belongs to it. A disk that records no Guest uid must match one of the guest's
+ * volumes, because other software may name its disks in the same way.
+ */
 function owns(guest: Guest, { uid, volume, storageName }: DiskReport): boolean {
   if (uid !== undefined) return uidsOf(guest).includes(uid);
   const had = [...volumesOf(guest), ...(guest.status?.volumes ?? [])];

@@ -1,4 +1,4 @@
-/** Removes a guest with all its data. Objects are deleted first, so an interruption leaves adoptable disks. */
+/** Removes a guest with all its data. Objects go first, so an interruption leaves disks that a new Guest can reuse. */
 
 import {
   BACKUP_POLICIES,
@@ -46,7 +46,9 @@ export interface Removal extends Waiter {
   readonly confirm: string | undefined;
 }
 
-/** @throws QuorateError GuestNotFound, NotStopped, NotOurs, Usage, NotInTime */
+/**
+ * Deletes a stopped guest's objects, and destroys its disks and copies. @throws QuorateError if refused or timed out
+ */
 export async function removeGuest(name: string, removal: Removal): Promise<void> {
   const { client, namespace, printer } = removal;
   const { items: guests } = await client.list(GUESTS, { namespace });
@@ -68,14 +70,15 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   requireUnused(vmid, others);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
   const listed = listDisks(inventories, [guest]).filter((disk) => disk.vmid === vmid);
-  // An agent can only remove a vmid's disks without a uid all together, so skip nodes where some are not this guest's.
+  // An agent destroys a vmid's disks that record no Guest uid either all or not at all. Find the nodes where some of
+  // them are not this guest's: there, they must all stay.
   const mixed = new Set(listed.flatMap(({ uid, guestName, nodeName }) => (uid || guestName ? [] : nodeName)));
   const staying = listed.filter(({ uid, nodeName, role }) => !uid && mixed.has(nodeName) && role !== "Missing");
   const disks = listed.filter((disk) => disk.guestName === name && (disk.uid || !mixed.has(disk.nodeName)));
   requireConfirmed(name, disks, removal);
   const shared = await sharedFolders(guest, removal);
 
-  // Delete jobs after the Guest: they then disappear at once, and leave the removal of their copies to the nodes.
+  // Delete the Guest before its ReplicationJobs, which then disappear without waiting for their copies to be removed.
   const { items: jobs } = await client.list(REPLICATION_JOBS, { namespace });
   await deleteAll(client, [
     remove(GUESTS, guest),
@@ -88,15 +91,16 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
     printer.line(`${nodeName}: vm-${vmid}-${volume} in storage "${storageName}" names no Guest, and stays`);
   for (const folder of shared) printer.line(`${folder} is on a shared storage, and stays; remove it by hand`);
   if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
-  // Request removal by uid on every node, in case of unreported disks; without a uid, only where one was reported.
+  // Ask every node to destroy the disks that record this Guest's uid, in case some are unreported. Disks without a uid
+  // are destroyed only on the nodes that reported one for this guest.
   const uidsOn = (node: string) =>
     uidsOf(guest).filter((uid) => uid !== undefined || disks.some((disk) => disk.nodeName === node && !disk.uid));
   await destroy(vmid, uidsOn, removal);
 }
 
 /**
- * Deletes the guest's snapshots and drills. Also deletes the policies and the Secret that `create guest` or the web UI
- * created for it, unless another guest uses them.
+ * Deletes the guest's GuestSnapshots and FailoverTests. Also deletes the policies and the Secret that `create guest` or
+ * the web UI created for it, unless another guest uses them.
  */
 async function deleteDependents(name: string, others: readonly Guest[], removal: Removal): Promise<void> {
   const { client, namespace } = removal;
@@ -231,7 +235,7 @@ async function destroy(
     }
     return true;
   }).catch(async (error: unknown) => {
-    // After a timeout on one node, still withdraw the request from the nodes that have finished.
+    // After a timeout on one node, still clear the disk removal request of each node that has finished.
     if (classify(error).reason === "NotInTime") for (const name of pending) await isDoneOn(name);
     if (pending.size > 0) throw error;
   });
@@ -248,7 +252,10 @@ async function outcomeOn(name: string, removals: readonly DiskRemoval[], { clien
   return removals.some(isLeft) ? "Working" : "Done";
 }
 
-/** Withdraws a completed removal request, which would otherwise destroy the guest again after a restore. */
+/**
+ * Cleans up after a node has destroyed a vmid's disks: deletes their RecoveryPoints, and clears the request in
+ * `DiskInventory.spec.remove`, which would otherwise destroy the disks again if the guest is restored.
+ */
 async function finishOn(node: string, vmid: number, removal: Removal): Promise<void> {
   const { client, namespace, printer } = removal;
   await replaceRemovals(node, vmid, [], removal);
@@ -263,7 +270,7 @@ async function finishOn(node: string, vmid: number, removal: Removal): Promise<v
   printer.line(`${node}: nothing of it is left`);
 }
 
-/** @returns false if the node has no DiskInventory */
+/** Sets the vmid's requests to destroy disks in a node's DiskInventory. Returns false if that does not exist. */
 async function replaceRemovals(
   name: string,
   vmid: number,

@@ -1,4 +1,4 @@
-/** Reads an export from a BackupStore through the pod of an agent, which has restic and reaches the store. */
+/** Reads a cluster's exported objects from a BackupStore, through an agent's pod, which has restic and access. */
 import type { ExportRequest } from "../../agent/protection/backups/index.ts";
 import { reachesStore } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -10,10 +10,10 @@ import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
 import { requireStore } from "./objects.ts";
 
-/** How many hosts to try. One may have lost its mount or route, but more failures suggest a common cause. */
+/** How many hosts may try to read the BackupStore. One may have lost access, but more suggest a common cause. */
 const MOST_HOSTS = 3;
 
-/** @param beforeMs only an export from before this time counts */
+/** Reads a cluster's exported objects from a BackupStore. @param beforeMs use only an export from before this time */
 export async function readFromStore(
   at: Connection,
   name: string,

@@ -14,7 +14,7 @@ import { listIfServed } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
 
-/** @throws QuorateError NoCluster: an empty export must not replace a good one */
+/** Reads the objects to export. Throws without a Cluster, so that an empty export never replaces a good one. */
 export async function clusterObjects({ client, namespace }: Connection): Promise<ExportedObject[]> {
   const objects = await exportObjects((type) => listIfServed(client, type, namespace));
   if (objects.some(({ kind }) => kind === "Cluster")) return objects;

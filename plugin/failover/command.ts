@@ -50,7 +50,9 @@ export function addFences(top: Command): void {
     });
 }
 
-/** @throws QuorateError NoFenceRecord */
+/**
+ * Re-verifies the recorded proof of the node's last fence, and prints the result. @throws QuorateError NoFenceRecord
+ */
 function prove(node: ClusterNode, format: Format): void {
   const { name } = node.metadata;
   const check = checkFence(node);
@@ -65,7 +67,7 @@ function prove(node: ClusterNode, format: Format): void {
   if (!check.holds) process.exitCode = EXIT.failure;
 }
 
-/** @throws QuorateError NoFenceRecord, FileNotWritten */
+/** Prints the last failover's timeline, or writes it as SVG. @throws QuorateError NoFenceRecord, FileNotWritten */
 function draw(objects: FailoverObjects, name: string | undefined, options: Format & { svg?: string }): void {
   const facts = findFailover(objects, name);
   if (facts === undefined) {
@@ -87,7 +89,6 @@ function draw(objects: FailoverObjects, name: string | undefined, options: Forma
   print(`${options.svg}\n`);
 }
 
-/** @throws QuorateError ClusterNodeNotFound */
 async function nodeOf({ client, namespace }: Connection, name: string): Promise<ClusterNode> {
   const found = await client.get(CLUSTER_NODES, { namespace, name });
   if (found === undefined) throw notFound("ClusterNode", "clusternodes", name, namespace);
@@ -110,7 +111,7 @@ function savedFailovers(path: string): FailoverObjects {
   return { nodes: of<ClusterNode>(CLUSTER_NODES), resources: of<HAResource>(HA_RESOURCES), events: of<Event>(EVENTS) };
 }
 
-/** @throws QuorateError Usage */
+/** Reads the named or only ClusterNode from saved `kubectl get` output. @throws QuorateError Usage */
 function savedNode(path: string, name: string | undefined): ClusterNode {
   const { nodes } = savedFailovers(path);
   const found = nodes.filter(({ metadata }) => name === undefined || metadata.name === name);

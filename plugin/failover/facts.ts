@@ -19,12 +19,12 @@ export interface FailoverFacts {
   readonly guests: readonly MovedGuest[];
 }
 
-/** A surviving node whose report is part of the fence proof. */
+/** A surviving node whose corosync membership report helped to prove that the lost node was off. */
 export interface Witness {
   readonly node: string;
-  /** When this node lost contact with the fenced node; undefined if it did not report that. */
+  /** When the surviving node lost contact with the fenced node; undefined if it did not report that. */
   readonly deafMs: number | undefined;
-  /** When this node first reported a membership without the fenced node. */
+  /** When the surviving node first reported a corosync membership without the fenced node. */
   readonly withoutMs: number;
 }
 
@@ -35,7 +35,7 @@ export interface MovedGuest {
   readonly orderedMs: number;
   /** When the guest started on the target; undefined if it has not started yet. */
   readonly runsMs: number | undefined;
-  /** True if the times come from events; false if they are approximated from the status. */
+  /** True if the guest's failover times come from Events; false if they are approximated from status fields. */
   readonly isExact: boolean;
 }
 
@@ -61,14 +61,14 @@ export function findFailover(objects: FailoverObjects, name: string | undefined)
     .filter((node) => decided(node) !== "" && (name === undefined || node.metadata.name === source))
     .sort((a, b) => (decided(a) > decided(b) ? -1 : 1));
   const facts = lost && failoverFacts(lost, name === undefined ? objects : { ...objects, resources: guest });
-  // No guest matches if the node was fenced again after the guest left it.
+  // A node records only its last fence. If it was fenced again after the named guest left, that failover is unknown.
   return name !== undefined && facts?.guests.length === 0 ? undefined : facts;
 }
 
 /** The tolerance for comparing status timestamps, which have a resolution of one second. */
 const ROUNDING_MS = 2_000;
 
-/** @returns undefined when the node has no record of a fence with a proof. */
+/** Reconstructs the failover after the node's last fence. Undefined if its status has no proof of a fence. */
 function failoverFacts(node: ClusterNode, objects: FailoverObjects): FailoverFacts | undefined {
   const { fenceTime = "", proof } = node.status?.fence?.lastFence ?? {};
   if (proof === undefined) return undefined;
@@ -105,7 +105,7 @@ function resetOf({ evidence, timings }: FenceProof, witnesses: readonly Witness[
   if (timings === undefined) return undefined;
   const { quorumProofAgeMilliseconds: f, watchdogMilliseconds: w } = timings;
   const isSilence = evidence === "Silence";
-  // Use the latest time: every majority includes a witness, but that may be the last one to lose contact.
+  // Count from the last surviving node to lose the host: until then, the host may have had quorum through that node.
   const from = isSilence ? beganMs : Math.max(...witnesses.map(({ withoutMs }) => withoutMs));
   const lastPetMs = from + (isSilence ? timings.contactAgeMilliseconds : timings.membershipChangeMilliseconds) + f;
   return { lastPetMs, offMs: lastPetMs + w };
@@ -134,7 +134,7 @@ function movedGuest(
   const ordered = first("Recovered", fencedMs);
   const orderedMs = ordered ?? fencedMs;
   const recordedMs = startTime === undefined ? undefined : Math.max(orderedMs, Date.parse(startTime));
-  // The event's time is from another host's clock, so bound it by the controllers' later record of the start.
+  // The Started event is timed by the agent's clock, so ignore it if it is later than the start time in the status.
   const started = first("Started", orderedMs, recordedMs === undefined ? undefined : recordedMs + 1_000);
   const isExact = ordered !== undefined && (started !== undefined || recordedMs === undefined);
   return { name, target, orderedMs, runsMs: started ?? recordedMs, isExact };

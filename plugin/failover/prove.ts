@@ -27,9 +27,9 @@ export interface FenceCheck {
   readonly fenceTime: string | undefined;
   /** The recorded fencing method: Watchdog, Released, Rebooted, ByHand, or the name of a fence device. */
   readonly by: string;
-  /** Whether every step of the proof holds. */
+  /** Whether the recorded evidence passes every check, and so proves that the fence was safe. */
   readonly holds: boolean;
-  /** One sentence for each step of the proof. */
+  /** The individual checks of the fence's evidence, each with its result and one explanatory sentence. */
   readonly steps: readonly ProofStep[];
 }
 
@@ -38,7 +38,7 @@ export interface ProofStep {
   readonly says: string;
 }
 
-/** @returns undefined when the node has no record of a fence, or one without a proof. */
+/** Re-verifies the node's last fence from the proof in its status. Undefined if no proof is recorded. */
 export function checkFence({ metadata, status }: ClusterNode): FenceCheck | undefined {
   const record = status?.fence?.lastFence;
   if (record?.proof === undefined) return undefined;
@@ -153,7 +153,8 @@ function votesStep({ input }: GateQuestion, attested: readonly Attestation[], ev
   const proving = attested.filter(({ proven, needed }) => proven >= needed);
   const ofNodes = proving.reduce((sum, { reporter }) => sum + (input.votes[reporter] ?? 0), 0);
   const given = proving.map(({ reporter }) => input.observations[reporter]?.report?.qdeviceVotes ?? 0);
-  // The QDevice may be voting for the lost node, so its votes are no evidence of that node's silence.
+  // If the proof rests on a majority having no contact with the lost node, omit the votes of the QDevice (corosync's
+  // external arbiter): it may still be voting for that node.
   const ofDevice = evidence === "Silence" ? 0 : Math.min(input.qdeviceVotes, Math.max(0, ...given));
   const votes = ofNodes + ofDevice;
   const total = totalVotes(input);
@@ -194,7 +195,7 @@ const OF_REPORT: readonly (keyof ProofReport)[] = [
   "silentMilliseconds",
 ];
 
-/** Lists the proof's missing or invalid numbers. In a record from a file, they could make comparisons pass falsely. */
+/** Lists a fence proof's missing or invalid numbers, with which a proof read from a file could wrongly pass. */
 function missingIn(proof: FenceProof, by: string): string[] {
   const { lease, timings, memberships, totalVotes, qdeviceVotes = 0 } = proof;
   const numbers: [string, unknown][] = [];

@@ -23,7 +23,7 @@ export interface FenceRequest {
   readonly isSure: boolean;
 }
 
-/** A request expires, so that it cannot power a host off long after the command has ended. */
+/** The longest validity of a manual fence request, so that it cannot power a host off long after the command ended. */
 const MAX_VALID_MS = 600_000;
 
 /**

@@ -1,4 +1,4 @@
-/** The ports between the hosts of a cluster, as rules of nftables. Pure. */
+/** Generates the nftables rules that open the ports between a cluster's hosts. Pure. */
 
 import { isIP } from "node:net";
 import {
@@ -14,7 +14,7 @@ import { familyOf, isInNetwork } from "../../lib/networks.ts";
 export interface FirewallInput {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
-  /** The cluster has a ClusterPeer. */
+  /** The cluster is paired with another site, so the port for mirrors must be opened too. */
   readonly hasPeers?: boolean;
   /** Print only accept rules, for the host's own chain, instead of a table that also blocks other sources. */
   readonly rulesOnly: boolean;
@@ -31,7 +31,7 @@ export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallI
   const isLast = (port: RequiredPort) =>
     incoming.findLast(({ protocol, ports }) => protocol === port.protocol && ports === port.ports) === port;
   const rules = incoming.flatMap((port) => rulesFor(port, nodes, !rulesOnly && isLast(port)));
-  // No source filter: behind NAT, a peer connects from other addresses than those at which it is reached.
+  // Open the mirror port to any source: behind NAT, a peer cluster connects from addresses that are not known here.
   if (hasPeers) rules.push("# agents of peers, known by their certificates", `tcp dport ${MIRROR_PORT} accept`);
   const without = nodes.filter(({ status }) => (status?.links ?? []).length === 0).map(({ metadata }) => metadata.name);
   const head = [
@@ -55,9 +55,8 @@ export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallI
 }
 
 /**
- * Rules for the forward chain of the host's own firewall. With `bridge-nf-call-iptables`, which Kubernetes networks
- * set, packets that a bridge only switches pass that chain too. No table of ours could help: a packet that any table
- * drops is dropped.
+ * Rules that let guests' bridged traffic through the host's forward chain, which sees it because Kubernetes networks
+ * set `bridge-nf-call-iptables`. They belong in the host's own firewall: a separate table cannot override its drops.
  */
 export function bridgeRules(guests: readonly Guest[]): string {
   const named = guests.flatMap(({ spec }) => networksOf(spec).map(({ bridge }) => bridge));
@@ -86,14 +85,14 @@ function rulesFor(port: RequiredPort, nodes: readonly ClusterNode[], closes: boo
   return [`# ${purpose.replaceAll(/[^ -~]/g, " ")}`, ...accepted, ...(closes ? [`${what} drop`] : [])];
 }
 
-/** Addresses of the nodes on their links, in a network or all of them. */
+/** The nodes' IP addresses within the CIDR `from`. If `from` is no CIDR, all their corosync link addresses. */
 function addressesIn(from: string, nodes: readonly ClusterNode[]): string[] {
   const all = nodes.flatMap(({ status }) => (status?.links ?? []).flatMap(({ address = "" }) => address));
   const valid = [...new Set(all)].filter((address) => isIP(address) !== 0);
   if (!isNetwork(from)) return valid;
   const onLinks = valid.filter((address) => isInNetwork(address, from));
   if (onLinks.length > 0) return onLinks;
-  // The network is no corosync link, but a dedicated replication network.
+  // No corosync link is in the network, as with a dedicated replication network. Search all host addresses.
   const others = nodes.flatMap(({ status }) =>
     (status?.addresses ?? []).map(({ address }) => address.split("/")[0] ?? ""),
   );

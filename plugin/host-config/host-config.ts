@@ -54,7 +54,7 @@ export async function writeHostConfig(
       "current-context": "agent",
     };
     writeFileSync(output, dump(config, { lineWidth: -1 }));
-    // Skip the test with `--server`, which may be reachable only from the host.
+    // Try signing in with the new kubeconfig, unless `--server` gave an address that only the host may reach.
     if (request.server === undefined) await checkSignIn(file, user, cluster.server);
     const ends = new X509Certificate(Buffer.from(certificate, "base64")).validToDate.toISOString().slice(0, 10);
     const isLocal = /^(localhost|127\.[\d.]+|\[::1\])$/.test(new URL(cluster.server).hostname);
@@ -98,7 +98,7 @@ function newFile(file: string): number {
   }
 }
 
-/** @returns the certificate, as base64 of its PEM */
+/** Submits and approves a CertificateSigningRequest for an agent. Returns the certificate, as base64 of its PEM. */
 async function signed(client: KubeApi, pem: string, request: HostConfigRequest, waiter: Waiter): Promise<string> {
   const key = { name: `quorate-agent-${request.node.slice(0, 200)}-${randomBytes(4).toString("hex")}` };
   const expirationSeconds = Math.round(request.validForMs / 1000);
@@ -119,7 +119,7 @@ async function signed(client: KubeApi, pem: string, request: HostConfigRequest, 
   } catch (error) {
     await client.delete(CERTIFICATE_SIGNING_REQUESTS, key).catch(() => undefined);
     if (!(error instanceof ForbiddenError)) throw error;
-    // No role of Quorate allows this, so the usual advice would mislead.
+    // Replace the usual advice to bind a Quorate role, because none of them allows issuing certificates.
     throw new QuorateError("Forbidden", `${error.message}\nYou need cluster-admin to issue a host's certificate.`);
   }
 }

@@ -6,7 +6,6 @@ import { objectNames } from "../shared/selection.ts";
 import { addWaitFlags, type WaitFlags, withinTimeout } from "../shared/waiting.ts";
 import { type UploadOptions, uploadImage } from "./upload.ts";
 
-/** `kubectl quorate image …`. */
 export function addImages(top: Command): void {
   const image = top
     .command("image")

@@ -18,7 +18,7 @@ export interface UploadOptions {
   readonly node?: readonly string[];
 }
 
-/** A file, or a part of an archive. */
+/** An image to upload to the nodes: a whole file, or a byte range of an archive. */
 export interface Upload {
   readonly file: string;
   /** The image's byte offset in the file. Default: 0. */
@@ -45,7 +45,7 @@ export async function uploadImage(
   await sendImage(place, upload, options.node, printer);
 }
 
-/** Like `uploadImage`, for a prepared `Upload`. @param wanted the target nodes; undefined means all */
+/** Creates the GuestImage if needed, and uploads it to each of the `wanted` nodes (default: all) that lacks it. */
 export async function sendImage(
   place: SessionContext,
   upload: Upload,
@@ -155,7 +155,7 @@ async function send(place: SessionContext, upload: Upload, node: string, printer
   const show = (percent: number) => printer.progress(`${node}: ${percent < 100 ? `${percent}%` : "converting"}`);
   try {
     sendMessage(tunnel, { bytes: upload.bytes });
-    // Read while sending, because the agent may refuse at any time. The read also reports a broken tunnel.
+    // Read the agent's reply during the upload, so that a refusal or a broken connection is noticed at once.
     const answered = readMessage(tunnel);
     const sent = pipeline(read(upload, show), tunnel, { end: false }).catch((error: unknown) => {
       if (error instanceof QuorateError) throw error;
@@ -166,7 +166,7 @@ async function send(place: SessionContext, upload: Upload, node: string, printer
   }
 }
 
-/** @param onProgress called when the percentage changes */
+/** Yields the bytes of the image to upload. @param onProgress called when the percentage read changes */
 async function* read(
   { file, bytes, start = 0, chunks: open }: Upload,
   onProgress: (percent: number) => void,

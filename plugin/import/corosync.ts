@@ -12,7 +12,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 
 export interface Proposal {
-  /** YAML of a Cluster and its ClusterNodes, with what changes on the hosts as comments. */
+  /** The proposed Cluster and ClusterNodes as YAML. Its comments list what applying it would change on the hosts. */
   readonly manifests: string;
   readonly next: string;
 }
@@ -41,7 +41,7 @@ export async function proposeImport(client: Pick<KubeApi, "list">, namespace: st
   };
 }
 
-/** @throws QuorateError */
+/** The existing, non-Quorate corosync cluster that the hosts report. Throws if there is none, or if they disagree. */
 function oneCluster(
   nodes: readonly ClusterNode[],
   namespace: string,

@@ -5,7 +5,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 /** The maximum size of a configuration file, which is also the limit in Proxmox VE's cluster file system. */
 export const MAX_FILE_BYTES = 1 << 20;
 
-/** @throws QuorateError InvalidFile */
+/** Reads and decodes a configuration file. @throws QuorateError InvalidFile, as for a large or non-regular file */
 export async function readTextFile(path: string): Promise<string> {
   const stats = await stat(path).catch(unreadable(path));
   // Reading a pipe or a device might never end.
@@ -14,7 +14,7 @@ export async function readTextFile(path: string): Promise<string> {
   return textOf(await readFile(path).catch(unreadable(path)));
 }
 
-/** @throws QuorateError InvalidFile */
+/** Throws InvalidFile if a file is too large to be a configuration file. */
 export function requireSmall(name: string, bytes: number): void {
   if (bytes > MAX_FILE_BYTES)
     throw new QuorateError("InvalidFile", `${name} has ${bytes} bytes, and may have 1 MiB; is it the right file?`);

@@ -1,4 +1,4 @@
-/** The disks, CD drives and network cards of a domain of libvirt. Pure. */
+/** Converts the disks, CD drives and network cards of a libvirt domain to Guest fields. Pure. */
 import {
   exportCommands,
   INTERFACE_NAMES,
@@ -18,13 +18,15 @@ export interface LibvirtOptions {
   readonly storage?: string;
   readonly node?: string;
   readonly vmid?: number;
-  /** Default: libvirt if the domain uses features that a Guest's fields cannot express, otherwise qemu. */
+  /**
+   * The imported Guest's driver. Default: libvirt if the domain has features that Guest fields lack, otherwise qemu.
+   */
   readonly driver?: "qemu" | "libvirt";
 }
 
 interface Domain extends LibvirtOptions {
   readonly name: string;
-  /** `dev` of each `<os><boot>`. */
+  /** The domain's boot device types in order, such as `hd` or `cdrom`, from `<os><boot dev>`. */
   readonly boots: readonly string[];
   readonly isQ35: boolean;
   readonly notices: Notices;
@@ -36,7 +38,9 @@ interface Drive {
   readonly isCd: boolean;
 }
 
-/** The volumes of a domain that keeps its XML. The Libvirt driver matches them to disks by their target names. */
+/**
+ * The volumes of a Guest that will run from its original libvirt XML. Each is named after its disk's `<target dev>`.
+ */
 export function keptDisks(devices: Element, domain: Domain): object[] {
   const disks = devices.all("disk").filter(({ attributes: { device = "disk" } }) => device === "disk");
   const drives = disks.flatMap((element) => driveOf(element, domain.notices) ?? []);
@@ -173,7 +177,7 @@ function networksOf(devices: Element, { notices, isQ35 }: Domain): object[] {
         .one("vlan")
         ?.all("tag")
         .map(({ attributes }) => Number(attributes.id)) ?? [];
-    // On a trunk the guest tags its own frames, unless its only VLAN is the untagged one.
+    // A Guest's network card cannot be a VLAN trunk. A trunk whose only VLAN is untagged counts as an access port.
     const isTrunk = card.of("vlan").trunk === "yes" && card.one("vlan")?.of("tag").nativeMode !== "untagged";
     const isOneVlan =
       !isTrunk && tags.length <= 1 && tags.every((tag) => Number.isInteger(tag) && tag >= 1 && tag <= 4094);
@@ -195,7 +199,7 @@ function networksOf(devices: Element, { notices, isQ35 }: Domain): object[] {
       );
     const macAddress = isMacAddress(mac) && !networks.some((other) => other.macAddress === mac) ? mac : undefined;
     if (macAddress === undefined) addNotice("the card has no MAC address of its own, and gets a new one");
-    // On the root bus of an i440fx, Linux names a card by its slot.
+    // Keep the card's PCI slot if it is on an i440fx root bus, because Linux derives the interface name from it.
     const address = card.of("address");
     const at = !isQ35 && Number(address.bus) === 0 && Number(address.function ?? 0) === 0 ? Number(address.slot) : 0;
     const slot =

@@ -4,7 +4,10 @@ import type { Element } from "./xml.ts";
 const TUNING = ["commandline", "override", "cputune", "numatune", "memoryBacking", "sysinfo", "launchSecurity"];
 const DEVICES = ["smartcard", "vsock", "memory", "iommu"];
 
-/** The host devices and other elements that need libvirt. It marks elements as read, so pass a separate parse. */
+/**
+ * Finds the XML elements that a Guest's fields cannot express, such as host devices. Pass a separately parsed domain:
+ * visited elements count as imported, which would suppress the warnings about them.
+ */
 export function beyondFields(domain: Element): { readonly ofHost: Element[]; readonly others: Element[] } {
   const devices = domain.one("devices") ?? domain;
   const isOfHost = (device: Element) =>

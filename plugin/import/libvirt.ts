@@ -19,7 +19,7 @@ import { type Imported, Notices, quantityOf, quoted } from "./manifests.ts";
 import { labelOf } from "./names.ts";
 import { type Element, parseXml } from "./xml.ts";
 
-/** @throws QuorateError InvalidFile, Usage */
+/** Converts a libvirt domain's XML to manifests and warnings. @throws QuorateError InvalidFile, Usage */
 export function importLibvirt(file: string, text: string, options: LibvirtOptions): Imported {
   if (options.vmid !== undefined && options.node === undefined)
     throw usageError("--vmid adopts zvols in place, and needs the node that has them; add --node");
@@ -99,7 +99,7 @@ function keptMachine(
   };
 }
 
-/** The `machine` spec for the QEMU driver. Call it last, because it adds a notice for every unread element. */
+/** The `machine` spec for the QEMU driver. Call it last: it warns of every XML element that was not yet imported. */
 function plainMachine(domain: Element, os: Element, type: Element, notices: Notices): object {
   const { machine: board = "pc" } = type.attributes;
   if (!board.includes("q35")) notices.add(type.place, `${quoted(board)} is not taken over: ${OTHER_BOARD}`);
@@ -113,7 +113,7 @@ function plainMachine(domain: Element, os: Element, type: Element, notices: Noti
     machineType: /^pc-q35-[0-9]{1,3}\.[0-9]{1,3}$/.exec(board)?.[0],
   };
   const devices = domain.one("devices") ?? domain;
-  // These need no notice: every machine has them, or they are controllers for other devices.
+  // Skip these devices without a warning: every Quorate machine has them, or they only serve other devices.
   devices.all("emulator", "controller", "input", "memballoon", "rng", "panic", "watchdog");
   domain.all("on_poweroff", "on_reboot", "on_crash", "pm", "resource", "genid");
   for (const { name, place } of [domain, os, devices].flatMap((parent) => parent.unread()))
@@ -216,7 +216,7 @@ function firmwareOf(os: Element, notices: Notices, isKept: boolean): object {
     .one("firmware")
     ?.all("feature")
     .find(({ attributes }) => attributes.name === "enrolled-keys");
-  // A firmware that can enforce Secure Boot does so only with keys in its variables.
+  // Enable Secure Boot only if the domain has keys enrolled in its UEFI variables. Without them it was not enforced.
   const hasKeys =
     keys === undefined
       ? /\.(ms|secboot)\./.test(variables?.attributes.template ?? "")

@@ -1,4 +1,4 @@
-/** The schema limits, validators and notices that all machine importers share. Pure. */
+/** The limits, validators and warning texts that all importers of virtual machines share. Pure. */
 import { labelOf } from "./names.ts";
 
 export const MAX_GUEST_NAME = 40;
@@ -38,7 +38,7 @@ export function imageOfIso(path: string): string {
   return labelOf(path.slice(path.lastIndexOf("/") + 1).replace(/\.iso$/i, ""), 63) || "cd";
 }
 
-/** Quotes a text as one shell word, for the commands that notices suggest. */
+/** Quotes a text as one shell word, for the commands that the import's warnings suggest. */
 export function shellWord(text: string): string {
   return /^[\w/.:@+-]+$/.test(text) && !text.startsWith("-") ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

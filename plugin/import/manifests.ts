@@ -3,7 +3,7 @@ import { dump } from "js-yaml";
 import { API_VERSION } from "../../crds/index.ts";
 
 const NOTES_ANNOTATION = "quorate.dev/notes";
-/** Annotations may have 256 KiB, and kubectl apply stores them twice. */
+/** The limit on an imported description. An object's annotations may total 256 KiB, and kubectl apply doubles them. */
 const MAX_NOTES_BYTES = 32 << 10;
 
 export interface Manifest {
@@ -11,7 +11,7 @@ export interface Manifest {
   readonly name: string;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly notes?: string | undefined;
-  /** Fields that are undefined, and empty lists, are left out. */
+  /** The imported object's spec. Undefined fields and empty lists are omitted from the printed manifest. */
   readonly spec: object;
 }
 
@@ -29,12 +29,12 @@ export interface SourceLocation {
 export class Notices {
   readonly #all: (SourceLocation & { readonly text: string })[] = [];
 
-  /** @param text what is not imported, and the remedy */
+  /** Adds a warning about a place in the imported file. @param text what is not imported, and the remedy */
   add(place: SourceLocation, text: string): void {
     this.#all.push({ ...place, text });
   }
 
-  /** The notices as `file:line: text`, sorted and without duplicates. */
+  /** The import's warnings as `file:line: text`, sorted and without duplicates. */
   lines(): string[] {
     const { compare } = new Intl.Collator("en", { numeric: true });
     const lines = this.#all
@@ -43,7 +43,7 @@ export class Notices {
     return [...new Set(lines)];
   }
 
-  /** The text for the notes annotation, truncated with a notice if it is too long. */
+  /** Prepares an imported description for the annotation `quorate.dev/notes`. A long one is cut, with a warning. */
   notes(place: SourceLocation, text: string | undefined): string | undefined {
     const bytes = Buffer.from(text?.trim() ?? "");
     if (bytes.length > MAX_NOTES_BYTES) this.add(place, "the notes are cut after 32 KiB; keep the rest elsewhere");
@@ -74,7 +74,7 @@ export function objectOf({ kind, name, labels = {}, notes, spec }: Manifest, nam
   return JSON.parse(JSON.stringify({ apiVersion: API_VERSION, kind, metadata, spec }, withoutEmpty));
 }
 
-/** @param namespace if absent, the manifests have none, and `kubectl apply` chooses it */
+/** Renders the manifests as multi-document YAML. Without `namespace`, `kubectl apply` chooses the namespace. */
 export function yamlOf(manifests: readonly Manifest[], namespace?: string): string {
   return manifests.map((manifest) => dump(objectOf(manifest, namespace), { lineWidth: -1 })).join("---\n");
 }

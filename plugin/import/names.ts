@@ -1,6 +1,6 @@
 /** Converts arbitrary names to valid, unique Kubernetes names. Pure. */
 
-/** `Büro_PC.example` gives `buro-pc-example`. Empty if nothing is left. */
+/** Converts a name to a DNS label: `Büro_PC.example` gives `buro-pc-example`. Empty if no character is usable. */
 export function labelOf(name: string, maxLength: number): string {
   const words = name
     .normalize("NFKD")
@@ -13,7 +13,7 @@ export function labelOf(name: string, maxLength: number): string {
 
 export interface Naming {
   readonly wanted: string;
-  /** The name to use if `wanted` has no valid characters. */
+  /** The Kubernetes name to use if the original name has no valid characters. */
   readonly fallback: string;
   /** Appended to resolve a name collision. Default: a counter. */
   readonly suffix?: string;

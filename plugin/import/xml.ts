@@ -1,4 +1,4 @@
-/** Parses XML into elements that record their line number and whether they were read. Pure. */
+/** Parses XML into elements that track their line and their use, so that an import can warn of unused ones. Pure. */
 import { XMLParser, XMLValidator } from "fast-xml-parser";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { SourceLocation } from "./manifests.ts";
@@ -27,7 +27,7 @@ export class Element {
     this.#children = content.filter((child) => !("#text" in child)).map((child) => new Element(child, placeOf));
   }
 
-  /** Returns the children with these names, and marks them as read. */
+  /** Returns the child elements with these names. They then count as imported, and cause no warning. */
   all(...names: readonly string[]): Element[] {
     const found = this.#children.filter(({ name }) => names.includes(name));
     for (const child of found) child.#isRead = true;
@@ -48,7 +48,7 @@ export class Element {
   }
 }
 
-/** @param root the name that its outer element must have @throws QuorateError InvalidFile */
+/** Parses an XML document whose root element must be named `root`. @throws QuorateError InvalidFile */
 export function parseXml(file: string, text: string, root: string, remedy: string): Element {
   const refusal = (line: number, problem: string) =>
     new QuorateError("InvalidFile", `${file}:${line}: ${problem}; ${remedy}`);

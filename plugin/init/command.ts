@@ -72,7 +72,7 @@ export function addInit(top: Command): void {
   );
 }
 
-/** @throws QuorateError if a host lacks something, or belongs to another cluster */
+/** Checks the hosts, and proposes a Cluster spec. Throws if a host lacks a prerequisite, or is in another cluster. */
 async function inspect(connection: Connection, hosts: readonly string[], choices: Choices, flags: ConnectionFlags) {
   const ask = async (spec?: Proposal["spec"]) => {
     const answers = await askHosts(connection, hosts, spec as Cluster["spec"] | undefined, flags);
@@ -111,7 +111,9 @@ async function confirm(question: string): Promise<void> {
     throw new QuorateError("Aborted", "nothing was created");
 }
 
-/** Creates the objects idempotently. The Nodes are labelled last, because a host changes only once it has the label. */
+/**
+ * Creates the cluster's objects idempotently. Labelling the Kubernetes Nodes comes last, as it makes the hosts join.
+ */
 async function create({ client, namespace }: Connection, objects: Objects, hasCluster: boolean): Promise<void> {
   const unlessThere = (error: unknown) => {
     if (!(error instanceof ConflictError)) throw error;
@@ -129,7 +131,7 @@ function waitForQuorum(connection: Connection, flags: WaitFlags): Promise<true> 
   return waitForObject(connection, goal, waiterOf(flags), (cluster, report) => {
     const { status, message } = findCondition(cluster, "Ready") ?? {};
     if (status === "True") return true;
-    // The advice for a lost quorum would be dangerous for a cluster that is only forming.
+    // Hide the condition's message: its advice for a lost quorum would be dangerous for a cluster that is forming.
     if (findCondition(cluster, "Quorate")?.status === "False") report("waiting for corosync to reach quorum");
     else report(message ?? "waiting for the controllers");
     return undefined;

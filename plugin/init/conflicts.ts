@@ -3,7 +3,8 @@ import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
 import { type Cluster, findCondition } from "../../crds/index.ts";
 
 /**
- * Why the objects must not be created. Undefined also after an interrupted `init`, which is then completed.
+ * Why `kubectl quorate init` must stop: a cluster exists already. Undefined if none does, or an interrupted `init` can
+ * be completed.
  * @param nodes the names of the namespace's ClusterNodes
  */
 export function conflictOf(
@@ -18,7 +19,7 @@ export function conflictOf(
       configured &&
       `${configured} is configured for the cluster "${clusterName}", and may have its guests; restore that cluster's objects (docs/how-to/disaster-recovery.md), or name other hosts`
     );
-  // The condition Ready cannot show this: a formed cluster with a failed host is not ready either.
+  // A corosync configuration shows that the cluster has formed. Its Ready condition would not: a failed host clears it.
   const hasFormed = configured !== undefined || cluster.status?.config?.version !== undefined;
   const addsHosts = [...hosts.keys()].some((name) => !nodes.includes(name));
   const exists = `namespace ${namespace} has a Cluster already`;

@@ -24,7 +24,7 @@ export interface Proposal {
   readonly notes: readonly string[];
 }
 
-/** @throws QuorateError Usage, with the candidates and the flag, where it cannot choose */
+/** Proposes a Cluster spec from the hosts' networks and pools. Throws a usage error if the user must choose by flag. */
 export function propose(hosts: readonly HostCheck[], choices: Choices): Proposal {
   const links = (choices.network ?? networksOf(hosts)).map((network) => ({ network }));
   const storages = storagesOf(hosts, choices);

@@ -1,4 +1,6 @@
-/** `kubectl quorate maintenance`, `disarm` and `arm`. */
+/**
+ * The commands `kubectl quorate maintenance`, and `disarm` and `arm`, which suspend and resume fencing and recovery.
+ */
 
 import type { Command } from "commander";
 import { CLUSTER_NODES, type DisarmMode } from "../../crds/index.ts";
@@ -35,7 +37,7 @@ export function addMaintenance(top: Command): void {
   );
 }
 
-/** @throws QuorateError Usage */
+/** Parses the final "on" or "off" of the `maintenance` command. @throws QuorateError Usage */
 function isOn(args: readonly string[]): boolean {
   const last = args.at(-1);
   if (last !== "on" && last !== "off") throw usageError('end with "on" or "off", such as: maintenance n1 on');

@@ -5,7 +5,7 @@ import type { Connection } from "../shared/connection.ts";
 import { forecastOf } from "../simulate/command.ts";
 import { lostTargetText } from "../simulate/sync-targets.ts";
 
-/** Names the guests that a reboot of these nodes would pause. */
+/** Warns of guests that would pause while one of these nodes is down, because it has their synchronous copy. */
 export async function warnOfPauses({ client, namespace }: Connection, nodes: readonly string[]): Promise<void> {
   // Ignore read errors: a warning must not require more permissions than the command itself.
   const jobs = await client.list(REPLICATION_JOBS, { namespace }).catch(() => undefined);

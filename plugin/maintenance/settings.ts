@@ -56,7 +56,7 @@ export async function setMaintenance(client: Api, namespace: string, node: strin
   return `${node}: maintenance begins; ${guests}${leave}.${stay} It is free when its state is Maintenance and no guest is on it: kubectl quorate status -n ${namespace}`;
 }
 
-/** Disarms HA, or arms it if `mode` is undefined. @returns the Cluster before the change, and a message for the user */
+/** Suspends fencing and recovery, or resumes them without `mode`. Returns the previous Cluster, and a user message. */
 export async function setDisarm(
   client: Api,
   namespace: string,
@@ -80,7 +80,7 @@ export async function setDisarm(
   };
 }
 
-/** Waits until HA is armed or disarmed. @returns the result @throws QuorateError NotInTime */
+/** Waits until HA has resumed (armed) or suspended (disarmed) fencing and recovery. @throws QuorateError NotInTime */
 export function waitForArmed(
   client: Pick<KubeApi, "get">,
   { metadata }: Cluster,

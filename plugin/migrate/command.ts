@@ -15,7 +15,7 @@ interface MigrateOptions extends SelectionFlags, WaitFlags {
   readonly acceptDataAge?: number;
 }
 
-/** `kubectl quorate migrate` and `cancel-migration`. */
+/** Registers `kubectl quorate migrate` and `cancel-migration`. */
 export function addMigrating(top: Command): void {
   const migration = top
     .command("migrate")

@@ -1,4 +1,7 @@
-/** `kubectl quorate promote --dry-run`. It creates no Promotion, which an earlier release would carry out. */
+/**
+ * `kubectl quorate promote --dry-run`. The plugin predicts the outcome itself, because older controllers would carry
+ * out a Promotion object even if it was meant as a dry run.
+ */
 import { forecastPromotion, type PromotionForecast } from "../../controllers/mirrors/index.ts";
 import { CLUSTER_PEERS, GUEST_MIRRORS, GUESTS, type GuestMirror, REPLICATION_POLICIES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -13,7 +16,7 @@ import { table } from "../shared/table.ts";
 
 type Report = Omit<PromotionForecast, "newGuest">;
 
-/** @throws QuorateError NotPromoted, after the report, if a guest is blocked */
+/** Prints what a promotion would do for each guest. Then throws NotPromoted if one of them cannot be promoted. */
 export async function dryRun(
   at: Connection,
   records: readonly GuestMirror[],

@@ -6,7 +6,9 @@ import { clock } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
 import { type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
 
-/** The Ready reasons that block a mirror run. They also appear briefly while the two sites negotiate. */
+/**
+ * The Ready condition reasons that block a mirror's transfer if they last. They also occur while the sites negotiate.
+ */
 const OBSTACLES =
   /^(NotAtPeer|RefusedByPeer|NotAccepted|Peer(Missing|NotConnected)|InvalidSchedule|NoNodeFits|NoDisks|NameTaken)$/;
 const OBSTACLE_LASTS_MS = 15_000;
@@ -20,7 +22,7 @@ export async function guestsOf({ client, namespace }: Connection, mirror: string
   return (await client.list(GUEST_MIRRORS, { namespace })).items.filter(({ status }) => status?.mirrorName === mirror);
 }
 
-/** Waits until each guest's run for this `runNow` has ended. @throws QuorateError RunFailed, NothingSelected */
+/** Waits for each guest's transfer that `Mirror.spec.runNow` requested. Throws if one fails, or there is no guest. */
 export async function followRun(at: Connection, { metadata, spec }: Mirror, flags: WaitFlags): Promise<void> {
   const { name, generation = 0 } = metadata;
   const waiter = waiterOf(flags);
@@ -57,7 +59,7 @@ function outcomeOf(
 ): Outcome | undefined {
   const { role, sent, transfer, dataTime = "" } = status;
   if (role === "Standby") {
-    // A standby has no run status, only the timestamp of its copy, in whole seconds.
+    // The standby site sees a finished transfer only by its copy's new timestamp, which is cut to whole seconds.
     const isNew = dataTime !== before?.dataTime && Date.parse(dataTime) > Date.parse(runNow) - 1000;
     return isNew ? { isSent: true, text: `received from ${spec.peerName}` } : undefined;
   }

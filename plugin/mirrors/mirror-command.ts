@@ -33,7 +33,6 @@ interface CreateFlags extends WaitFlags {
   readonly keep?: number;
 }
 
-/** `kubectl quorate mirror …`. */
 export function addMirrors(top: Command): void {
   const mirror = top
     .command("mirror")

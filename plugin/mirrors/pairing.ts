@@ -1,4 +1,4 @@
-/** Pairs two clusters, and changes what they trust. */
+/** Pairs two clusters for mirroring, and rotates or revokes the CA certificates by which they trust each other. */
 
 import {
   CLUSTER_PEERS,
@@ -40,7 +40,7 @@ export interface PairFlags extends WaitFlags {
   readonly replace?: boolean;
 }
 
-/** A cluster, and the name of its ClusterPeer for the other one. */
+/** One of two paired sites: the connection to its cluster, and the name of its ClusterPeer for the other site. */
 interface Side extends Connection {
   readonly name: string;
 }
@@ -51,7 +51,9 @@ interface Wanted {
   readonly accept?: Partial<Record<keyof PeerAcceptance, unknown>>;
 }
 
-/** Pairs two sites using the credentials of both. They accept the same from each other, so guests can fail back. */
+/**
+ * Pairs two sites using the credentials of both. Both ClusterPeers get a matching `accept`, so guests can fail back.
+ */
 export async function pairBoth(here: Side, other: Connection, flags: PairFlags): Promise<void> {
   const [ours, theirs] = await Promise.all([clusterOf(here), clusterOf(other)]);
   if (ours.metadata.uid === theirs.metadata.uid)
@@ -82,7 +84,7 @@ export async function pairBoth(here: Side, other: Connection, flags: PairFlags):
   if (flags.wait) for (const side of [here, there]) await untilConnected(side, flags);
 }
 
-/** Pairs using only this site's credentials: trusts the peer's token, if given, and prints this site's token. */
+/** Pairs without the peer's credentials, by exchanging tokens with CA certificates: trusts the peer's, prints ours. */
 export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
   const { token } = flags;
   const cluster = await clusterOf(here);
@@ -93,7 +95,7 @@ export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
   await check(here, wanted, flags.replace);
   await put(here, wanted);
   if (token !== undefined) print(`ClusterPeer ${here.name} trusts ${fingerprintText(token.trustRoots)}\n`);
-  // If the ClusterPeer already existed, this site's token was printed by an earlier call.
+  // Print this site's pairing token, unless this call completes an exchange whose first call already printed it.
   if (token === undefined || isNew) printToken(await localRoots(here, flags), flags.address ?? [], "");
   else if (flags.wait) await untilConnected(here, flags);
 }
@@ -107,7 +109,7 @@ export async function rotate(here: Side, other: Connection | undefined, flags: W
   if (other !== undefined && partner === undefined)
     throw new QuorateError("OtherCluster", `the other site has no ClusterPeer that trusts this one; run "peer pair"`);
   const there = other && partner && { ...other, name: partner.metadata.name };
-  // Check the permissions at the peer first: a half-finished rotation would leave the sites disconnected.
+  // Check the user's permissions at the peer first: if it cannot be given the new CA, the sites stay disconnected.
   if (there !== undefined) {
     await check(there, {}, true);
     await there.client.mergePatch(CLUSTERS, (await clusterOf(there)).metadata, {}, AS_PLUGIN);
@@ -190,13 +192,16 @@ function draftOf({ namespace, name }: Side, wanted: Wanted): ClusterPeer {
 async function put(side: Side, spec: Wanted): Promise<void> {
   const { client, namespace, name } = side;
   const before = await find(side);
-  // Record revocations first, because the removed roots cannot be read from the spec afterwards.
+  // Revoke the peer's old CA certificates first: once they are gone from the spec, a retry could not find them.
   if (spec.trustRoots !== undefined) await recordTrust(side, before?.spec.trustRoots ?? [], spec.trustRoots);
   if (before === undefined) await client.create(CLUSTER_PEERS, draftOf(side, spec), AS_PLUGIN);
   else await client.mergePatch(CLUSTER_PEERS, { namespace, name }, { spec }, AS_PLUGIN);
 }
 
-/** Marks a peer's removed trust roots as revoked, so an old manifest cannot restore them, and unmarks the new ones. */
+/**
+ * Updates the Cluster annotations that revoke a peer's CA certificates. Removed certificates are revoked, so that an
+ * old ClusterPeer manifest cannot make them trusted again. The revocation of those in `after` is lifted.
+ */
 async function recordTrust(side: Side, before: readonly string[], after: readonly string[]): Promise<void> {
   const { metadata } = await clusterOf(side);
   const wanted = new Map<string, string | undefined>();
@@ -229,8 +234,8 @@ async function publishedRoots({ client, namespace }: Connection): Promise<string
 }
 
 /**
- * Finds the other site's ClusterPeer for this site. Trust in either direction identifies it, because a rotation or a
- * revocation breaks only one direction.
+ * Finds the ClusterPeer that represents this site at the other site, by CA certificate. Either site trusting the
+ * other's CA is enough, because rotating or revoking a CA breaks only one direction.
  */
 async function partnerOf(here: Side, { client, namespace }: Connection): Promise<ClusterPeer | undefined> {
   const ours = await find(here);

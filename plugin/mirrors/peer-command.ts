@@ -19,7 +19,6 @@ interface PeerFlags {
 
 const OF_PEER = ["peerContext", "peerKubeconfig", "peerNamespace"];
 
-/** `kubectl quorate peer …`. */
 export function addPeers(top: Command): void {
   const peer = top
     .command("peer")

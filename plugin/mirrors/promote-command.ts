@@ -30,7 +30,6 @@ interface PromoteFlags extends WaitFlags, Format {
 
 const DOUBTS = new Set<string | undefined>(["BothPrimary", "WaitsForPeer"]);
 
-/** `kubectl quorate promote`. */
 export function addPromoting(top: Command): void {
   addWaitFlags(
     top
@@ -121,7 +120,7 @@ function requireConfirmation(guests: readonly GuestMirror[], { confirmOff, accep
   );
 }
 
-/** @throws QuorateError NotPromoted, Aborted, NotInTime */
+/** Prints each guest's progress until the Promotion ends. @throws QuorateError NotPromoted, Aborted, NotInTime */
 async function follow(at: Connection, name: string, flags: WaitFlags): Promise<void> {
   const advice = `The promotion continues. kubectl delete promotion ${name} -n ${at.namespace} cancels it for the guests that the peer has not released`;
   const waiter = waiterOf(flags);

@@ -15,7 +15,7 @@ export function encodeToken({ trustRoots, addresses }: Token): string {
   return `${PREFIX}${Buffer.from(JSON.stringify({ roots, addresses })).toString("base64url")}`;
 }
 
-/** @throws QuorateError Usage */
+/** Parses a peer's pairing token into its CA certificates and addresses. @throws QuorateError Usage */
 export function decodeToken(text: string): Token {
   const token = parsed(text.replaceAll(/\s/g, ""));
   if (token !== undefined) return token;

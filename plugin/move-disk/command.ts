@@ -11,7 +11,6 @@ interface MoveFlags extends WaitFlags {
   readonly to: string;
 }
 
-/** `kubectl quorate move-disk`. */
 export function addMoveDisk(top: Command): void {
   const command = top
     .command("move-disk")

@@ -1,4 +1,4 @@
-/** Edits the storage of volumes, and follows their moves. */
+/** Moves volumes to another storage by editing the Guests' specs, and shows the agents' progress. */
 import {
   DISK_INVENTORIES,
   findCondition,
@@ -36,10 +36,10 @@ export interface Order extends MoveRequest {
   readonly wait: boolean;
 }
 
-/** For this long after an edit, the agent may still report the failure of the previous spec. */
+/** For this long after a volume move is requested, a failure in the Guest's status may still be an earlier move's. */
 const STALE_MS = 10_000;
 
-/** With `wait`, one guest moves at a time, which spares the storages. Nothing is written if any move is refused. */
+/** Moves volumes to another storage, after validating all moves. With `wait`, guests take turns, to limit I/O load. */
 export async function moveDisks(at: Connection, order: Order, waiter: Waiter, onProblem: (problem: string) => void) {
   const { client, namespace } = at;
   const [cluster, guests, jobs, mirrors] = await Promise.all([
@@ -134,8 +134,8 @@ function moveCountOf({ status }: Guest, volume: string): number {
 }
 
 /**
- * @returns the Guest with all these volumes on the target
- * @throws QuorateError with the reason of the condition; Aborted when the spec names another storage
+ * Waits until the planned volumes are on the storage `to`, and returns the updated Guest.
+ * @throws QuorateError if a move fails; Aborted if the spec is changed to another storage meanwhile
  */
 function follow(
   at: Connection,
@@ -156,7 +156,8 @@ function follow(
     const lost = volumes.find((one) => (targetOf(one) ?? storageOf(one)) !== to);
     if (lost !== undefined)
       throw new QuorateError("Aborted", `${name}: the move of volume "${lost}" was cancelled by a change of the spec`);
-    // A move that was cancelled immediately may not be in `status.volumeMoves` yet.
+    // A move cancelled right after its request may be running without being in `status.volumeMoves` yet. So also wait
+    // while the condition VolumesMoved is False for an earlier generation of the spec.
     const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
     const isStale = status === "False" && observedGeneration !== guest.metadata.generation;
     const left = volumes.filter(

@@ -25,22 +25,24 @@ export interface MoveDiskContext {
 }
 
 export interface MovePlan {
-  /** A merge patch of the spec. */
+  /** The merge patch of the Guest's spec that assigns the volumes to the target storage. */
   readonly patch: object;
-  /** The volumes that are not on the target yet, with the UEFI variables and the TPM's state if these follow. */
+  /**
+   * The volumes that must still move to the target storage, including any UEFI and TPM state volumes that move along.
+   */
   readonly moving: readonly string[];
   /** The volumes that are already on the target storage, and whose pending move away from it is cancelled. */
   readonly cancelled: readonly string[];
 }
 
-/** @throws QuorateError StorageNotFound */
+/** Throws StorageNotFound unless the Cluster has a storage of this name. */
 export function requireStorage({ spec: { storages = [] } }: Cluster, name: string): void {
   if (storages.some((storage) => storage.name === name)) return;
   const known = storages.map((storage) => storage.name).join(", ") || "none";
   throw refusal("StorageNotFound", `the Cluster has no storage "${name}"; it has: ${known}`);
 }
 
-/** The selected volumes. `from` includes volumes moving to that storage, and those already moving from it to `to`. */
+/** The volumes to move: the named one, or all whose spec names the storage `from`, plus those in transit to `to`. */
 export function chosenVolumes(guest: Guest, { volume, from, to }: MoveRequest): string[] {
   const placed = placedVolumes(guest);
   return (guest.spec.volumes ?? [])
@@ -52,7 +54,7 @@ export function chosenVolumes(guest: Guest, { volume, from, to }: MoveRequest): 
     .map(({ name }) => name);
 }
 
-/** @throws QuorateError with the cause and the remedy, if the objects forbid the move */
+/** Computes the spec patch that moves a guest's volumes. @throws QuorateError if one of them cannot be moved */
 export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mirrored }: MoveDiskContext): MovePlan {
   const [{ name }, { to }, chosen] = [guest.metadata, request, chosenVolumes(guest, request)];
   if (request.volume !== undefined && chosen.length === 0) throw noSuchVolume(guest, request.volume);
@@ -79,7 +81,7 @@ export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mi
   // Update template overrides too, or the templates controller would restore the old storage.
   const overrides = guest.spec.template?.overrides?.volumes ?? [];
   const template = overrides.some(isChanged) && { template: { overrides: { volumes: retarget(overrides) } } };
-  // The status still lists a move that was just cancelled in the spec.
+  // Take pending volume moves from the status too, which still lists one that was just cancelled in the spec.
   const begun = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   const moving = moves.map((move) => move.name);
   const cancelled = chosen.filter(

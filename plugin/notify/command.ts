@@ -1,4 +1,4 @@
-/** `kubectl quorate notify`. */
+/** `kubectl quorate notify`: tests the delivery of the cluster's notifications. */
 
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";

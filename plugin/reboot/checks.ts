@@ -16,7 +16,6 @@ import {
 import type { ClusterView } from "../shared/cluster-view.ts";
 import { notFound } from "../shared/failures.ts";
 
-/** @throws QuorateError ClusterNodeNotFound */
 export function nodeIn({ nodes, namespace }: ClusterView, name: string): ClusterNode {
   const node = nodes.find(({ metadata }) => metadata.name === name);
   if (node === undefined) throw notFound("ClusterNode", "clusternodes", name, namespace);
@@ -56,13 +55,13 @@ export function untilEmpty(view: ClusterView, name: string): string | undefined 
   return nodeIn(view, name).status?.state === "Maintenance" ? undefined : "the maintenance has not begun";
 }
 
-/** @param before the cluster before the reboot. The host need not be healthier than it was. */
+/** What a rebooted host still lacks to be as healthy as it was `before` the reboot; undefined once it is back. */
 export function untilBack(view: ClusterView, name: string, before: ClusterView): string | undefined {
   const [node, old] = [nodeIn(view, name), nodeIn(before, name)];
   if (node.status?.agent?.bootId === old.status?.agent?.bootId) return "it has not booted again";
   const good = ["LinksHealthy", "StoragesAvailable", "Ready"].filter((type) => whyFalse(old, type) === undefined);
   const [votes = 0, votesBefore = 0] = [view, before].map(({ cluster }) => cluster.status?.quorum?.totalVotes);
-  // The controllers' conditions may predate the reboot, so check the restarted agent's own report.
+  // The ClusterNode's conditions may predate the reboot, so check the quorum that the restarted agent reports.
   if (node.status?.corosync?.quorate !== true) return "its corosync has no quorum";
   const lacksVotes = votes < votesBefore ? `the cluster has ${votes} of its ${votesBefore} votes` : undefined;
   const lacksEtcd = servesApi(before, name) && !servesApi(view, name) ? "its API server or etcd is down" : undefined;

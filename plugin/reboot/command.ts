@@ -9,7 +9,6 @@ import { addSelection, objectNames, type SelectionFlags, selectedNames } from ".
 import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
 import { rebootHosts } from "./reboot.ts";
 
-/** `kubectl quorate reboot`. */
 export function addReboot(top: Command): void {
   const command = top
     .command("reboot")

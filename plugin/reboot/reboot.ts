@@ -23,7 +23,7 @@ const GOES_DOWN_MS = 180_000;
 const RUN_AGAIN_MS = 15_000;
 
 /**
- * Checks all hosts before it touches one, and stops at the first that fails.
+ * Reboots the hosts one at a time, after checking all of them. Stops at the first that fails.
  * @throws QuorateError RebootRefused, RebootFailed
  */
 export async function rebootHosts(names: readonly string[], rebooting: Rebooting): Promise<void> {
@@ -48,7 +48,7 @@ async function rebootHost(name: string, rebooting: Rebooting): Promise<void> {
   const { client, namespace, clock, printer } = rebooting;
   const beganMs = clock.elapsedMs();
   const first = await step(name, "the cluster", (view) => obstacle(view, name) ?? etcdRisk(view, name), rebooting);
-  // Test the permission to reboot before starting maintenance. Agents ignore the value "pending".
+  // Before starting maintenance, test that the user may set the reboot annotation. Agents ignore the value "pending".
   await annotate(name, "pending", rebooting);
   const wasActive = nodeIn(first, name).spec.availability === "Active";
   try {
@@ -80,7 +80,7 @@ async function rebootHost(name: string, rebooting: Rebooting): Promise<void> {
 async function restart(name: string, before: ClusterView, rebooting: Rebooting): Promise<void> {
   const { namespace, timeout, printer } = rebooting;
   const bootId = nodeIn(before, name).status?.agent?.bootId;
-  // Use the host's own clock, by which its agent judges whether the request is fresh.
+  // Date the reboot request by the agent's last Lease renewal: the agent ignores requests that are old by its clock.
   const hostTime = leaseOfNode(before, name)?.spec?.renewTime ?? new Date(before.nowMs).toISOString();
   await annotate(name, `${bootId}/${hostTime}`, rebooting);
   printer.line(`${name}: rebooting`);

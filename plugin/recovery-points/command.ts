@@ -9,7 +9,6 @@ import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
 import { ask, type PointAt, promote, request, setSpec } from "./points.ts";
 import { showOpenPoint, showPoints } from "./show.ts";
 
-/** `kubectl quorate recovery-points …`. */
 export function addRecoveryPoints(top: Command): void {
   const points = top
     .command("recovery-points")

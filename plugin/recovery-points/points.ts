@@ -27,9 +27,9 @@ export interface PointAt {
 const SHOWN_WITHIN_MS = 60_000;
 
 /**
- * Changes the spec of a RecoveryPoint, and waits until its agent has done that.
- * @returns undefined when it was discarded
- * @throws QuorateError RecoveryPointNotFound; NodeNotReady; the reason that the agent gives
+ * Patches a RecoveryPoint's spec, such as to inspect or discard it, and waits until its node's agent has done that.
+ * @returns the updated RecoveryPoint; undefined if it was discarded
+ * @throws QuorateError RecoveryPointNotFound, NodeNotReady, or the agent's reason for failing
  */
 export async function ask(at: PointAt, spec: Partial<RecoveryPointSpec>): Promise<RecoveryPoint | undefined> {
   const { client, namespace, name, waiter } = at;
@@ -51,7 +51,10 @@ export async function ask(at: PointAt, spec: Partial<RecoveryPointSpec>): Promis
   return point;
 }
 
-/** Changes the spec of a RecoveryPoint whose agent is available, without waiting for the result. */
+/**
+ * Patches a RecoveryPoint's spec, such as to inspect or discard it, without waiting for its node's agent to act.
+ * @throws QuorateError NodeNotReady, before any change, if that agent is unreachable
+ */
 export async function request(at: PointAt, spec: Partial<RecoveryPointSpec>): Promise<RecoveryPoint> {
   const { client, namespace, name } = at;
   const before = await client.get(RECOVERY_POINTS, { namespace, name });
@@ -60,7 +63,7 @@ export async function request(at: PointAt, spec: Partial<RecoveryPointSpec>): Pr
   return setSpec(at, spec);
 }
 
-/** Makes the recovery point its guest's disk, then withdraws the request. @returns the agent's message */
+/** Replaces the guest's disk by the recovery point, then resets `spec.state` to Kept. Returns the agent's message. */
 export async function promote(at: PointAt): Promise<string> {
   await ask(at, { state: "Inspected" });
   try {
@@ -71,7 +74,7 @@ export async function promote(at: PointAt): Promise<string> {
 }
 
 /**
- * Has the target of a job make RecoveryPoints of its copies.
+ * Has a ReplicationJob's target node clone its copy as RecoveryPoints, so that the user can inspect the data.
  * @returns their names, one for each volume
  * @throws QuorateError DataMissing, NodeNotReady
  */

@@ -31,7 +31,7 @@ export function showPoints(points: readonly RecoveryPoint[], nowMs: number, styl
   return `${table(headings, rows, style)}\n`;
 }
 
-/** Renders the paths and changed ranges of a recovery point that was opened by `inspect` or `diff`. */
+/** Renders the output of `recovery-points inspect` and `diff`: where the data can be read, and what has changed. */
 export function showOpenPoint({ metadata: { name, namespace }, spec, status = {} }: RecoveryPoint): string {
   const { path, basePath, difference } = status;
   const ranges = difference?.ranges ?? [];

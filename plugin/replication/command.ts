@@ -16,7 +16,6 @@ interface Follow {
   readonly follow: boolean;
 }
 
-/** `kubectl quorate replication …`. */
 export function addReplication(top: Command): void {
   const replication = top
     .command("replication")

@@ -11,31 +11,26 @@ import { newLines, outcomeOf } from "./show.ts";
 
 type Api = Pick<KubeApi, "get" | "mergePatch">;
 
-/** @throws QuorateError ReplicationJobNotFound */
 export async function getJob(client: Pick<KubeApi, "get">, namespace: string, name: string): Promise<ReplicationJob> {
   const job = await client.get(REPLICATION_JOBS, { namespace, name });
   if (job === undefined) throw notFound("ReplicationJob", "replicationjobs", name, namespace);
   return job;
 }
 
-/**
- * Requests an immediate run, regardless of the schedule.
- * @returns the patched job
- * @throws QuorateError ReplicationJobNotFound
- */
+/** Requests an immediate replication run, and returns the patched job. @throws QuorateError ReplicationJobNotFound */
 export async function runJob(client: Api, namespace: string, name: string, clock: Clock): Promise<ReplicationJob> {
   await getJob(client, namespace, name);
   const runNow = new Date(clock.wallMs()).toISOString();
   return client.mergePatch(REPLICATION_JOBS, { namespace, name }, { spec: { runNow } }, AS_PLUGIN);
 }
 
-/** The run to follow: the one that `runJob` asked for, else the running one, else the next. */
+/** Which replication run to watch: the one just requested by `spec.runNow`, or the current one (the next, if idle). */
 export type Followed = "Asked" | "PresentOrNext";
 
 /**
- * Prints the log as it grows until the run has ended. The log of a run that was over before is printed first, unless
- * another was asked for.
- * @throws QuorateError RunFailed; ReplicationJobNotFound when it was deleted meanwhile
+ * Prints a ReplicationJob's log as it grows, until the watched replication run ends. With "PresentOrNext", it begins
+ * with the lines that the job's status already has.
+ * @throws QuorateError RunFailed; ReplicationJobNotFound if the job is deleted meanwhile
  */
 export async function followJob(
   client: Pick<KubeApi, "get">,
@@ -69,7 +64,7 @@ export async function followJob(
   ended(last, printer);
 }
 
-/** Describes the operation that holds the guest's lock, which a queued run may be waiting for. */
+/** Describes the operation that has locked the guest, which may be why a requested replication run has not begun. */
 async function lockHolder(client: Pick<KubeApi, "get">, { metadata, spec }: ReplicationJob) {
   const { namespace = "" } = metadata;
   const guest = await client.get(GUESTS, { namespace, name: spec.guestName }).catch(() => undefined);

@@ -9,7 +9,7 @@ export function showJobs(jobs: readonly JobReport[], nowMs: number, style: Style
   return `${jobTable(jobs, nowMs, style)}\n`;
 }
 
-/** The kept log of a job's last run, and its result. */
+/** Renders the log and the result of the last replication run, from the job's status. */
 export function showLog(job: ReplicationJob): string {
   const lines = job.status?.log ?? [];
   const outcome = outcomeOf(job);
@@ -17,7 +17,7 @@ export function showLog(job: ReplicationJob): string {
   return `${[...lines, ...(outcome === undefined ? [] : [outcome])].join("\n")}\n`;
 }
 
-/** The result of the last run in one line. Undefined while it runs, or before the first. */
+/** The result of the last replication run in one line. Undefined while it is running, or before the first. */
 export function outcomeOf({ metadata, status }: ReplicationJob): string | undefined {
   const run = status?.lastRun;
   if (run?.completionTime === undefined || run.outcome === undefined) return undefined;
@@ -32,8 +32,8 @@ export function outcomeOf({ metadata, status }: ReplicationJob): string | undefi
 }
 
 /**
- * The lines of a log that were not there before. A log keeps only its last lines, so `before` may have lost its first
- * ones in `after`; a log that shares nothing with `before` is another run's and is new as a whole.
+ * The lines added to a ReplicationJob's `status.log` between two reads. Old lines drop off its start, so the reads are
+ * matched by their overlap. Without one, `after` is from another replication run, and is all new.
  */
 export function newLines(before: readonly string[], after: readonly string[]): readonly string[] {
   for (let kept = Math.min(before.length, after.length); kept > 0; kept -= 1) {

@@ -2,7 +2,7 @@ import { findCondition, findProblems, type Problem } from "../../crds/index.ts";
 import { duration } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "../shared/cluster-view.ts";
 
-/** A Lease age by which running controllers would long have marked the agent as lost. */
+/** If an agent still shows as ready this long after its last Lease renewal, the controllers are probably down. */
 const UNNOTICED_MS = 30_000;
 
 export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]): Problem[] {

@@ -17,7 +17,7 @@ export interface PeerReport {
   readonly connected: boolean | undefined;
   /** The addresses at which this site reaches the peer. If empty, only the peer opens connections. */
   readonly addresses: readonly string[];
-  /** SHA-256 of each trust root. */
+  /** The SHA-256 of each CA certificate that is trusted for the peer cluster. */
   readonly fingerprints: readonly string[];
   readonly guests: number;
   readonly lastContactTime: string | undefined;
@@ -26,7 +26,6 @@ export interface PeerReport {
 }
 
 export interface GuestMirrorReport {
-  /** The guest's name. */
   readonly name: string;
   readonly mirrorName: string | undefined;
   readonly peerName: string;
@@ -35,7 +34,7 @@ export interface GuestMirrorReport {
   readonly phase: string | undefined;
   readonly epoch: number | undefined;
   readonly schedule: string | undefined;
-  /** A fixed interval between runs, which replaces the schedule. */
+  /** A fixed interval between the mirror's transfers. If set, it replaces the calendar schedule. */
   readonly intervalSeconds: number | undefined;
   /** The time of the data in the standby's copy; undefined if it has no copy. */
   readonly dataTime: string | undefined;
@@ -107,7 +106,7 @@ export function scheduleText({ intervalSeconds, schedule = "" }: GuestMirrorRepo
   return intervalSeconds === undefined ? schedule : `every ${intervalSeconds}s`;
 }
 
-/** Why its mirror keeps a guest from running at this site. */
+/** Why a mirrored guest may not run at this site, such as that the peer is its primary; undefined if it may. */
 export function whyHeld(mirrors: readonly GuestMirrorReport[], guest: Guest | undefined): string | undefined {
   const mirror =
     guest?.metadata.annotations?.[MIRROR_ANNOTATION] && mirrors.find(({ name }) => name === guest.metadata.name);

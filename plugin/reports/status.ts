@@ -37,13 +37,13 @@ export interface StatusReport {
 export interface ClusterReport {
   readonly name: string;
   readonly namespace: string;
-  /** Why the whole report is stale; undefined if it is current. */
+  /** A warning that the displayed status may be stale, as when the controllers are down; otherwise undefined. */
   readonly outOfDate: string | undefined;
   readonly quorate: boolean | undefined;
   readonly votes: { readonly present: number; readonly expected: number; readonly needed: number } | undefined;
   /** Corosync's quorum flags, such as Qdevice. */
   readonly flags: readonly string[];
-  /** Reason of the condition Armed: Armed, Idle, Disarmed and others. */
+  /** Whether fencing and recovery are active: the reason of the Cluster's condition Armed, such as Idle or Disarmed. */
   readonly ha: string | undefined;
   readonly leader: string | undefined;
   readonly config:
@@ -51,11 +51,11 @@ export interface ClusterReport {
     | undefined;
   /** Corosync's transport and encryption settings. */
   readonly transport: { readonly name: string; readonly cipher: string; readonly hash: string } | undefined;
-  /** A change of the configuration that is under way. */
+  /** The change of the corosync configuration that is being rolled out to the hosts, if any. */
   readonly rollout:
     | { readonly step: string; readonly nodeName: string | undefined; readonly reason: string | undefined }
     | undefined;
-  /** The time from a host's isolation to the order to start its guests elsewhere, if reports and writes are prompt. */
+  /** The longest time from a host's isolation until the CRM orders its guests' failover, absent API server delays. */
   readonly recoveryBoundMilliseconds: number | undefined;
   readonly ringId: string | undefined;
 }
@@ -73,9 +73,9 @@ export interface NodeReport {
   readonly guests: number;
   /** The node's corosync addresses, in link order. */
   readonly addresses: readonly string[];
-  /** Links that reach every other member, such as 2/2. */
+  /** How many of the node's corosync links reach every other member, such as `2/2`. */
   readonly linksUp: string | undefined;
-  /** False: a link is down that should be up. */
+  /** False if one of the node's corosync links is down that should be up. */
   readonly linksHealthy: boolean | undefined;
   readonly corosync: {
     readonly version: string | undefined;
@@ -84,7 +84,7 @@ export interface NodeReport {
   };
   readonly agent: {
     readonly version: string | undefined;
-    /** DaemonSet or SystemdUnit. */
+    /** How the agent is deployed: DaemonSet or SystemdUnit. */
     readonly runsAs: string | undefined;
     /** The mode of the agent's local resource manager, such as Idle or Active. */
     readonly mode: string | undefined;
@@ -130,7 +130,7 @@ export interface JobReport {
   readonly sourceNodeName: string | undefined;
   readonly targetNodeName: string;
   readonly schedule: string;
-  /** A fixed interval between runs, which replaces the schedule. */
+  /** A fixed interval between replication runs. If set, it replaces the calendar schedule. */
   readonly intervalSeconds: number | undefined;
   readonly state: string | undefined;
   /** The time of the data in the target's copy; undefined if it has no copy. */
@@ -143,7 +143,7 @@ export interface JobReport {
   readonly message: string | undefined;
 }
 
-/** The last run of a job, and the log that is kept. */
+/** A ReplicationJob's last replication run, with the log lines from its status. */
 export interface LogReport {
   readonly name: string;
   readonly log: readonly string[];
@@ -302,7 +302,7 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
   const { nodeName, targetNodeName, state = "Queued", lastTransitionTime, message } = resource?.status ?? {};
   const target = resource === undefined ? guest?.status?.lifecycle?.targetNodeName : targetNodeName;
   const ready = findCondition(guest, "Ready");
-  // A reason that only repeats the state names no cause.
+  // Omit the Guest's Ready condition if its reason only repeats the guest's state, which is shown anyway.
   const unready = ready?.status === "True" || ready?.reason === guest?.status?.state ? undefined : ready;
   const owner = guest?.status?.nodeName ?? nodeName;
   const lock = manualLock(guest);
@@ -330,7 +330,10 @@ function syncMessage(job: ReplicationJob): string | undefined {
   return status === "False" && !suspend ? `not in sync: ${message}` : undefined;
 }
 
-/** The data time of the disks that a guest left on the job's target, for use until the reversed job has run. */
+/**
+ * The time of the data that a guest left on its former node, which has become the ReplicationJob's target. It stands in
+ * for the copy's time until the job has run in its new direction.
+ */
 function formerDisksTime({ spec, status }: ReplicationJob, view: ClusterView): string | undefined {
   const target = status?.targetNodeName ?? spec.targetNodeName;
   const guest = view.guests.find(({ metadata }) => metadata.name === spec.guestName);

@@ -33,7 +33,7 @@ export function execInAgent(
           : stderr.trim() || `no answer within ${limits.timeout / 1000} s`;
       resolve({ stdout, stderr, failure: error === null ? undefined : cause });
     });
-    // Ignore EPIPE from a command that exits early; the callback above reports its failure.
+    // Ignore EPIPE on the stdin of a `kubectl exec` that exits early. Its exit status reports the failure.
     child.stdin?.on("error", () => undefined).end(input);
   });
 }

@@ -7,8 +7,8 @@ type Api = Pick<KubeApi, "list" | "readText">;
 export const AGENTS = "app.kubernetes.io/name=quorate,app.kubernetes.io/component=agent";
 
 /**
- * The full logs of a job's runs, oldest first, from the source agent's pod log. Runs from before the job reversed its
- * direction are in another agent's log, and are not included.
+ * The full logs of a job's replication runs, oldest first, from the pod log of its source node's agent. Runs from
+ * before the guest moved there are in another agent's log, and are not included.
  * @throws QuorateError LogNotFound if that agent is not a pod, or its log has no run of the job
  */
 export async function runsInAgentLog(client: Api, job: ReplicationJob): Promise<readonly string[]> {
@@ -34,7 +34,7 @@ function logOf(client: Api, { metadata }: Pod): Promise<string> {
   return client.readText(path, { timeoutMs: 60_000 });
 }
 
-/** Extracts the run log from one JSON line of an agent's log; empty unless the line records a run of this job. */
+/** Extracts a replication run's log from one JSON line of an agent's log; empty unless the line is about this job. */
 function runIn(line: string, job: string, namespace: string | undefined): readonly string[] {
   if (!line.includes(`"run":[`)) return [];
   try {

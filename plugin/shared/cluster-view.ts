@@ -68,18 +68,18 @@ export interface ClusterView {
   readonly groups: readonly ResolvedGroup[];
   readonly rules: readonly ResolvedRule[];
   readonly jobs: readonly ReplicationJob[];
-  /** Empty if the user may not read DiskInventories, or their CRD is not installed. */
+  /** The disks that each node reports. Empty if the user may not read them, or their CRD is not installed. */
   readonly inventories: readonly DiskInventory[];
   readonly migrations: readonly Migration[];
   /** Undefined when the user may not read Leases. */
   readonly leases: readonly Lease[] | undefined;
-  /** Wall clock, for ages only. */
+  /** The current Unix time in milliseconds, from which ages are computed. */
   readonly nowMs: number;
 }
 
 export type Reader = Pick<KubeApi, "list">;
 
-/** @throws QuorateError NoCluster when the namespace holds none; ApiError */
+/** Reads the objects of the cluster in a namespace. @throws QuorateError NoCluster if it has none; ApiError */
 export async function readCluster(client: Reader, namespace: string, nowMs: number): Promise<ClusterView> {
   const cluster = await findCluster(client, namespace);
   const inNamespace = { namespace };
@@ -112,14 +112,14 @@ export async function readCluster(client: Reader, namespace: string, nowMs: numb
 }
 
 /**
- * The Cluster of a namespace. If there are several: the owner of the published configuration, or else the oldest.
+ * The namespace's Cluster. Of several, the one that owns the ConfigMap with corosync.conf, or else the oldest.
  * @throws QuorateError NoCluster
  */
 export async function findCluster(client: Reader, namespace: string): Promise<Cluster> {
   const { items } = await client.list(CLUSTERS, { namespace });
   const published = await publishedFor(client, namespace);
   const continued = theCluster(items, published);
-  // Fall back to a Cluster that has not adopted the hosts; its conditions explain that.
+  // If the corosync configuration belongs to a deleted Cluster, fall back to the oldest existing one.
   const cluster = continued ?? theCluster(items, undefined);
   if (cluster !== undefined) return cluster;
   const elsewhere = await namespacesWithClusters(client);
@@ -132,7 +132,7 @@ export async function findCluster(client: Reader, namespace: string): Promise<Cl
   throw new QuorateError("NoCluster", `namespace "${namespace}" holds no Cluster; ${hint}`);
 }
 
-/** The uid of the Cluster that owns the published corosync configuration; undefined if absent or not readable. */
+/** The uid of the Cluster that owns the ConfigMap with corosync.conf; undefined if absent or not readable. */
 async function publishedFor(client: Reader, namespace: string): Promise<string | undefined> {
   const maps = await ifAllowed(async () => (await client.list(CONFIG_MAPS, { namespace })).items);
   return maps?.find(({ metadata }) => metadata.name === COROSYNC_CONFIG)?.data?.[CLUSTER_UID];
@@ -144,7 +144,7 @@ async function namespacesWithClusters(client: Reader): Promise<string[] | undefi
   return [...new Set(clusters.items.map(({ metadata }) => metadata.namespace ?? ""))].sort();
 }
 
-/** The data protection objects, other than replication jobs, whose failures could otherwise go unnoticed. */
+/** The kinds for backups, snapshots, mirrors and the like, whose problems `kubectl quorate status` also lists. */
 export type Safeguard =
   | BackupStore
   | BackupPolicy

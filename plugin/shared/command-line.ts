@@ -7,7 +7,7 @@ import type { Style } from "./palette.ts";
 import { palette, wantsColour } from "./palette.ts";
 import { sanitize, sanitizeReport } from "./sanitize.ts";
 
-/** The clock that all commands use. */
+/** The plugin's clock, whose wall time follows the API server's. */
 export const clock: Clock = clusterClock;
 
 /** Wraps a commander action, passing the connection first and dropping the Command that commander appends. */
@@ -49,18 +49,21 @@ export function isText({ output }: Format): boolean {
   return output === undefined || output === "wide";
 }
 
-/** Control characters that JSON leaves as they are. */
+/** The control and text direction characters that `JSON.stringify` does not escape, but a terminal may interpret. */
 const UNESCAPED = /[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
 
-/** Prints `data` as JSON or YAML, or else `text`, which must be rendered from `data` because only that is sanitized. */
+/**
+ * Prints `data` as JSON or YAML, or else the result of `text`. Control characters are escaped in `data`, in place, so
+ * `text` must take its strings from there to be safe for the terminal.
+ */
 export function show(format: Format, data: object, text: (nowMs: number, style: Style) => string): void {
   process.stdout.write(formatted(format, data, text));
 }
 
-/** Returns the output of `show` as a string. */
+/** Renders a report in the `--output` format: `data` as JSON or YAML, or else the human-readable `text`. */
 export function formatted({ output }: Format, data: object, text: (nowMs: number, style: Style) => string): string {
   if (output === undefined || output === "wide") {
-    // Sanitize the data, not the rendered text, whose colours would be stripped too.
+    // Strip terminal control sequences before rendering. Afterwards, that would also strip the plugin's own colours.
     sanitizeReport(data);
     return text(clock.wallMs(), styleOf(output === "wide"));
   }

@@ -8,7 +8,7 @@ export interface ConnectionFlags {
   readonly namespace?: string;
   readonly context?: string;
   readonly kubeconfig?: string;
-  /** Milliseconds. */
+  /** The timeout of each API request, in milliseconds. */
   readonly requestTimeout?: number;
 }
 
@@ -30,7 +30,7 @@ export function addConnectionFlags(program: Command): Command {
     );
 }
 
-/** @throws QuorateError class user when there is no kubeconfig or it has no such context. */
+/** Creates the API client for kubectl's flags. @throws QuorateError if the kubeconfig or its context is missing */
 export function connectTo(flags: ConnectionFlags): Connection {
   const log = processLog("plugin");
   // Failures are printed as messages, so the log is off unless the user enables it.

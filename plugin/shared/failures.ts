@@ -1,7 +1,7 @@
 import { type ErrorClass, QuorateError } from "../../lib/errors.ts";
 import { ForbiddenError, UnreachableError } from "../../lib/kube/index.ts";
 
-/** Exit codes, following sysexits where possible. `noRecord`: no fence is on record. `interrupted`: Ctrl-C. */
+/** The plugin's exit codes. `noRecord`: `prove` or `timeline` found no past fence to analyse. `interrupted`: Ctrl-C. */
 export const EXIT = { ok: 0, failure: 1, noRecord: 2, usage: 64, interrupted: 130 } as const;
 
 /** An error for invalid arguments, which makes the plugin exit with code 64. */
@@ -43,7 +43,7 @@ function adviceFor(error: QuorateError): string {
     return 'You need the role "quorate-view" to read, "quorate-operator" for the daily work, and "quorate-admin" for the rest: kubectl create rolebinding NAME -n NAMESPACE --clusterrole=ROLE --user=YOU';
   if (error instanceof UnreachableError && error.status === 0)
     return "The API server does not answer: check --kubeconfig, --context and the network. Guests keep running without it.";
-  // A timeout's message already states whether the operation continues.
+  // Add no advice to a timeout error: its message already says whether the operation continues.
   if (error.reason === "NotInTime") return "";
   return CLASS_ADVICE[error.class] ?? "";
 }

@@ -39,7 +39,7 @@ export function printerOn(results: Output, display: Output = results): Printer {
       return;
     }
     clear();
-    // A line that wraps cannot be erased.
+    // Cut the progress line to the terminal's width: if it wrapped, the next update could not erase it.
     display.write(sanitize(text).slice(0, (display.columns || Infinity) - 1));
     overwritable = true;
   };

@@ -67,7 +67,7 @@ export async function forEachOf(
     try {
       return await work();
     } catch (error) {
-      // Without the API server all others would fail, too, each after its timeout.
+      // Stop at once if the API server is unreachable: each remaining object would only wait for its own timeout.
       if (names.length === 1 || error instanceof UnreachableError || !(error instanceof QuorateError)) throw error;
       onProblem(failureOf(error).text);
       failed.push(name);

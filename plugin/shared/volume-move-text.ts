@@ -11,14 +11,14 @@ export function moveTexts(guest: Guest): Map<string, string> {
   return new Map(texts);
 }
 
-/** What the guest's moves wait for, or why they failed. Undefined if the condition is about an earlier spec. */
+/** What blocks the move of a guest's volumes to another storage. Undefined if its status is about an earlier spec. */
 export function moveObstacle(guest: Guest): { reason: string; message: string } | undefined {
   const condition = findCondition(guest, VOLUMES_MOVED);
   const isCurrent = condition?.observedGeneration === guest.metadata.generation;
   return isCurrent && condition?.status === "False" && condition.reason !== "Moving" ? condition : undefined;
 }
 
-/** One line for each volume of the spec. */
+/** Describes the guest's volumes for display, one line each. */
 export function volumesText(guest: Guest): string {
   const moves = moveTexts(guest);
   return placedVolumes(guest)

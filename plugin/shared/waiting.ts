@@ -17,12 +17,13 @@ const printer = printerOn(process.stdout, process.stderr);
 
 export interface WaitFlags {
   readonly wait: boolean;
-  /** Milliseconds; 0 is no limit. */
+  /** The value of `--timeout`, in milliseconds; 0 means no limit. */
   readonly timeout: number;
 }
 
 /**
- * @param mode `Always`: the command itself performs some of the steps, so it has no `--no-wait`
+ * Adds `--wait`, `--no-wait` and `--timeout` to a command.
+ * @param mode `Always` omits `--no-wait`, for a command that does part of the work itself
  * @param until the help text that follows "wait until"
  * @param zero what `--timeout 0` means
  */
@@ -48,7 +49,7 @@ export function addWaitFlags(
 export interface Waiter {
   readonly clock: Clock;
   readonly printer: Printer;
-  /** Milliseconds; 0 is no limit. */
+  /** How long the command may wait, in milliseconds; 0 means no limit. */
   readonly timeout: number;
   /** The start of a timeout shared by several waits. If absent, each wait gets the full timeout. */
   readonly beganMs?: number | undefined;
@@ -64,12 +65,14 @@ export function waiterOf({ timeout }: Pick<WaitFlags, "timeout">): Waiter {
 interface Goal {
   /** The text that follows "waiting for" in the timeout message. */
   readonly what: string;
-  /** What the user must know after a timeout or Ctrl-C. */
+  /** Printed after a timeout or Ctrl-C, to tell the user, for example, that the operation continues. */
   readonly advice?: string | undefined;
   readonly pollMs?: number;
 }
 
-/** Shows what the command waits for. Each `subject` has its own line. */
+/**
+ * Prints what a command is waiting for. Repeated texts are suppressed separately for each `subject`, such as a guest.
+ */
 type Report = (text: string, subject?: string) => void;
 
 /** Polls until there is a result. @throws QuorateError NotInTime; what `poll` throws */
@@ -120,7 +123,7 @@ interface Place {
   readonly namespace: string;
 }
 
-/** Polls one object until `check` has a result. @throws QuorateError Aborted when it is deleted; as `waitFor` */
+/** Polls one object until `check` returns a result. @throws QuorateError Aborted if it is deleted; NotInTime */
 export function waitForObject<O extends KubeObject, T>(
   { client, namespace }: Place,
   { type, name, advice }: { type: ResourceType<O>; name: string; advice?: string | undefined },

@@ -54,7 +54,9 @@ export class WatchedObjects {
     return failures.find((each) => each && this.#clock.elapsedMs() - each.sinceMs >= GRACE_MS)?.error.message;
   }
 
-  /** Lists from the cache, without selectors. @throws ApiError if the kind is refused or could never be listed */
+  /**
+   * Lists objects from the watch cache, ignoring selectors. @throws ApiError if listing is forbidden, or never worked
+   */
   readonly list: Api["list"] = async <T extends KubeObject>(
     type: ResourceType<T>,
     options: { namespace?: string | undefined } = {},

@@ -41,7 +41,7 @@ export function addSimulating(top: Command): void {
     );
 }
 
-/** @throws QuorateError ClusterNodeNotFound */
+/** Predicts what HA would do if the given hosts were lost or drained. @throws QuorateError ClusterNodeNotFound */
 export function forecastOf(view: ClusterView, supposed: Hypothesis): FullForecast {
   for (const name of [...supposed.lose, ...supposed.drain])
     if (!view.nodes.some(({ metadata }) => metadata.name === name))

@@ -63,7 +63,7 @@ export async function createSnapshot(
       report(`${name}: ${ready?.message ?? "taking the snapshot"}`);
       return requireAgent(at, guest.status?.nodeName);
     }
-    // Delete the request, or the snapshot would be taken at some later moment, when the obstacle is gone.
+    // Delete the refused GuestSnapshot, or the agent would take it unexpectedly later, once that becomes possible.
     await client.delete(GUEST_SNAPSHOTS, { namespace, name });
     throw refused(name, ready);
   });
@@ -144,7 +144,7 @@ export async function restoreSnapshot(
   return `${outcome}\n${guestName}: its ${spec.container ? "container" : "machine"}, resources and readiness probe are as in ${name}. This merge patch undoes that: ${back}`;
 }
 
-/** The earlier spec with the present IP and MAC addresses, because another guest may now use the earlier ones. */
+/** A snapshot's Guest spec with the guest's present IP and MAC addresses, as another guest may use the old ones. */
 function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
   if (earlier.container?.networks !== undefined) {
     const networks = earlier.container.networks.map(({ name, bridge, vlan }) => {
@@ -164,8 +164,8 @@ function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
 }
 
 /**
- * The spec fields that a snapshot restore reverts. It excludes the run state, and the volumes (also those of UEFI and
- * TPM), which can neither shrink nor be added back.
+ * The Guest spec fields that restoring a snapshot reverts. It keeps whether the guest should run, and its volumes (also
+ * those of UEFI and TPM), which can neither shrink nor be added back.
  */
 function hardwareOf({ machine, container, resources, readinessProbe }: GuestSpec): object {
   return { machine: machine && { ...machine, stateGeneration: undefined }, container, resources, readinessProbe };
@@ -180,7 +180,7 @@ function mergePatchOf(from: unknown, to: unknown): unknown {
   return Object.fromEntries(changed.map((key) => [key, mergePatchOf(from[key], to[key])]));
 }
 
-/** The spec for a clone, with the volumes' current storages, because a snapshot moves with its volumes. */
+/** The Guest spec for cloning a snapshot. It names the volumes' current storages, since snapshots move with them. */
 async function definitionForClone(at: Connection, snapshot: GuestSnapshot): Promise<GuestSpec> {
   const { guestName: name } = snapshot.spec;
   const spec = definitionOf(snapshot) ?? (await read(at, GUESTS, name)).spec;
@@ -207,7 +207,7 @@ export async function clone(
   return waitForObject(at, { type: GUESTS, name }, waiterOf(flags), (guest, report) => {
     const { source, nodeName } = guest.status ?? {};
     const ready = findCondition(guest, "Ready");
-    // A new guest is briefly unbound in any case. Fail only if its requested node is the obstacle.
+    // A new clone always lacks a node briefly. Fail only if its Ready condition rejects the requested node.
     if (nodeName === undefined && ready?.message.includes("spec.initialNodeName")) throw refused(name, ready);
     if (source?.state === "Failed") throw refused(name, source);
     if (hadDisks(guest)) return `${name}: made from ${snapshotName} on ${initialNodeName}`;

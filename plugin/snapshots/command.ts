@@ -1,4 +1,4 @@
-/** `kubectl quorate snapshot …`, `clone` and `drill`. */
+/** The commands `kubectl quorate snapshot`, `clone`, and `drill`, which runs a FailoverTest. */
 
 import type { Command } from "commander";
 import { findCondition, GUEST_SNAPSHOTS, GUESTS, type GuestSnapshot } from "../../crds/index.ts";

@@ -62,7 +62,8 @@ export function addStarting(top: Command): void {
 }
 
 /**
- * The guests that `-l` or `--all` selects. One without an HAResource or run strategy is skipped: it may be a template.
+ * The guests that `-l` or `--all` selects. A Guest with neither an HAResource nor `spec.runStrategy` is skipped,
+ * because it may be a template that should never run.
  * @throws QuorateError NothingSelected
  */
 async function selectedGuests(client: Api, namespace: string, flags: SelectionFlags): Promise<readonly string[]> {
@@ -81,7 +82,7 @@ async function selectedGuests(client: Api, namespace: string, flags: SelectionFl
 /**
  * Requests a start, stop or restart of a guest, with or without HA.
  * @returns the message for the user
- * @throws QuorateError GuestNotFound; GuestInError, with the way out of that state; GuestNotRunning
+ * @throws QuorateError GuestNotFound, GuestInError, GuestNotRunning, NotPromoted
  */
 export async function ask(client: Api, namespace: string, name: string, action: Action): Promise<string> {
   const key = { namespace, name };
@@ -95,7 +96,8 @@ export async function ask(client: Api, namespace: string, name: string, action: 
       "NotPromoted",
       `${mirror.spec.peerName} is the primary of ${name}; to run it here: kubectl quorate promote ${name} -n ${namespace}`,
     );
-  // The request would be lost: the peer gets the run state from before the handover, and a failback overwrites ours.
+  // Refuse a start or restart while a promotion moves the guest to the peer site. It would have no effect: the peer
+  // uses the requested state from before the promotion, and a failback overwrites the one at this site.
   if (action !== "Stop" && (mirror?.status?.phase === "Stopping" || mirror?.status?.phase === "Sending"))
     throw new QuorateError(
       "NotPromoted",
@@ -139,7 +141,10 @@ interface GuestChange {
   readonly isRequest?: true;
 }
 
-/** The Guest edit for an action. `Always` and `Halted` are updated under HA too, so leaving HA changes nothing. */
+/**
+ * How to edit a Guest to start, stop or restart it. A `runStrategy` of Always or Halted is updated even under HA, so
+ * that the guest does not start or stop when its HAResource is later removed.
+ */
 function changeOf({ spec }: Guest, isUnderHa: boolean, action: Action): GuestChange {
   const { runStrategy: before } = spec;
   if (action === "Restart") return { isRequest: true };

@@ -16,7 +16,7 @@ import { type Waiter, waitFor } from "../shared/waiting.ts";
 interface Goal {
   readonly name: string;
   readonly state: "Started" | "Stopped";
-  /** A lost node. A status that still shows the guest running there does not end the wait. */
+  /** The lost node that the guest fails over from. A stale status of Running there does not count as started. */
   readonly awayFrom?: string | undefined;
 }
 
@@ -30,19 +30,20 @@ export async function waitForGuest(
   const see = `see kubectl quorate why ${name} -n ${namespace}`;
   const what = `${name} to ${state === "Started" ? "start" : "stop"}`;
   const result = await waitFor(waiter, { what, advice: `The request stays in force; ${see}` }, async (report) => {
-    // Read the Guest first: its request annotation is removed only after the HAResource has recorded the request.
+    // Read the Guest before the HAResource. A start or stop request passes from the Guest's annotation to the
+    // HAResource, so the opposite order could miss it in both.
     const guest = await client.get(GUESTS, { namespace, name });
     if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
     const resource = (await client.get(HA_RESOURCES, { namespace, name })) ?? implicitResource(guest);
     const { nodeName, state: present = "Pending" } = guest.status ?? {};
-    // Until the guest has a node, its HAResource only repeats the Guest's condition, routine steps included.
+    // Skip the HAResource's message while the guest has no node: it would show routine placement as a problem.
     const detail =
       manualLockMessage(guest) ?? (nodeName && resource.status?.message) ?? guest.status?.message ?? obstacleOf(guest);
     const text = `${name}: ${present}${nodeName === undefined ? "" : ` on ${nodeName}`}${detail === undefined ? "" : `: ${detail}`}`;
     if (state === "Stopped" && nodeName === undefined) return `${name} is stopped`;
     if (resource.status?.state === "Error") throw new QuorateError("GuestInError", `${text}; ${see}`);
     if (parseRequest(guest) === undefined) {
-      // A guest that runs on demand is not started again after a failure.
+      // Stop waiting if the requested state has changed: by a user, or because a guest without auto-restart failed.
       if (resource.spec.state !== state)
         throw new QuorateError("Aborted", `${text}. It failed, or its requested state was changed; ${see}`);
       if (hasReached(goal, guest, resource))
@@ -57,7 +58,7 @@ export async function waitForGuest(
 function hasReached({ state, awayFrom }: Goal, guest: Guest, { status }: HAResource): boolean {
   const { state: present = "Unknown", nodeName } = guest.status ?? {};
   if (state === "Stopped") return (status?.state ?? state) === state && ["Stopped", "Failed"].includes(present);
-  // During a restart, the Guest may still show its former process.
+  // Also require the agent's result for the Start command: in a restart, Running may still describe the old process.
   const { command, result } = status ?? {};
   const isAnswered = command?.action !== "Start" || (result?.uid === command.uid && result.outcome === "Ok");
   return status?.state === state && isAnswered && present === "Running" && nodeName !== awayFrom;

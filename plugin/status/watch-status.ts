@@ -16,8 +16,8 @@ export async function readStatus(client: Pick<Connection["client"], "list">, nam
 }
 
 /**
- * `status --watch`, until Ctrl-C. A terminal is redrawn. Anything else gets a new report after each change.
- * @throws what the first report throws
+ * Runs `status --watch` until Ctrl-C. After each change it redraws a terminal, or appends the status to a pipe. Only a
+ * failure of the first read throws.
  */
 export async function watchStatus({ client, namespace }: Connection, format: Format): Promise<void> {
   const { stdout } = process;

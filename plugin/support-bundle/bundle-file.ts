@@ -8,7 +8,6 @@ import type { BundleFile } from "./collect.ts";
 const ARCHIVE = /\.(tar\.gz|tgz)$/;
 const TAR_TIMEOUT_MS = 60_000;
 
-/** The default file name of a support bundle. */
 export function bundleName(namespace: string, wallMs: number): string {
   const stamp = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, "");
   return `quorate-support-${namespace}-${stamp}.tar.gz`;
@@ -47,7 +46,7 @@ export async function writeBundle(files: readonly BundleFile[], target: string):
   }
 }
 
-/** False when there is no tar program. */
+/** Packs the support bundle's folder into a compressed archive. Returns false if tar is not installed. */
 function pack(scratch: string, folder: string, output: string): boolean {
   const { status, error, stderr } = spawnSync("tar", ["-czf", output, "-C", scratch, "--", folder], {
     timeout: TAR_TIMEOUT_MS,

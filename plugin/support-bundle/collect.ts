@@ -41,7 +41,7 @@ const DEPLOYMENTS: ResourceType = {
 };
 const DAEMON_SETS: ResourceType = { apiVersion: "apps/v1", kind: "DaemonSet", plural: "daemonsets", namespaced: true };
 
-/** The kinds collected from the cluster's namespace. Secrets and console sessions are never requested. */
+/** The kinds that a support bundle collects from the cluster's namespace. It never reads Secrets or ConsoleSessions. */
 const OF_CLUSTER: readonly ResourceType[] = [
   ...Object.entries(PLURALS)
     .filter(([kind]) => kind !== "ConsoleSession")

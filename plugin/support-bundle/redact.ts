@@ -3,9 +3,9 @@
 export const REMOVED = "REMOVED";
 
 const SECRET_NAME = /passw|secret|token|credential|private|authkey|api-?key|^key$|cookie|login/i;
-/** Field names that match `SECRET_NAME`, but hold only a reference or a timeout. */
+/** Field names that look secret, but are not redacted because they hold only a reference or a timeout. */
 const NOT_SECRET = new Set(["secretRef", "tokenMilliseconds", "secretName", "imagePullSecrets"]);
-/** Annotations that may hold anything. People keep passwords in their notes. */
+/** Annotations that are always redacted: kubectl's copy of the object, and users' notes, which may hold passwords. */
 const FREE_TEXT = /\/last-applied-configuration$|^quorate\.dev\/notes$/;
 
 /**
@@ -21,7 +21,7 @@ export function redactObject(value: unknown): unknown {
   return Object.fromEntries(
     entries.map(([name, inner]) => {
       if (name === "annotations") return [name, redactAnnotations(inner)];
-      // A list of {name, value}, as of environment variables.
+      // In a {name, value} pair, such as an environment variable, redact the value if the name suggests a secret.
       if (name === "value" && typeof named === "string" && isSecretName(named)) return [name, REMOVED];
       return [name, isSecretName(name) && typeof inner === "string" ? REMOVED : redactObject(inner)];
     }),

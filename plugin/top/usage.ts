@@ -1,4 +1,4 @@
-/** The load that the agents report in their ClusterNodes. Pure. */
+/** Builds the CPU and memory usage for `kubectl quorate top` from the ClusterNodes' status. Pure. */
 import { bytesOf, type ClusterNode, findCondition, type Guest } from "../../crds/index.ts";
 import { bytes } from "../shared/age.ts";
 import type { Style } from "../shared/palette.ts";
@@ -6,7 +6,7 @@ import { table } from "../shared/table.ts";
 
 export interface Usage {
   readonly name: string;
-  /** The guest's node; absent in a node's own entry. */
+  /** In a guest's usage row, the node that it runs on. Absent in a node's row. */
   readonly nodeName?: string;
   readonly cpuMillicores: number | undefined;
   readonly memoryBytes: number | undefined;
@@ -19,7 +19,7 @@ export type SortKey = "name" | "cpu" | "memory";
 
 export function usageOf(nodes: readonly ClusterNode[], guests: readonly Guest[], sortBy: SortKey) {
   const resourcesOf = new Map(guests.map(({ metadata, spec }) => [metadata.name, spec.resources]));
-  // The last report of a silent agent is out of date.
+  // Ignore the usage figures of a node whose agent is not ready, because they are stale.
   const current = (node: ClusterNode) =>
     findCondition(node, "AgentReady")?.status === "True" ? node.status?.usage : undefined;
   const ofNodes = nodes.map((node): Usage => {

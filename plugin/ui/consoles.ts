@@ -7,7 +7,7 @@ import type { Connection } from "../shared/connection.ts";
 import { sanitize } from "../shared/sanitize.ts";
 import type { ConsoleOpening } from "./model.ts";
 
-/** Pipes a browser's WebSocket to one console session. The browser reconnects after a move or restart. Never throws. */
+/** Pipes a browser's WebSocket to a guest's console. The browser reconnects if the guest moves. Never throws. */
 export async function serveConsole(page: WebSocket, connection: Connection, request: GuestSession): Promise<void> {
   const left = new AbortController();
   page.once("close", () => left.abort());

@@ -9,7 +9,10 @@ export function textOf(error: unknown): string {
   return failureOf(error).text.replace(/^error: /, "");
 }
 
-/** Serializes a message without control characters, which could reverse text or be pasted into a terminal. */
+/**
+ * Serializes a message for the browser, and escapes control characters in its strings. They could disguise text by
+ * reversing its direction, or act as keystrokes when the user copies a suggested command into a terminal.
+ */
 export function encode(message: ToPage | ToForm | LoadView): string {
   return JSON.stringify(message, (_, value: unknown) => (typeof value === "string" ? sanitize(value) : value));
 }

@@ -38,14 +38,14 @@ export type Verb = "start" | "stop" | "restart" | "move" | "drain" | "resume" | 
 export interface ActionRequest {
   readonly verb: Verb;
   readonly name: string;
-  /** The node of a move, the store of a backup, or the description of a snapshot. */
+  /** The user's input for an action: a migration's target node, a backup's store, or a snapshot's description. */
   readonly input?: string | undefined;
 }
 
 export interface Action extends ActionRequest {
   readonly label: string;
   readonly effect: string;
-  /** The kubectl command that does the same. `{}` stands for the input. */
+  /** The kubectl command that is equivalent to the action's button. `{}` stands for the user's input. */
   readonly command: string;
   readonly inputLabel?: string | undefined;
   /** The allowed values of the action's input. Without them, the input is optional free text. */
@@ -79,7 +79,7 @@ export interface Peer {
   readonly heardTime: string | undefined;
   /** A summary of how many guests are mirrored in each direction. */
   readonly guests: string;
-  /** The data time of the oldest mirrored copy, at either site. */
+  /** When the data in the oldest mirrored copy, at either site, was captured. */
   readonly dataTime: string | undefined;
 }
 
@@ -103,7 +103,7 @@ export interface Problem {
 }
 
 export interface Meter {
-  /** The filled fraction, from 0 to 1; undefined if unknown. */
+  /** How full a usage or progress bar is, from 0 to 1; undefined if unknown. */
   readonly share: number | undefined;
   readonly text: string;
 }
@@ -123,7 +123,7 @@ export type Reach = "up" | "slow" | "down" | "unknown" | "self";
 export interface Link {
   readonly title: string;
   readonly nodes: readonly string[];
-  /** The reachability matrix: what the row's node reports about the column's node. */
+  /** For one corosync link, whether each node (row) reaches each other node (column). */
   readonly rows: readonly (readonly Reach[])[];
 }
 
@@ -135,7 +135,7 @@ export interface GuestRow {
   readonly ha: string | undefined;
   readonly size: string;
   readonly address: string | undefined;
-  /** The data time of the newest copy on another node. */
+  /** When the data in the guest's newest copy on another node was captured. */
   readonly copyTime: string | undefined;
   readonly copyIsLate: boolean;
   readonly backupTime: string | undefined;
@@ -165,7 +165,7 @@ export interface ImageList {
   readonly forms: readonly FormLink[];
 }
 
-/** A move, a replication run, a backup, a restore or a promotion. */
+/** A row in the web UI's activity list: a move, a replication run, a backup, a restore or a promotion. */
 export interface Transfer {
   readonly guest: string;
   readonly what: string;
@@ -183,11 +183,11 @@ export interface EventRow {
   readonly note: string;
 }
 
-/** A copy, a mirror, a backup, a snapshot or a recovery point. */
+/** A row in the table of a guest's saved data: a copy, a mirror, a backup, a snapshot or a recovery point. */
 export interface ProtectionRow {
   readonly name: string;
   readonly place: string;
-  /** The point in time that the data represents. */
+  /** When the data in the copy, backup or snapshot was captured. */
   readonly time: string | undefined;
   readonly state: Badge;
   readonly note: string;
@@ -224,7 +224,7 @@ export interface HostView {
   readonly facts: Facts;
   readonly problems: readonly Problem[];
   readonly guests: readonly GuestRow[];
-  /** The forecast for the loss of this host; undefined if it is not a member. */
+  /** What would happen to the guests if this host failed; undefined if it is not a cluster member. */
   readonly loss: Loss | undefined;
   readonly actions: readonly Action[];
 }
@@ -251,7 +251,7 @@ export interface FailoverView {
   readonly kind: "failover";
   readonly title: string;
   readonly time: string;
-  /** The timeline, for wide and for narrow screens. */
+  /** The failover's timeline as SVG, for wide and for narrow screens. */
   readonly svgs: readonly [wide: string, narrow: string];
   readonly notes: readonly string[];
   readonly guests: readonly {

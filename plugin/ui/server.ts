@@ -37,7 +37,7 @@ const TYPES: Readonly<Record<string, string>> = {
   ".txt": "text/plain",
 };
 
-/** @throws QuorateError NoCluster, PortNotOpened; ApiError */
+/** Starts the local web server of `kubectl quorate ui`. @throws QuorateError NoCluster, PortNotOpened; ApiError */
 export async function serveUi(connection: Connection, options: { port: number; flags: ConnectionFlags }): Promise<Ui> {
   const { client, namespace } = connection;
   await using undo = new AsyncDisposableStack();
@@ -103,7 +103,7 @@ function fileServer(): (request: IncomingMessage, path: string | undefined, resp
   const policy = [
     "default-src 'none'",
     `script-src 'self' 'sha256-${sha256(importMap).toString("base64")}'`,
-    // xterm.js writes style elements.
+    // The Content-Security-Policy must allow inline styles, because xterm.js creates style elements.
     "style-src 'self' 'unsafe-inline'",
     "img-src 'self' data:",
     "connect-src 'self'",

@@ -1,4 +1,4 @@
-/** Serves one browser tab: it subscribes to a view, and receives that view whenever it changes. */
+/** Serves one browser tab: sends it the data of the web UI page that it shows, and again after each change. */
 import type { WebSocket } from "ws";
 import { classify } from "../../lib/errors.ts";
 import { outOfDate } from "../reports/attention.ts";
@@ -22,9 +22,9 @@ export interface Backend extends Connection {
 }
 
 const HEARTBEAT_MS = 1_000;
-/** Views are also rebuilt at this interval, because they contain ages, and Lease renewals trigger no update. */
+/** How often a page's data is rebuilt without a watch event, to refresh ages and Lease renewal times. */
 const REDRAW_MS = 5_000;
-/** A browser that falls this far behind, as a frozen tab does, is disconnected. It reconnects when it wakes. */
+/** A browser with this much unread WebSocket data, such as a frozen tab, is disconnected. It reconnects on waking. */
 const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
 
 export function serveViews(page: WebSocket, backend: Backend): void {

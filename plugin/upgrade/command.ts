@@ -56,7 +56,7 @@ async function upgradeStored(flags: UpgradeFlags): Promise<void> {
       if (!flags.dryRun) await convertStored(client, each);
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      // Stop here, because later objects depend on this one being converted.
+      // Abort the upgrade at the first failure: objects are converted in dependency order, so later ones must wait.
       const patch = `kubectl edit ${each.type.plural}.quorate.dev ${metadata.name} -n ${metadata.namespace} --field-manager=${UPGRADE_MANAGER}`;
       throw new QuorateError(
         error,
@@ -70,7 +70,7 @@ async function upgradeStored(flags: UpgradeFlags): Promise<void> {
 }
 
 function report(what: string, edits: readonly Edit[], dryRun: boolean): void {
-  // Do not list the removal of a defaulted field that a renamed field replaces.
+  // If a field exists under both its old and its new name, print only the rename, not the overwritten field's removal.
   const replaced = edits.map(({ path, name }) => [...path.slice(0, -1), name].join("."));
   const shown = edits.filter(({ path, name }) => name !== undefined || !replaced.includes(path.join(".")));
   const lines = shown.map(({ path, name, value }) => {

@@ -1,4 +1,4 @@
-/** Converts files of manifests in place. */
+/** Rewrites manifest files in place, replacing the field names of earlier releases with the current ones. */
 import { chmodSync, globSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -15,8 +15,8 @@ export interface ConvertedFile {
 }
 
 /**
- * Converts the manifests under these paths in memory, and returns those that had former field names.
- * @throws QuorateError class user
+ * Renames outdated fields of the manifests under these paths, in memory, and returns the files that changed.
+ * @throws QuorateError if a file cannot be read or converted
  */
 export function convertFiles(paths: readonly string[]): ConvertedFile[] {
   return [...new Set(paths.flatMap(filesIn))]
@@ -33,14 +33,16 @@ export function convertFiles(paths: readonly string[]): ConvertedFile[] {
     .filter(({ edits }) => edits.length > 0);
 }
 
-/** @throws QuorateError class user */
+/** Returns the manifests on standard input with their outdated field names replaced. Throws on invalid input. */
 export async function convertInput(): Promise<Buffer> {
   const bytes = await buffer(process.stdin);
   requireSmall("standard input", bytes.length);
   return convert("standard input", bytes).bytes;
 }
 
-/** Replaces the files only when all new ones are written. Links and modes stay. @throws QuorateError FileNotWritten */
+/**
+ * Writes converted manifests to temporary files, then renames them all. Keeps symlinks and modes. Throws on failure.
+ */
 export function replaceFiles(files: readonly ConvertedFile[]): void {
   const targets = new Map(files.map(({ file, bytes }) => [realpathSync(file), bytes]));
   const staged = (target: string) => `${target}.quorate-upgrade`;
@@ -68,14 +70,14 @@ function filesIn(path: string): string[] {
     .filter((file) => reading(file, () => statSync(file).isFile()));
 }
 
-/** Converts one file, preserving its encoding and every byte that is not replaced. */
+/** Renames the outdated fields in one manifest file, preserving its encoding and all other bytes. */
 function convert(file: string, bytes: Buffer): ConvertedFile {
   const mark = bytes.subarray(0, 3).toString("hex");
   const isBigEndian = mark.startsWith("feff");
   const isUtf16 = (isBigEndian || mark.startsWith("fffe")) && bytes.length % 2 === 0;
   const markBytes = isUtf16 ? 2 : mark === "efbbbf" ? 3 : 0;
   const swapped = (part: Buffer) => (isUtf16 && isBigEndian ? Buffer.from(part).swap16() : part);
-  // The names are ASCII, so Latin-1 carries UTF-8 and every 8-bit encoding unchanged.
+  // Only ASCII field names change, so decoding as Latin-1 preserves the bytes of UTF-8 and of any 8-bit encoding.
   const encoding = isUtf16 ? "utf16le" : "latin1";
   const { text, edits } = upgradeText(swapped(bytes.subarray(markBytes)).toString(encoding), file);
   return { file, edits, bytes: Buffer.concat([bytes.subarray(0, markBytes), swapped(Buffer.from(text, encoding))]) };

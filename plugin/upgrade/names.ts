@@ -1,10 +1,10 @@
-/** Replaces the former field names in an object with the current ones. Pure. */
+/** Replaces the field names of earlier releases in an object with the current ones. Pure. */
 import { FORMER_NAMES, type FormerName, keepsName, placeOf } from "../../crds/index.ts";
 
 export type Data = Record<string, unknown>;
 export type Path = readonly (string | number)[];
 
-/** A change of the field at `path`, which is its place in the object before any change. */
+/** The renaming or removal of one outdated field. `path` locates it in the original object, before any edit. */
 export interface Edit {
   readonly path: Path;
   /** The field's new name; absent if the field is removed. */
@@ -30,7 +30,7 @@ export function editsOf(object: unknown): Edit[] {
   );
 }
 
-/** A copy with the edits made. */
+/** Returns a deep copy of the object, with its fields renamed or removed as `edits` specify. */
 export function edited<T>(object: T, edits: readonly Edit[]): T {
   const copy = structuredClone(object);
   // Resolve all parent objects first, because one edit may rename a field on another edit's path.
@@ -45,7 +45,7 @@ export function edited<T>(object: T, edits: readonly Edit[]): T {
   return copy;
 }
 
-/** The `fieldsV1` of an entry of managedFields with the present names. */
+/** Renames outdated fields in the `fieldsV1` of a managedFields entry, so that its manager keeps owning them. */
 export function renamedOwnership(kind: string, fields: Data): Data {
   const copy = structuredClone(fields);
   for (const former of formersOf(kind)) {
@@ -77,9 +77,9 @@ function fieldEdits(holder: Data, parent: Path, former: FormerName): Edit[] {
   const [path, before] = [[...parent, was], holder[was]];
   if (before === undefined || (keepsName(former) && typeof before !== "boolean")) return [];
   if (now === undefined || before === null) return [{ path }];
-  // As at admission, the former field wins, because the value under the new name may be just a default.
+  // If a field is set under both its old and its new name, the old one wins: the new one may be just a default.
   const overridden = now !== was && now in holder ? [{ path: [...parent, now] }] : [];
-  // A value of the wrong type stays as it is, for the API server to refuse.
+  // Convert a boolean to its enum value, or add a number's unit. Leave other values for the API server to validate.
   const value =
     typeof before === "boolean" ? values?.[Number(before)] : unit && typeof before === "number" && `${before}${unit}`;
   return [...overridden, { path, name: now, ...(value ? { value } : {}) }];

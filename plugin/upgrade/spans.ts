@@ -1,27 +1,27 @@
-/** Where the nodes of a YAML text are. The parser's events give offsets only for scalars and beginnings. Pure. */
+/** Computes the start and end offset of each YAML node. The parser reports no end for mappings and sequences. Pure. */
 import { COLLECTION_STYLE, EVENT_ID, type Event, getScalarValue, SCALAR_STYLE } from "js-yaml";
 import type { Path } from "./names.ts";
 
 export interface Span {
-  /** The node's start offset, including its quote or bracket, but not its anchor or tag. */
+  /** The YAML node's start offset, including its quote or bracket, but not its anchor or tag. */
   readonly start: number;
   readonly end: number;
-  /** The value, if the node is a scalar. */
+  /** The value, if the YAML node is a scalar. */
   readonly value?: string;
-  /** The items, if the node is a sequence. */
+  /** The items, if the YAML node is a sequence. */
   readonly items?: readonly Span[];
-  /** The entries, if the node is a mapping. */
+  /** The entries, if the YAML node is a mapping. */
   readonly entries?: readonly Entry[];
 }
 
 export interface Entry {
   readonly key: Span;
   readonly value: Span;
-  /** The mapping is written in braces. */
+  /** The entry belongs to a YAML flow mapping, which is written in braces. */
   readonly inFlow: boolean;
 }
 
-/** The root node of each document. */
+/** For each YAML document in the text, the tree of its nodes with their offsets. */
 export function spansOf(text: string, events: readonly Event[]): Span[] {
   let next = 0;
   let offset = 0;
@@ -42,7 +42,7 @@ export function spansOf(text: string, events: readonly Event[]): Span[] {
     if (event.type === EVENT_ID.DOCUMENT) return untilPop()[0] ?? { start: offset, end: offset };
     if (event.type === EVENT_ID.ALIAS) return { start: event.anchorStart - 1, end: event.anchorEnd };
     if (event.type === EVENT_ID.SCALAR) {
-      // An empty value has no offset. It follows the colon of its key.
+      // The YAML parser gives no offset for an empty value, so place it right after its key's colon.
       if (event.valueStart < 0) return { start: after(/[ \t]*:/y), end: after(/[ \t]*:/y) };
       const quote = Number(event.style === SCALAR_STYLE.SINGLE_QUOTED || event.style === SCALAR_STYLE.DOUBLE_QUOTED);
       return { start: event.valueStart - quote, end: event.valueEnd + quote, value: getScalarValue(text, event) };

@@ -1,6 +1,6 @@
 /**
- * Converts the objects that are stored with former names. An admission policy refuses all other writes to such an
- * object until its conversion is complete, so an interrupted run can be repeated.
+ * Converts objects on the API server that have the field names of an earlier release. An admission policy refuses all
+ * other writes to such an object until it is fully converted, so an interrupted upgrade can be repeated.
  */
 import {
   CLUSTER_NODES,
@@ -30,7 +30,7 @@ export interface Unconverted {
   readonly edits: readonly Edit[];
 }
 
-/** The conversion order. Guests and ReplicationJobs precede HAResources, because HA decisions depend on them. */
+/** The order in which kinds get their new field names. HAResources follow the objects that HA decisions depend on. */
 const ORDER: readonly ResourceType[] = [
   GUESTS,
   REPLICATION_JOBS,
@@ -42,11 +42,11 @@ const ORDER: readonly ResourceType[] = [
   CLUSTERS,
 ];
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
-/** The schema's length limit for a line of a job's log. Unconverted objects may have longer lines. */
+/** The schema's limit for a line of a ReplicationJob's `status.log`. An earlier release may have stored longer ones. */
 const LOG_LINE = 300;
 const AS_UPGRADE = { fieldManager: UPGRADE_MANAGER };
 
-/** The objects that need conversion, in conversion order. @param namespace undefined means all namespaces */
+/** The objects with outdated field names, in the order for converting them. Without `namespace`, in all namespaces. */
 export async function findUnconverted(api: Api, namespace: string | undefined): Promise<Unconverted[]> {
   const found: Unconverted[] = [];
   for (const type of ORDER as readonly ResourceType<Stored>[]) {
@@ -56,10 +56,10 @@ export async function findUnconverted(api: Api, namespace: string | undefined): 
   return found.filter(({ object, edits }) => edits.length > 0 || isHalfDone(object));
 }
 
-/** @throws ApiError when the API server refuses the converted object */
+/** Rewrites one stored object with the current field names. @throws ApiError if the API server refuses it */
 export async function convertStored(api: Api, { type, object, edits }: Unconverted): Promise<void> {
   const wanted = converted(object, edits);
-  // Write the status first, because a guest's node binding is copied from its unconverted spec.
+  // Write the status first: a Guest's node moves there from the old spec, and an interruption must not lose it.
   const written = await api.replace(type, wanted, { ...AS_UPGRADE, subresource: "status" });
   await handOver(api, type, await api.replace(type, at(written, wanted), AS_UPGRADE), wanted);
 }
@@ -75,20 +75,23 @@ function converted(object: Stored, edits: readonly Edit[]): Stored {
     const applied: unknown = JSON.parse(annotations[LAST_APPLIED]);
     annotations[LAST_APPLIED] = `${JSON.stringify(edited(applied, editsOf(applied)))}\n`;
   }
-  // An unconverted Guest has its node binding and vmid in the spec; copy them to the status.
+  // An earlier release kept a Guest's node and vmid in the spec; copy them to the status.
   if (object.kind === "Guest" && object.spec?.nodeName !== undefined)
     wanted.status = { nodeName: object.spec.nodeName, vmid: object.spec.vmid, ...wanted.status };
   if (Array.isArray(wanted.status?.log)) wanted.status.log = wanted.status.log.map((line) => line.slice(0, LOG_LINE));
   return wanted;
 }
 
-/** The wanted object, to be written over the revision of `stored`. */
+/** The converted object `wanted` with the metadata and resourceVersion of `stored`, but its own annotations. */
 function at(stored: Stored, wanted: Stored): Stored {
   const { annotations } = wanted.metadata;
   return { ...wanted, metadata: { ...stored.metadata, ...(annotations === undefined ? {} : { annotations }) } };
 }
 
-/** Completes the conversion by returning each field to its original manager, which could otherwise never remove it. */
+/**
+ * Restores the object's original managedFields, under the new field names. Otherwise the upgrade would own the renamed
+ * fields, and a server-side apply by their original manager could never remove them.
+ */
 async function handOver(api: Api, type: ResourceType<Stored>, stored: Stored, { metadata }: Stored): Promise<void> {
   const entries = (metadata.managedFields ?? [])
     .filter(({ manager }) => manager !== UPGRADE_MANAGER)

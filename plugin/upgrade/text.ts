@@ -5,7 +5,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import { type Edit, edited, editsOf } from "./names.ts";
 import { entryAt, type Span, spansOf } from "./spans.ts";
 
-/** Aliases can make a small text stand for more data than fits into memory. */
+/** The limit on values after expanding YAML aliases, with which a small file could otherwise exhaust memory. */
 const MAX_VALUES = 10_000_000;
 
 interface Splice {
@@ -14,9 +14,7 @@ interface Splice {
   readonly text: string;
 }
 
-/**
- * @throws QuorateError FileNotReadable when the text is no YAML, or a former name cannot be replaced where it stands.
- */
+/** Renames outdated fields in YAML text. Throws FileNotReadable if it is invalid, or cannot be edited in place. */
 export function upgradeText(text: string, file: string): { text: string; edits: Edit[] } {
   if (!text.includes("quorate.dev/")) return { text, edits: [] };
   const found = parse(text, file).map(({ root, data }) => ({ root, data, edits: editsOf(data) }));
@@ -27,13 +25,13 @@ export function upgradeText(text: string, file: string): { text: string; edits: 
   const result = splices
     .sort((a, b) => b.start - a.start)
     .reduce((before, splice) => before.slice(0, splice.start) + splice.text + before.slice(splice.end), text);
-  // Verify the result, because an edited node may have an anchor that aliases refer to.
+  // Reparse and compare the edited text, because an edit under a YAML anchor also changes all its aliases.
   const wanted = found.map((each) => edited(each.data, each.edits));
   if (!isDeepStrictEqual(dataOf(result, file), wanted)) throw notInPlace(file, "its former names");
   return { text: result, edits };
 }
 
-/** Replaces lone CRs, and the control characters of UTF-8 read as Latin-1, for the parser. Offsets are preserved. */
+/** Replaces characters that upset the YAML parser (lone CRs, and 0x80 to 0x9f) one for one, so offsets stay valid. */
 function forParser(text: string): string {
   return text
     .replaceAll(/\r(?!\n)/g, "\n")
@@ -43,7 +41,7 @@ function forParser(text: string): string {
 function parse(text: string, file: string): { root: Span | undefined; data: unknown }[] {
   try {
     const source = forParser(text);
-    // As kubectl reads it: unknown tags are ignored, and `yes` and `no` are booleans.
+    // Parse YAML as kubectl does: unknown tags are ignored, and `yes` and `no` are booleans.
     const events = eventsOf(source).map((event) =>
       "tagStart" in event && !source.startsWith("!!", event.tagStart) ? { ...event, tagStart: -1, tagEnd: -1 } : event,
     );
@@ -60,8 +58,8 @@ function parse(text: string, file: string): { root: Span | undefined; data: unkn
 }
 
 /**
- * Unlike kubectl, the parser refuses a closing bracket that is not indented below its key. Joining its line keeps all
- * offsets.
+ * Parses YAML into parser events. Unlike kubectl, the parser refuses an under-indented closing bracket. In that case,
+ * it retries with the line break before the bracket replaced by spaces, which keeps all offsets.
  */
 function eventsOf(source: string): Event[] {
   try {
@@ -73,7 +71,7 @@ function eventsOf(source: string): Event[] {
   }
 }
 
-/** A copy in which an alias shares nothing with its anchor. */
+/** Deep-copies parsed YAML documents, so that editing an aliased value does not also change its anchor. */
 function expanded(documents: unknown[]): unknown[] {
   let values = 0;
   const counted = (_: string, value: unknown) => {
@@ -118,7 +116,7 @@ function removal(text: string, inFlow: boolean, start: number, end: number): Spl
   const lineStart = before.lastIndexOf("\n") + 1;
   const lineEnd = text[end - 1] === "\n" ? end : end + length(/^[^\n]*\n?/, after);
   if (before.slice(lineStart).trim() === "") return { start: lineStart, end: lineEnd, text: "" };
-  // The entry follows a list item's dash, so the next key moves up to take its place.
+  // The removed YAML key follows a list item's dash, so the next key moves up to take its place.
   return { start, end: lineEnd + length(/^ */, text.slice(lineEnd)), text: "" };
 }
 

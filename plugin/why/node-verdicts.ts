@@ -20,15 +20,15 @@ import { named } from "../../lib/named.ts";
 import { duration } from "../shared/age.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
 
-/** How suitable one node is for one resource. */
+/** Whether one node could run an HA guest, and why: a row of the node table in `kubectl quorate why`. */
 export interface NodeVerdict {
   readonly node: string;
   readonly state: string;
-  /** The higher, the more preferred; undefined where neither a group nor a rule names the node. */
+  /** The guest's preference for the node, higher is better. Undefined if no HAGroup or HARule names the node. */
   readonly priority: number | undefined;
   /**
-   * The guest's data there: `here`, `shared`, `current` for a copy that lacks nothing, `lost`, the age of the copy,
-   * `none`, `? old` where a wrong clock stamped it, or "" for a guest without volumes or node.
+   * The guest's data on the node, for display: `here`, `shared`, `current` (a complete copy), `lost`, the copy's age,
+   * `none`, `? old` (its timestamp is from a wrong clock), or "" for a guest without volumes or node.
    */
   readonly data: string;
   readonly verdict: string;
@@ -38,19 +38,19 @@ export interface NodeVerdict {
 
 /** A guest's preferred nodes, and the HARule or HAGroup that defines them. */
 export interface Preference {
-  /** Such as `group first-two` or `rule near-disk`. */
+  /** The HAGroup or HARule that sets the preferred nodes, such as `group first-two` or `rule near-disk`. */
   readonly from: string;
   readonly priorities: ReadonlyMap<string, number>;
   readonly strict: boolean;
 }
 
-/** Each node with the verdict of the CRM's placement. Among the possible nodes, the CRM chooses by load. */
+/** For each node, whether the CRM could place the guest there, and why. Among possible nodes, it chooses by load. */
 export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Guest | undefined): NodeVerdict[] {
   const { name: id } = resource.metadata;
   const { state, view: seen } = onRecord({ ...view, leases: view.leases ?? [] }, view.nowMs);
   const world = worldOf(state, seen);
   const record = named(state.guests, id) ?? { node: guest?.status?.nodeName ?? "", triedNodes: [] };
-  // Evaluate both cases: the guest's node can send its data in a planned move, but not in a recovery.
+  // Evaluate placement twice: a planned move can send the guest's data along, but a failover needs it in place.
   const inMove = place(id, record, "retry", world).verdicts();
   const others = { ...world, placeable: world.placeable.filter((node) => node !== record.node) };
   const inRecovery = place(id, record, "recover", others).verdicts();
@@ -109,7 +109,7 @@ function prioritiesOf(nodes: readonly { name: string; priority: number }[]): Map
   return new Map(nodes.map(({ name, priority }) => [name, priority]));
 }
 
-/** The verdict for the guest's own node. After a failed start, that node may not have the newest data. */
+/** The explanation shown for the guest's current node, which may lack the newest data after a failed start. */
 function here(against: string | undefined, hasData: boolean): string {
   const place = hasData ? "it is here" : "it is assigned to this node";
   return against === undefined ? place : `${place}, but ${against}`;
@@ -154,7 +154,7 @@ function objection(verdict: Verdict | undefined, node: ClusterNode, subject: Sub
   }
 }
 
-/** Why a node takes no guest at all. */
+/** Explains why the node's state rules it out for every guest. */
 function unusable(node: ClusterNode): string {
   const { name } = node.metadata;
   const state = node.status?.state;
@@ -165,7 +165,7 @@ function unusable(node: ClusterNode): string {
   return `the agent of ${name} is not ready (${findCondition(node, "AgentReady")?.reason})`;
 }
 
-/** A suffix for the node's verdict, naming the storage or copy problem that stands against a recovery there. */
+/** Text for `kubectl quorate why` on the storage or copy problem that hinders a failover to a node, if any. */
 function lackOf(verdict: Verdict | undefined, data: NodeData | undefined): string | undefined {
   if (data?.is === "NoStorage") return `; without storage ${data.volume.storageName} it cannot start there`;
   if (data?.is === "NoCopy")

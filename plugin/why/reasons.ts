@@ -16,7 +16,7 @@ import type { ClusterView } from "../shared/cluster-view.ts";
 import { migrationText } from "../shared/migration-text.ts";
 import { copiesOf, isInForce, newestDataOn, preferenceOf } from "./node-verdicts.ts";
 
-/** The explanations of an HA guest's node and state, the most general first. Each of `CHECKS` may contribute some. */
+/** The sentences that explain why an HA guest is on its node and in its state, the most general first. */
 export function reasonsOf(view: ClusterView, resource: HAResource, guest: Guest | undefined): string[] {
   const one = { view, resource, guest };
   const found = CHECKS.flatMap((check) => check(one));
@@ -177,7 +177,9 @@ function noPlace({ resource }: Case): string[] {
   ];
 }
 
-/** Reports a manual lock always, and an operation's lock only while the guest is not in its requested state. */
+/**
+ * Explains a lock on the guest: always if a user set it; if an operation did, only while the requested state is unmet.
+ */
 function locked({ resource, guest }: Case): string[] {
   const holder = resource.status?.state === resource.spec.state ? undefined : guest?.status?.lockHolder?.message;
   return [manualLockMessage(guest) ?? [], holder ?? []].flat();
@@ -285,7 +287,7 @@ function dataNowhereElse({ view, guest }: Case): string[] {
   if (guest === undefined || newest === undefined || local.length === 0) return [];
   const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
   if (jobs.some(({ status }) => status?.lastSyncTime !== undefined)) return [];
-  // After a move, the reversed job has not run yet, but the former node has a copy.
+  // A copy can exist although the ReplicationJob shows none: after a move, the guest's former node still has its data.
   if (copiesOf(view, guest).length > 0)
     return jobs.length > 0 ? [] : ["its copies are not updated; apply a ReplicationJob"];
   const remedy = jobs.length > 0 ? "its first replication run has not completed" : "apply a ReplicationJob";

@@ -31,7 +31,7 @@ export interface GuestFacts {
   /** The node that the guest is bound to. */
   readonly nodeName: string | undefined;
   readonly state: string | undefined;
-  /** The node that last reported the guest. */
+  /** The node whose agent last wrote the guest's status. */
   readonly lastNodeName: string | undefined;
   readonly lock: string | undefined;
   readonly message: string | undefined;
@@ -150,7 +150,7 @@ function haFacts(
   };
 }
 
-/** The last HA command, with its result if the stored result has that command's uid. */
+/** The CRM's last command for the guest, with the agent's result unless that belongs to an earlier command. */
 function commandFacts({ status }: HAResource): CommandFacts | undefined {
   const { command, result } = status ?? {};
   if (command === undefined) return undefined;

@@ -42,7 +42,7 @@ export async function readOva(file: string, options: OvaOptions, printer: Printe
   const unchecked: string[] = [];
   const uploads: Upload[] = [];
   for (const [name, href] of images) {
-    // A descriptor may name a URL or a path. Only what is in the archive is read.
+    // The OVF descriptor may give any URL or path for a disk. Look it up only in the archive, never outside it.
     const [path, member] = [...members].find(([each]) => [each, encodeURI(each)].includes(href)) ?? [];
     if (!member?.bytes)
       throw new QuorateError("InvalidFile", `${file} lacks ${href}, which ${descriptor} names; get it again`);
@@ -84,7 +84,9 @@ function checksumsOf(manifest: string): { name: string; algorithm: string; expec
   });
 }
 
-/** Uploads the images, then creates the template, so that it never lacks them. Idempotent. @returns the notices */
+/**
+ * Uploads an OVA's disks as GuestImages, then creates the GuestTemplate that uses them. Idempotent. Returns warnings.
+ */
 export async function createOva(
   place: SessionContext,
   file: string,

@@ -1,4 +1,4 @@
-/** The descriptor of an appliance (OVF 1 and 2) as the spec of a GuestTemplate. Pure. */
+/** Converts the descriptor of a virtual appliance (OVF 1 or 2) to a GuestTemplate. Pure. */
 import { QuorateError } from "../../../lib/errors.ts";
 import {
   MAX_BYTES,
@@ -18,7 +18,7 @@ import { type Element, parseXml } from "../xml.ts";
 /** ResourceType of CIM_ResourceAllocationSettingData. */
 const TYPE = { cpu: "3", memory: "4", scsi: "6", network: "10", disk: "17" };
 const CD_TYPES = ["15", "16"];
-/** The resource types that are dropped without a notice: controllers, floppy drives and graphics cards. */
+/** The OVF device types that are skipped without a warning: controllers, floppy drives and graphics cards. */
 const WITHOUT_COUNTERPART = ["5", TYPE.scsi, "14", "20", "23", "24"];
 
 export interface OvfOptions {
@@ -33,7 +33,7 @@ export interface Appliance {
   readonly images: ReadonlyMap<string, string>;
 }
 
-/** @throws QuorateError InvalidFile */
+/** Converts an OVF descriptor to a GuestTemplate and its list of images. @throws QuorateError InvalidFile */
 export function applianceOf(file: string, text: string, options: OvfOptions, notices: Notices): Appliance {
   const envelope = parseXml(file, text, "Envelope", "export the appliance again");
   const { system, hardware, collections } = machineOf(envelope);
@@ -140,7 +140,7 @@ function byAddress(devices: readonly Element[], items: readonly Element[]): Elem
   );
 }
 
-/** Whether a card or CD is connected. If not, it is omitted with a notice, since its isolation may be deliberate. */
+/** Whether an OVF network card or CD drive is connected. If not, which may be deliberate, it warns of its omission. */
 function isConnected(item: Element, notices: Notices): boolean {
   if (!/^(false|0)$/i.test(value(item, "AutomaticAllocation"))) return true;
   const [what, field] = value(item, "ResourceType") === TYPE.network ? ["card", "networks"] : ["CD", "cdDrives"];
@@ -200,7 +200,7 @@ function itemsOf(envelope: Element, hardware: Element): Element[] {
       ({ attributes: { configuration, bound = "normal" } }) =>
         bound === "normal" && (configuration?.split(" ").includes(id) ?? true),
     );
-  // A later item of one id takes the place of an earlier one.
+  // Of several OVF hardware items with the same InstanceID, keep the last.
   return [...new Map(items.map((item) => [value(item, "InstanceID") || item, item])).values()];
 }
 

@@ -18,7 +18,7 @@ export interface Archive {
   readonly texts: ReadonlyMap<string, string>;
 }
 
-/** @throws QuorateError InvalidFile */
+/** Indexes an OVA's tar archive, and reads its descriptor and checksum files. @throws QuorateError InvalidFile */
 export async function readArchive(file: string): Promise<Archive> {
   await using handle = await open(file).catch(unreadable(file));
   const { size } = await handle.stat();

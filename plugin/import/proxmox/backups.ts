@@ -11,7 +11,7 @@ import { type Guest, type Guests, POOL_LABEL, poolLabel } from "./guests.ts";
 import type { Leftovers, Settings } from "./settings.ts";
 import type { Storage, Storages } from "./storages.ts";
 
-/** The prefix of the per-policy label on the Guests that a backup job lists or excludes. */
+/** The prefix of the Guest labels by which an imported BackupPolicy includes or excludes individual guests. */
 const JOB_PREFIX = "backup.quorate.dev/";
 const ALERTS = "use the alerts of the chart (docs/reference/metrics.md)";
 
@@ -61,7 +61,7 @@ export function backupsOf(context: Context, guests: Guests, storages: Storages):
       suspend: settings.flag("enabled") === false || undefined,
     };
     const notes = notices.notes(settings.place, percentDecoded(settings.text("comment") ?? ""));
-    // restic always compresses.
+    // Skip the job's compression settings without a warning, because Quorate's backups (restic) are always compressed.
     settings.ignore("compress", "zstd", "pigz", "quiet", "id");
     settings.finish(LEFTOVERS);
     return [{ kind: "BackupPolicy", name, notes, spec }];

@@ -55,7 +55,10 @@ export interface Container {
   readonly container: { readonly privileged: true | undefined; readonly hostFolders: readonly HostFolder[] };
 }
 
-/** Call `finishContainer` after the HA import has read its settings. @returns a reason if it cannot be imported */
+/**
+ * Converts a Proxmox VE container to a Guest spec, or returns why it cannot be imported. `finishContainer` warns of
+ * unused settings later, after the HA import has read those that it needs.
+ */
 export function containerOf(
   owner: Owner & { readonly raw: readonly Entry[] },
   storages: Storages,
@@ -118,7 +121,7 @@ function isDomain(text: string): boolean {
   return /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/i.test(text);
 }
 
-/** `resources.cpu` limits CPU time, and 0 is no limit. */
+/** Converts a container's CPU and memory settings. The resulting `cpu` caps its CPU time; 0 means no limit. */
 function resourcesOf(settings: Settings): object {
   const [cores, limit] = [settings.integer("cores", 1, MAX_CPUS), settings.decimal("cpulimit")];
   const cpu = limit ? Math.min(Math.ceil(limit), cores ?? MAX_CPUS) : (cores ?? 0);

@@ -1,4 +1,4 @@
-/** The backup jobs of vzdump.cron, in the form that jobs.cfg has for them. No line is ever run. Pure. */
+/** Parses the backup jobs in Proxmox VE's vzdump.cron into the structure of its newer jobs.cfg. Runs nothing. Pure. */
 import type { Notices } from "../manifests.ts";
 import { linesOf, type Section } from "./formats.ts";
 import { type Entry, Settings } from "./settings.ts";
@@ -9,7 +9,7 @@ const DAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 export function parseCron(text: string | undefined, notices: Notices): Section[] {
   let count = 0;
   return linesOf(text ?? "").flatMap(({ line, content }): Section[] => {
-    // A disabled job is a comment.
+    // In vzdump.cron, a disabled backup job is a line that is commented out.
     const isDisabled = /^#\s*[0-9*]/.test(content) || /\s#vzdump\s/.test(content);
     if ((content.startsWith("#") && !(isDisabled && content.includes("vzdump"))) || /^\w+=/.test(content)) return [];
     const words = (content.replace(/^#/, "").match(/(?:[^\s'"]|'[^']*'|"[^"]*")+/g) ?? []).map((word) =>

@@ -1,4 +1,4 @@
-/** datacenter.cfg as settings of the Cluster. Pure. */
+/** Converts Proxmox VE's datacenter.cfg to settings of the Cluster. Pure. */
 import ipaddr from "ipaddr.js";
 import { bandwidthOf, type Context } from "./context.ts";
 import { parseKeyFile } from "./formats.ts";
@@ -36,7 +36,7 @@ export interface Datacenter {
   readonly transfer: object | undefined;
 }
 
-/** @param corosync the addresses that carry corosync's traffic */
+/** Converts datacenter.cfg to Cluster settings. @param corosync the IP addresses that carry corosync's traffic */
 export function datacenterOf({ files, notices }: Context, corosync: readonly string[]): Datacenter {
   const { settings, notes, sections, raw } = parseKeyFile(FILE, files.get(FILE) ?? "", notices);
   for (const place of [...sections.map((section) => section.place), ...raw.map(({ line }) => ({ file: FILE, line }))])

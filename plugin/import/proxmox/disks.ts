@@ -1,4 +1,4 @@
-/** The drives of a machine as volumes and CD drives. Pure. */
+/** Converts the drives of a Proxmox VE virtual machine to a Guest's volumes and CD drives. Pure. */
 import { bytesOf } from "../../../crds/index.ts";
 import { exportCommands, imageOfIso, MAX_BYTES, MAX_CD_DRIVES, shellWord, uploadCommand } from "../machines.ts";
 import { quantityOf, quoted } from "../manifests.ts";
@@ -15,7 +15,7 @@ export interface Owner {
   readonly node: string;
   readonly settings: Settings;
   readonly isTemplate: boolean;
-  /** The other machines that have this `storage:name` attached. */
+  /** The vmids of the other virtual machines that have the same disk attached, given as `storage:name`. */
   readonly sharers: (file: string) => readonly number[];
 }
 
@@ -28,7 +28,7 @@ export interface Volume {
   readonly mountPath?: string | undefined;
   readonly limits?: object | undefined;
   readonly replicate: false | undefined;
-  /** The GuestImage that fills the volume; undefined if the existing disk is adopted in place. */
+  /** The GuestImage from which the volume is created; undefined if the existing Proxmox VE disk is used in place. */
   readonly image: string | undefined;
 }
 
@@ -40,7 +40,7 @@ export interface Drives {
 
 interface Drive {
   readonly key: string;
-  /** `storage:name`, a path of the host, `none` or `cdrom`. */
+  /** What backs the Proxmox VE drive: `storage:name`, a host path, `none` or `cdrom`. */
   readonly file: string;
   readonly options: Settings;
   readonly isCd: boolean;
@@ -133,7 +133,7 @@ function isOfStorage({ file, options, isCd }: Drive): boolean {
   return false;
 }
 
-/** The keys of the drives that the firmware tries. */
+/** The machine's boot order, as Proxmox VE drive names such as `scsi0`. */
 function bootOrderOf(settings: Settings, disks: readonly Drive[], cds: readonly Drive[]): string[] {
   const boot = settings.options("boot", "legacy");
   const [legacy = "cdn", named] = [boot.text("legacy"), settings.text("bootdisk")];
@@ -217,7 +217,7 @@ export function reportDataset(
     );
 }
 
-/** The disk's size, or a placeholder with a notice. The guest will not start while the size is too small. */
+/** The disk's size. If unknown, it warns and returns 1Mi, which the user must correct before the guest can start. */
 function sizeOf({ options }: Drive): string {
   const bytes = bytesOfSize(options.text("size")) ?? 0;
   if (bytes > 0 && bytes <= MAX_BYTES) return quantityOf(bytes);

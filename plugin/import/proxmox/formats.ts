@@ -6,11 +6,11 @@ import { type Entry, Settings } from "./settings.ts";
 /** A parsed file of `key: value` lines, such as a guest's configuration or datacenter.cfg. */
 export interface KeyFile {
   readonly settings: Settings;
-  /** The comments before the first section, decoded. */
+  /** The file's description, which Proxmox VE stores as percent-encoded comments before the first section. */
   readonly notes: string;
   /** The lines `lxc.*` of a container, whose keys may repeat. */
   readonly raw: readonly Entry[];
-  /** Snapshots, pending changes and the like. */
+  /** The `[name]` sections of a guest's configuration, such as its snapshots and pending changes. */
   readonly sections: readonly { readonly name: string; readonly place: SourceLocation; readonly entries: Entry[] }[];
 }
 
@@ -32,7 +32,7 @@ export function parseKeyFile(file: string, text: string, notices: Notices): KeyF
   return { settings: new Settings({ file }, entries, notices), notes: comments.join("\n"), raw, sections };
 }
 
-/** A header `type: id`, with lines `key value` below it. */
+/** One entry of a Proxmox VE file such as storage.cfg: a header `type: id`, with lines `key value` below it. */
 export interface Section {
   readonly type: string;
   readonly id: string;
@@ -57,7 +57,7 @@ export function parseSections(file: string, text: string | undefined, notices: N
     } else if (key !== undefined && entries !== undefined) entries.push({ key, value: value.trim(), line });
     else {
       notices.add({ file, line }, 'neither "type: id" nor a setting below one, and is left out; correct it');
-      // The settings below a damaged header are not those of the section before it.
+      // After a malformed section header, skip its settings, so that they are not added to the previous section.
       if (/^\S+:/.test(content)) entries = undefined;
     }
   }

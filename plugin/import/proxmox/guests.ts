@@ -27,11 +27,11 @@ export interface Guest {
 
 export interface Guests {
   readonly taken: readonly Guest[];
-  /** The value for `Cluster.spec.containers`. */
+  /** `Cluster.spec.containers`: the permissions that the imported containers need, if any. */
   readonly containers: object | undefined;
-  /** The guest for an id in another file, such as `100` or `vm:100`; or else why there is none. */
+  /** Finds an imported guest by its Proxmox VE id, such as `100` or `vm:100`, or returns why there is none. */
   find(id: string): Guest | string;
-  /** Builds the manifests. Call it last: the other importers add labels and read settings first. */
+  /** Builds the guests' manifests. Call it after importing HA and backup jobs, which use settings and add labels. */
   manifests(): Manifest[];
 }
 
@@ -146,7 +146,7 @@ function configsOf({ files, nodes, notices }: Context, missing: Map<number, stri
   return [...configs.values()].sort((a, b) => a.vmid - b.vmid);
 }
 
-/** By `storage:name`, the machines that have a disk attached. */
+/** Maps each disk, as `storage:name`, to the vmids of the virtual machines that have it attached. */
 function usersOfDisks(configs: readonly Config[]): Map<string, number[]> {
   const uses = configs.flatMap(({ vmid, settings }) =>
     settings
@@ -191,7 +191,7 @@ function tagsOf(settings: Settings): Record<string, string> {
   return Object.fromEntries(labels);
 }
 
-/** The value of the label for a resource pool. */
+/** Converts the name of a Proxmox VE resource pool to a label value for its Guests. */
 export function poolLabel(pool: string): string {
   const value = pool.replaceAll("/", ".");
   return /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i.test(value) ? value : labelOf(pool, 63);

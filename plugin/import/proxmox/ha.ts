@@ -1,4 +1,4 @@
-/** The resources, groups and rules of HA. Pure. */
+/** Converts Proxmox VE's HA configuration to HAResources, HAGroups and HARules. Pure. */
 import { type Manifest, quoted } from "../manifests.ts";
 import { uniqueNames } from "../names.ts";
 import { type Context, nodeOf } from "./context.ts";
@@ -67,7 +67,9 @@ function groupOf({ id, settings }: Section, name: string, context: Context): Man
   return finished("HAGroup", name, spec, settings, context);
 }
 
-/** Parses a node list such as `n1:2,n2`. If a priority exceeds the limit, all become ranks, keeping their order. */
+/**
+ * Parses `node:priority` lists such as `n1:2,n2`. If a priority is too high for Quorate, all are renumbered in order.
+ */
 function nodesOf(settings: Settings, context: Context): { name: string; priority: number }[] {
   const entries = settings.list("nodes").flatMap((entry) => {
     const [, node = entry, priority = 0] = /^(.*):([0-9]{1,15})$/.exec(entry) ?? [];

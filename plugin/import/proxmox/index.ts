@@ -26,7 +26,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^nodes\/[^/]+\/(qemu-server|lxc|openvz)\//, "it is not named VMID.conf, or is of OpenVZ, so it is no guest"],
 ];
 
-/** @throws QuorateError InvalidFile, if corosync.conf cannot be read. Anything else that is wrong is a notice. */
+/** Converts /etc/pve to manifests. Only an unreadable corosync.conf throws; other problems become warnings. */
 export function importProxmox(tree: Tree, options: ProxmoxOptions): Imported {
   const notices = new Notices();
   const members = membersOf(tree, notices);

@@ -1,4 +1,4 @@
-/** The limits of disks and cards, and the CPU weight. Pure. */
+/** Converts a Proxmox VE guest's disk and network rate limits, and its CPU weight. Pure. */
 import type { Settings } from "./settings.ts";
 
 const MAX_IOPS = 100_000_000;
@@ -6,7 +6,7 @@ const MAX_IOPS = 100_000_000;
 export function diskLimitsOf(options: Settings): object | undefined {
   const iops = (key: string) => options.integer(key, 0, MAX_IOPS) || undefined;
   const [bandwidth, total] = [bandwidthOf(options, "mbps"), iops("iops")];
-  // QEMU takes a limit for both directions together, or one for each. What is left unread gets a notice.
+  // QEMU takes a total limit or separate read and write limits. The total wins; the others then cause a warning.
   const limits = {
     ...(bandwidth
       ? { bandwidth }

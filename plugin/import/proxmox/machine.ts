@@ -99,7 +99,10 @@ export interface Machine {
   readonly machine: object;
 }
 
-/** Call `finishMachine` after the HA import has read its settings. @returns a reason if it cannot be imported */
+/**
+ * Converts a Proxmox VE virtual machine to a Guest spec, or returns why it cannot be imported. `finishMachine` warns of
+ * unused settings later, after the HA import has read those that it needs.
+ */
 export function machineOf(owner: Owner, storages: Storages): Machine | string {
   const { settings } = owner;
   if ((settings.text("arch") ?? "x86_64") !== "x86_64") return "Quorate runs x86-64 machines only";

@@ -1,4 +1,4 @@
-/** The nodes and links of corosync.conf, or the one node of a host that is in no cluster. Pure. */
+/** Imports the nodes and links of Proxmox VE's corosync.conf, or the single node of a standalone host. Pure. */
 import { isIP } from "node:net";
 import { type ConfDescription, describeConf, readConf } from "../../../lib/corosync/conf/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -20,7 +20,7 @@ export interface Members {
   readonly preferredAddresses: readonly string[];
 }
 
-/** @throws QuorateError InvalidFile */
+/** Derives the cluster's nodes and corosync settings from a copy of /etc/pve. @throws QuorateError InvalidFile */
 export function membersOf(tree: Tree, notices: Notices): Members {
   const text = tree.files.get(FILE);
   const conf = text === undefined ? alone(tree, notices) : describe(text);
@@ -89,8 +89,8 @@ function describe(text: string): ConfDescription {
 }
 
 /**
- * A substitute configuration for a standalone host. Its name serves as its address, since Proxmox VE requires it to
- * resolve. Node folders with guests are preferred, because a renamed host leaves an empty one behind.
+ * Makes up a corosync configuration for a standalone Proxmox VE host, with its host name as its address. The name is
+ * that of its folder in /etc/pve/nodes. Folders with guests are preferred: a renamed host leaves an empty one.
  */
 function alone({ files, nodes: folders }: Tree, notices: Notices): ConfDescription {
   const used = folders.filter((node) => [...files.keys()].some((path) => path.startsWith(`nodes/${node}/`)));

@@ -1,4 +1,4 @@
-/** The root and the mount points of a container, as volumes and folders of the host. Pure. */
+/** Converts a Proxmox VE container's root and mount points to volumes and bind-mounted host folders. Pure. */
 import { MAX_BYTES, shellWord, uploadCommand } from "../machines.ts";
 import { quantityOf, quoted } from "../manifests.ts";
 import { idOf, type Owner, reportDataset, reportUnused, storageFor, type Volume } from "./disks.ts";
@@ -74,12 +74,12 @@ function volumeOf(
     options.say(
       `${quoted(file)} is imported from an archive. With the container off: vzdump ${vmid} --stdout >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,
     );
-  // Run tar inside the container to get its own uids; under `pct mount`, the files have the host's.
+  // Advise running tar inside the container: under `pct mount`, the archive would get the host's shifted uids.
   else
     options.say(
       `${quoted(file)} is imported from an archive. Before you shut the container down, with its services stopped: pct exec ${vmid} -- tar -c --numeric-owner --acls --xattrs -C ${shellWord(mountPath)} . >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,
     );
-  // Unlike a root or a machine's disk, a mount point is in no backup of Proxmox VE by default.
+  // Warn that backups will grow: Proxmox VE omits a container's mount points by default, but Quorate includes them.
   if (mountPath !== undefined && options.text("backup") === undefined)
     options.say(
       "Proxmox VE leaves it out of backups, but a backup of Quorate has all volumes; allow for it in the store",

@@ -1,4 +1,4 @@
-/** The network cards of guests, and the settings for cloud-init. Pure. */
+/** Converts the network cards and cloud-init settings of Proxmox VE guests. Pure. */
 import { isIP } from "node:net";
 import { INTERFACE_NAMES, isBridge, isMacAddress, MAX_NETWORKS, PIN_NAME } from "../machines.ts";
 import { percentDecoded } from "./formats.ts";
@@ -6,7 +6,7 @@ import { cardLimitsOf } from "./limits.ts";
 import type { Settings } from "./settings.ts";
 
 const MODELS = /^(virtio|e1000.*|i825.*|ne2k_.*|pcnet|rtl8139|vmxnet3)$/;
-/** Linux names the first six cards of a machine of Proxmox VE ens18 to ens23. */
+/** The PCI slots of Proxmox VE's first six network cards. Keeping them keeps Linux's names ens18 to ens23. */
 const SLOTS: Readonly<Record<string, number>> = { net0: 18, net1: 19, net2: 20, net3: 21, net4: 22, net5: 23 };
 
 export interface Network {
@@ -131,7 +131,7 @@ function isCidr(text: string): boolean {
   return isAddress(address) && Number(bits) <= (isIP(address) === 4 ? 32 : 128);
 }
 
-/** The first `most` valid entries of a list. @param place where the notice advises putting the rest */
+/** Keeps the first `most` valid entries of a list setting, and warns the user to put any others into `place`. */
 export function within(
   settings: Settings,
   key: string,

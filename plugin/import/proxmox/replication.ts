@@ -1,4 +1,4 @@
-/** replication.cfg as ReplicationJobs. Pure. */
+/** Converts Proxmox VE's replication.cfg to ReplicationJobs. Pure. */
 import { readSchedule } from "../../../controllers/replication/index.ts";
 import { type Manifest, quoted } from "../manifests.ts";
 import { bandwidthOf, type Context } from "./context.ts";
@@ -13,7 +13,7 @@ export interface JobContext {
   readonly guests: Guests;
   readonly underHa: ReadonlySet<Guest>;
   readonly storages: readonly StorageSpec[];
-  /** `spec.transfer` of each job. */
+  /** The `spec.transfer` for every imported ReplicationJob, from the replication settings in datacenter.cfg. */
   readonly transfer: object | undefined;
 }
 
@@ -69,7 +69,7 @@ function endsOf(
   const guest = jobContext.guests.find(id.replace(/-[0-9]+$/, ""));
   if (typeof guest === "string") return guest;
   const [source = "", wanted = ""] = [settings.text("source"), settings.text("target")];
-  // After a failover, the file names the old direction until the next run.
+  // Reverse a job whose guest is on its target: after a failover, replication.cfg is outdated until the job next runs.
   const isReversed = nodes.get(wanted) === guest.node;
   const target = nodes.get(isReversed ? source : wanted);
   if (target === undefined || target === guest.node)

@@ -1,4 +1,4 @@
-/** A settings map that tracks which keys were read, so that none is dropped without a notice. Pure. */
+/** A map of Proxmox VE settings that tracks which keys the import has read, so it can warn of all others. Pure. */
 import { type Notices, quoted, type SourceLocation } from "../manifests.ts";
 
 export interface Entry {
@@ -14,7 +14,7 @@ export interface Entry {
 export interface Leftovers {
   /** The advice to print for each unsupported setting. */
   readonly advice: Readonly<Record<string, string>>;
-  /** Default values. A setting with its default value needs no notice. */
+  /** Proxmox VE's default values. An unsupported setting that has its default causes no warning. */
   readonly defaults?: Readonly<Record<string, string>>;
 }
 
@@ -26,7 +26,7 @@ export class Settings {
   readonly #entries = new Map<string, Entry>();
   readonly #read = new Set<string>();
   readonly #children = new Map<string, Settings>();
-  /** If these settings are the options within one value, the key of that value. */
+  /** For the options within one setting, such as `size=8G` in `scsi0`, the key of that setting. */
   readonly #parent: string | undefined;
 
   constructor(place: SourceLocation, entries: readonly Entry[], notices: Notices, parent?: string) {
@@ -63,7 +63,7 @@ export class Settings {
     return text === undefined ? undefined : !NO.test(text);
   }
 
-  /** Reads an integer, and clamps it to the bounds with a notice. */
+  /** Reads an integer setting. A value outside the bounds is clamped, with a warning to the user. */
   integer(key: string, least: number, most: number): number | undefined {
     const text = this.valid(key, (value) => /^-?[0-9]+$/.test(value), "a whole number");
     if (text === undefined) return undefined;
@@ -109,19 +109,19 @@ export class Settings {
     return child;
   }
 
-  /** Marks keys as read, so that they produce no notice. */
+  /** Skips these settings without the warning that they were not imported. */
   ignore(...keys: readonly string[]): void {
     for (const key of keys) this.#read.add(key);
   }
 
-  /** Adds a notice at the setting's line, and marks the setting as read. */
+  /** Warns the user about one setting, in place of the generic warning that it was not imported. */
   note(key: string, text: string): void {
     this.#read.add(key);
     const name = [this.#parent, key.slice(0, 80)].filter(Boolean).join(" ");
     this.#notices.add(this.#placeOf(key), `${name}: ${text}`);
   }
 
-  /** Marks all settings as read, and adds a single notice for them. */
+  /** Leaves all of these settings out of the import, with one warning instead of one for each. */
   drop(text: string): void {
     this.ignore(...this.#entries.keys());
     this.#children.clear();
@@ -132,7 +132,7 @@ export class Settings {
     this.#notices.add(this.place, this.#parent === undefined ? text : `${this.#parent}: ${text}`);
   }
 
-  /** Adds a notice for each unread setting. Values are not shown, because they may be passwords. */
+  /** Warns of each setting that the import has not read. Values are not shown, because they may be passwords. */
   finish(leftovers: Leftovers): void {
     for (const { key, value } of this.#entries.values()) {
       if (this.#read.has(key)) continue;

@@ -1,4 +1,4 @@
-/** storage.cfg as the storages of the Cluster. Pure. */
+/** Converts Proxmox VE's storage.cfg to `Cluster.spec.storages`. Pure. */
 import { quoted } from "../manifests.ts";
 import { uniqueNames } from "../names.ts";
 import { type Context, nodeOf } from "./context.ts";
@@ -7,7 +7,7 @@ import type { Leftovers, Settings } from "./settings.ts";
 
 const FILE = "storage.cfg";
 const MAX_STORAGES = 32;
-/** Proxmox VE mounts these on every node. */
+/** The storage types that count as shared, because Proxmox VE mounts them on every node. */
 const NETWORK_FILE_SYSTEMS = ["nfs", "cifs", "cephfs", "glusterfs"];
 const OF_THE_SYSTEM =
   /^\/(bin|boot|dev|etc|lib|lib32|lib64|proc|root|run|sbin|sys|tmp|usr)(\/|$)|^\/var(\/lib)?$|^\/var\/(lock|log|run|tmp|lib\/(containerd|corosync|etcd|kubelet|quorate))(\/|$)/;

@@ -13,15 +13,15 @@ const READ =
 const ENTERED = /^(ha|firewall|sdn|mapping|virtual-guest|nodes(\/[^/]+(\/(qemu-server|lxc|openvz))?)?)$/;
 
 export interface Tree {
-  /** The contents of the known files, by relative path. */
+  /** The contents of the configuration files that the import understands, by their path within /etc/pve. */
   readonly files: ReadonlyMap<string, string>;
-  /** The paths of all other files and folders that were seen. */
+  /** The paths of the files and folders in /etc/pve that were found, but not read. */
   readonly others: readonly string[];
-  /** The folders in `nodes`. */
+  /** The Proxmox VE node names, from the folders in /etc/pve/nodes. */
   readonly nodes: readonly string[];
 }
 
-/** @throws QuorateError InvalidFile */
+/** Reads the configuration files in a copy of /etc/pve. @throws QuorateError InvalidFile */
 export async function readTree(root: string): Promise<Tree> {
   const files = new Map<string, string>();
   const others: string[] = [];

@@ -1,7 +1,7 @@
 import { QuorateError } from "../../../lib/errors.ts";
 
 const CHUNK_BYTES = 512 << 10;
-/** How many chunks are requested ahead, to hide the latency of a forwarded port. */
+/** How many chunks of an upload are requested from the browser in advance, to hide latency, as over `ssh -L`. */
 const READ_AHEAD = 8;
 
 /** Reads a file that the user has selected in a form, by requesting byte ranges from the browser. */

@@ -15,10 +15,10 @@ export interface Change extends NewObject {
   readonly before?: Specified;
 }
 
-/** Retries after a conflict, which an unrelated status write can cause. */
+/** How often a form's update is retried after a resourceVersion conflict, which any status write can cause. */
 const MAX_CONFLICTS = 5;
 
-/** @param spec replaces these fields of the spec; undefined removes one. @param labels are added */
+/** Describes an edit of `before` that replaces the given spec fields (undefined removes one), and adds `labels`. */
 export function edited<T extends Specified>(type: ResourceType<T>, before: T, spec: object, labels?: object): Change {
   const metadata = { ...before.metadata, ...(labels && { labels: { ...before.metadata.labels, ...labels } }) };
   return {
@@ -28,7 +28,7 @@ export function edited<T extends Specified>(type: ResourceType<T>, before: T, sp
   };
 }
 
-/** One line for each new object, and for each field that changes. */
+/** Describes a form's change for the user to review: one line for a new object, or one for each edited field. */
 export function linesOf({ object, before }: Change): string[] {
   const name = `${object.kind} ${object.metadata.name}`;
   if (before === undefined) return [`Create ${name}`];
@@ -60,7 +60,7 @@ export function yamlOf(changes: readonly Change[]): string {
   ].join("");
 }
 
-/** @throws QuorateError with the API server's refusal */
+/** Validates a form's changes with a server-side dry run. @throws QuorateError with the API server's refusal */
 export async function dryRun(client: KubeClient, changes: readonly Change[]): Promise<void> {
   await validate(client, changes.filter(isNew));
   for (const change of changes.filter(isEdit)) await update(client, change, true);

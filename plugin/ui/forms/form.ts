@@ -23,12 +23,12 @@ export interface Plan {
   readonly warnings?: readonly string[];
   /** Further work after the changes are committed, such as an upload. Returns the message for the user. */
   readonly finish?: () => Promise<string>;
-  /** The view that shows the result. */
+  /** The web UI page that shows the submitted form's result, such as `guests/web1`. */
   readonly path?: string;
 }
 
 export interface OpenForm extends Sheet {
-  /** Called for the review, and again before the changes are made. It writes nothing. @throws QuorateError */
+  /** Computes object changes from the form's values, for the preview and again on submit. Writes nothing; may throw. */
   readonly plan: (input: Input) => Plan | Promise<Plan>;
 }
 
@@ -36,12 +36,12 @@ export interface Form {
   readonly label: string;
   /** The kinds that the user must be allowed to create for the form to be offered. */
   readonly needs: readonly ResourceType[];
-  /** @throws QuorateError if the form cannot be used */
+  /** Reads the cluster, and builds the form's fields. @throws QuorateError if the form cannot be used */
   readonly open: (context: Context) => Promise<OpenForm>;
 }
 
 export interface GuestForm extends Form {
-  /** Describes the guest's current setting. Undefined if the form does not apply to this guest. */
+  /** Summarizes the guest's current value of what the form edits. Undefined if the form does not apply to the guest. */
   readonly summary: (guest: Guest, scene: Scene) => string | undefined;
 }
 
@@ -53,7 +53,7 @@ export function heading(label: string, more: Partial<Field> = {}): Field {
   return field("heading", label, label, more);
 }
 
-/** The first choice is the default. @param choices values, or pairs of value and label */
+/** Builds a drop-down field, which defaults to its first choice. @param choices values, or [value, label] pairs */
 export function choice(
   name: string,
   label: string,
@@ -86,7 +86,7 @@ export async function subjectOf<T extends KubeObject>(context: Context, type: Re
   return found;
 }
 
-/** @throws QuorateError GuestNotFound; Usage at a standby site, where a promotion would overwrite an edit */
+/** Reads the Guest that a form edits. Throws at a mirror's standby site, where a promotion would overwrite the edit. */
 export async function guestOf(context: Context): Promise<Guest> {
   const guest = await subjectOf(context, GUESTS);
   const mirror = await context.client.get(GUEST_MIRRORS, guest.metadata);

@@ -1,4 +1,4 @@
-/** The forms for HAResources and HAGroups. They omit `maxDataAgeSeconds`, because raising it can lose data. */
+/** The forms for HAResources and HAGroups. They omit `maxDataAgeSeconds`: raising it lets a failover lose more data. */
 import {
   CLUSTER_NODES,
   GUESTS,
@@ -123,7 +123,7 @@ function haFields(
   ] as const;
   const inNewGroup = { when: { group: NEW_GROUP } };
   return [
-    // Only for a new HAResource; later, the Start and Stop buttons set the requested state.
+    // Ask for the requested state only when creating the HAResource. Later, the Start and Stop buttons set it.
     ...(resource
       ? []
       : [choice("state", "Requested state", states, { value: runs ? "Started" : "Stopped", wide: true })]),

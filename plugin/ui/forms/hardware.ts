@@ -145,7 +145,7 @@ export const cards: GuestForm = {
   },
 };
 
-/** @param inUse the guest's current storages, which are offered even if the Cluster lacks them */
+/** A form field for choosing a storage. @param inUse the guest's storages, offered even if the Cluster lacks them */
 export function storageField({ cluster }: CreateContext, inUse: readonly string[] = []): Field {
   const names = (cluster.spec.storages ?? []).map(({ name }) => name);
   if (names.length === 0) throw usageError("the Cluster has no storage for disks; add one to spec.storages");
@@ -193,7 +193,9 @@ function tableField(
   return field("rows", "rows", label, { table: { columns, rows, addLabel, keepsRows } });
 }
 
-/** Converts a spec item to a table row. An unset choice shows its default. */
+/**
+ * Converts a volume, drive or network card of the spec to a row of a form's table. Unset choices show their default.
+ */
 function rowOf(columns: readonly Field[], item: object): Row {
   const textOf = ({ name, kind, value }: Field) => String((item as Fields)[name] ?? (kind === "choice" ? value : ""));
   return Object.fromEntries(columns.map((column) => [column.name, textOf(column)]));
@@ -229,7 +231,7 @@ function planOf(guest: Guest, fields: Fields): Plan {
   };
 }
 
-/** The fields and named items that `override` has, with the values of `actual`. */
+/** Updates a Guest's template override after an edit: it keeps its own set of fields, with the values of `actual`. */
 function following(override: unknown, actual: unknown): unknown {
   if (typeof override !== "object" || override === null || typeof actual !== "object" || actual === null) return actual;
   if (!Array.isArray(override))

@@ -10,7 +10,7 @@ export interface Keeping {
 }
 
 const DAY = 86_400;
-/** For each retention rule, the minimum seconds between two runs that it keeps. */
+/** For each retention rule, the minimum seconds between two backups or snapshots that it keeps. */
 const PERIODS: Readonly<Record<Rule, number>> = {
   last: 1,
   hourly: 3600,
@@ -23,11 +23,12 @@ const PERIODS: Readonly<Record<Rule, number>> = {
 const SLACK: Partial<Record<Rule, number>> = { monthly: 31 / 28, yearly: 372 / 365 };
 
 /**
- * A rule of `before` whose history no rule of `after` keeps as long and as dense.
+ * Detects a policy edit that would expire backups or snapshots sooner. Returns an old retention rule, such as `daily`,
+ * if no new rule reaches as far back at the same or a finer interval.
  * @throws QuorateError InvalidSchedule
  */
 export function shortenedRule(before: Keeping, after: Keeping, nowSeconds: number): Rule | undefined {
-  // From a fixed moment, so that the answer does not depend on the time of day.
+  // Evaluate both schedules from 1 January, so that their comparison does not depend on the time of day.
   const from = Date.UTC(new Date(nowSeconds * 1000).getUTCFullYear(), 0) / 1000;
   const spansOf = ({ schedule, retention }: Keeping) =>
     (Object.keys(PERIODS) as Rule[]).flatMap((rule) => {
@@ -41,7 +42,7 @@ export function shortenedRule(before: Keeping, after: Keeping, nowSeconds: numbe
   )?.rule;
 }
 
-/** The seconds that a run is retained under a rule that keeps `count` runs, one per `period`. */
+/** How many seconds a scheduled backup or snapshot is kept by a rule that keeps `count` of them, one per `period`. */
 function spanOf(schedule: Schedule, period: number, count: number, from: number): number {
   const first = nextRun(schedule, from, "UTC");
   let time = first;

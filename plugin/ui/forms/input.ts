@@ -11,7 +11,7 @@ export class Input {
   readonly #texts = new Map<string, string>();
   readonly #rows = new Map<string, Input[]>();
 
-  /** @param given untrusted values from the browser @throws QuorateError Usage */
+  /** Validates the browser's untrusted values against the form's fields. @throws QuorateError Usage */
   constructor(fields: readonly Field[], given: unknown) {
     if (typeof given !== "object" || given === null) throw usageError("the form has sent no values; open it again");
     const values = given as Values;
@@ -26,7 +26,7 @@ export class Input {
     return this.#texts.get(name) || undefined;
   }
 
-  /** The value of a required field. Unlike `text`, it returns "" instead of undefined. */
+  /** The text of a required form field; "" if it has no value. */
   given(name: string): string {
     return this.#texts.get(name) ?? "";
   }

@@ -14,7 +14,7 @@ export interface Setting extends FormLink {
 
 export type Row = Readonly<Record<string, string>>;
 
-/** All values are text. A toggle is `on` or empty, and a file is `SIZE:TIME:NAME`. */
+/** A form's values by field name. All are text: a toggle is `on` or empty, and a file is `SIZE:TIME:NAME`. */
 export type Values = Readonly<Record<string, string | readonly Row[]>>;
 
 export interface Choice {
@@ -37,7 +37,7 @@ export interface Field {
   readonly choices?: readonly Choice[];
   /** The equivalent CLI flag. In error messages, it is replaced by this field's label. */
   readonly flag?: string;
-  /** The spec fields that are replaced by this field's label in API server errors. Default: `name`. */
+  /** The spec field names that this form field's label replaces in API server errors. Default: its own name. */
   readonly specFields?: readonly string[];
   /** For a table column: it is read-only in existing rows. */
   readonly fixed?: boolean;
@@ -50,7 +50,7 @@ export interface Table {
   readonly columns: readonly Field[];
   readonly rows: readonly Row[];
   readonly addLabel: string;
-  /** The rows that exist cannot be removed. */
+  /** For a table in a form: the user cannot remove its existing rows. */
   readonly keepsRows?: boolean;
 }
 
@@ -60,7 +60,7 @@ export interface Sheet {
   readonly fields: readonly Field[];
 }
 
-/** What a form would do. The API server has accepted it in a dry run. */
+/** The preview of a form's changes, which the user confirms. The API server has accepted them in a dry run. */
 export interface Review {
   readonly changes: readonly string[];
   readonly notes: readonly string[];
@@ -68,7 +68,7 @@ export interface Review {
   readonly yaml: string;
 }
 
-/** Messages from the browser. It also answers each `read` with a binary message, which is empty on failure. */
+/** A form's JSON messages from the browser. The chunks of an upload come as binary messages, empty on failure. */
 export type FromForm = { readonly type: "review"; readonly values: Values } | { readonly type: "apply" };
 
 export type ToForm =

@@ -163,7 +163,7 @@ function sizeFields(createContext: CreateContext): Field[] {
   ];
 }
 
-/** @param configurable the field values under which the static address field is shown */
+/** A new guest's network fields. @param configurable the other fields' values for which a static address is offered */
 function networkFields(createContext: CreateContext, configurable: Readonly<Record<string, string>>): Field[] {
   return [
     heading("Network"),

@@ -1,4 +1,4 @@
-/** A policy for one guest has the guest's name, and selects it by the label that `kubectl quorate create` sets. */
+/** Manages the policies that web UI forms create for one guest. Each has the guest's name, and selects it by label. */
 import { isDeepStrictEqual } from "node:util";
 import {
   byAge,
@@ -35,7 +35,7 @@ export function ownPolicy<P extends Policy>(policies: readonly P[], guest: Guest
   throw usageError(`${found.kind} "${found.metadata.name}" exists and has a selector of its own; edit it with kubectl`);
 }
 
-/** Creates or edits the policy, and labels the guest if it has to. */
+/** The changes that create or edit a policy for one guest, and give the Guest the label that the policy selects. */
 export async function ownChanges<P extends Policy>(
   context: Context,
   guest: Guest,
@@ -50,7 +50,7 @@ export async function ownChanges<P extends Policy>(
     : newObject(type, { name, namespace, labels }, { spec: { guestSelector: { matchLabels: labels }, ...spec } });
   if (guest.metadata.labels?.[GUEST_LABEL] === name) return [change];
   const labelled = edited(GUESTS, guest, {}, labels);
-  // The new label must not move the guest to another policy: a change of ReplicationPolicy can destroy copies.
+  // Refuse if labelling the Guest would take it out of its present policy, which for replication can destroy copies.
   const kinds = [await list(context, REPLICATION_POLICIES), await list(context, HA_POLICIES)];
   const isAffected = (policies: readonly Policy[]) => {
     const present = policyOf(guest, policies);

@@ -1,4 +1,4 @@
-/** All forms, and which of them a view offers. */
+/** Lists the web UI's forms, and decides which of them each page offers to the user. */
 import { awaitsTemplate, DRILL_LABEL, GUEST_TEMPLATES, GUESTS, type Guest, isStandby } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { all, type Scene } from "../views/scene.ts";
@@ -18,11 +18,11 @@ const SETTINGS = { resources, disks, cdDrives, cards, ha, replication, backups, 
 
 const OTHERS = { machine, container, fromTemplate, download, upload, group } satisfies Record<string, Form>;
 
-/** Undefined: there is no such form. @throws QuorateError if it cannot be used */
+/** Opens a web UI form by name; undefined for an unknown name. @throws QuorateError if it cannot be used */
 export async function openForm(name: string, context: Context): Promise<OpenForm | undefined> {
   const setting = await named(SETTINGS, name)?.open(context);
   if (setting === undefined) return named(OTHERS, name)?.open(context);
-  // The site can become the guest's standby while the form is open.
+  // Check again on submit that the Guest is editable: a promotion may have made this site its standby meanwhile.
   return { ...setting, plan: (input) => guestOf(context).then(() => setting.plan(input)) };
 }
 

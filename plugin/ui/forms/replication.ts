@@ -112,7 +112,7 @@ function hasOwnTiming(job: ReplicationJob, policy: ReplicationPolicy | undefined
   return isManual(job) || (policy !== undefined && timingIn(job.spec) !== timingIn(policy.spec));
 }
 
-/** @param job the ReplicationJob's name, or "" for the policy's own fields */
+/** The form fields for a replication schedule. @param job the ReplicationJob's name, or "" for the ReplicationPolicy */
 function timingFields(job: string, { schedule = "*/15", intervalSeconds }: Timing, label = "Schedule"): Field[] {
   return [
     scheduleField(`schedule/${job}`, label, schedule, REPLICATION_SCHEDULES),
@@ -128,7 +128,7 @@ function timingOf(input: Input, job: string, before: ReplicationJob | Replicatio
   requireJobSchedule(timing.schedule, before?.spec.timeZone ?? "UTC");
   if (before === undefined) return timing;
   const { kind, metadata, spec } = before;
-  // A retention counts snapshots, or intervals that have one, so more frequent runs expire older ones.
+  // Refuse a schedule change if replication snapshots are retained by count: more frequent ones would expire old ones.
   const hasRetention = [spec.retention?.source, spec.retention?.target].some((side) => side?.last || side?.grid);
   if (hasRetention && timingIn(timing) !== timingIn(spec))
     throw usageError(

@@ -147,7 +147,7 @@ function fieldsOf({ schedule, retention, rules }: Kind, policy: Scheduled | unde
   ];
 }
 
-/** Undefined keeps all backups. @throws QuorateError Usage if it keeps less than the policy does */
+/** The retention entered in the form; undefined keeps all backups. Throws if it keeps less than the present policy. */
 function retentionOf(input: Input, { noun, rules }: Kind, policy: Scheduled | undefined): KeepRules | undefined {
   const given = rules.filter((rule) => input.count(rule) !== undefined);
   if (given.length === 0 && noun === "Snapshot")
@@ -160,7 +160,7 @@ function retentionOf(input: Input, { noun, rules }: Kind, policy: Scheduled | un
   return Object.fromEntries(given.map((rule) => [rule, input.count(rule)]));
 }
 
-/** @throws QuorateError Usage if the schedule or the time zone would expire what the policy keeps today */
+/** Throws a usage error if the new schedule or time zone would expire backups or snapshots that the policy keeps. */
 async function requireSameHistory(
   context: Context,
   { noun, hasMadeSome }: Kind,
@@ -174,7 +174,7 @@ async function requireSameHistory(
     throw usageError(
       `with this schedule, "${RULES[rule]}" covers a shorter time, which deletes older ${things}; raise the numbers to cover the same time, or use: ${editCommand(policy)}`,
     );
-  // In another time zone, two runs kept for different days or years can fall into the same one.
+  // In another time zone, backups or snapshots of two days or years can fall into the same one, and one is deleted.
   const usesCalendar = Object.entries(retention).some(([name, count]) => name !== "last" && count > 0);
   if (next.timeZone !== timeZone && usesCalendar && (await hasMadeSome(context)))
     throw usageError(`another time zone can delete ${things} that are kept now; to do that: ${editCommand(policy)}`);

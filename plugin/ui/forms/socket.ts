@@ -79,7 +79,7 @@ class Dialog {
     if (this.#reviewed === undefined) throw usageError("nothing has been reviewed; go back, and review the form");
     const { client } = this.#context;
     const { input, yaml } = this.#reviewed;
-    // The review may have been open for long, so its checks are repeated.
+    // Validate and plan again, because the cluster may have changed while the user was reading the preview.
     const { changes, finish, path } = await this.#opened().plan(input);
     if (yamlOf(changes) !== yaml)
       throw usageError("the cluster has changed since the review; go back, and review it again");

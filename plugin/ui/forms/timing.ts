@@ -1,4 +1,4 @@
-/** The fields and checks of schedules. The API server checks only their rough form. */
+/** Form fields for schedules, and their full validation. The API server checks a schedule's syntax only roughly. */
 import { jobScheduleProblem, nextRun, parseSchedule } from "../../../lib/schedule/index.ts";
 import { clock } from "../../shared/command-line.ts";
 import { usageError } from "../../shared/failures.ts";
@@ -40,13 +40,13 @@ export function timeZoneField(value = "UTC"): Field {
   return field("text", "timeZone", "Time zone", { required: true, value, choices });
 }
 
-/** @throws QuorateError InvalidSchedule, InvalidTimeZone, Usage */
+/** Throws unless the schedule is valid for a ReplicationJob: at least once a week, and at most once a minute. */
 export function requireJobSchedule(text: string, timeZone: string): void {
   const problem = jobScheduleProblem(parseSchedule(text), nowSeconds(), timeZone);
   if (problem !== undefined) throw usageError(problem);
 }
 
-/** A sentence listing a schedule's next three runs. @throws QuorateError InvalidSchedule, InvalidTimeZone, Usage */
+/** A sentence with the next three times at which a schedule fires. Throws if it is invalid, or never fires again. */
 export function nextRuns(text: string, timeZone: string): string {
   const schedule = parseSchedule(text);
   const times: number[] = [];

@@ -1,4 +1,4 @@
-/** What the plugin sends on the socket `Usage/SECTION/NAME/RANGE`, whenever an agent has answered. */
+/** The data that the plugin sends to the browser for the resource usage graphs of a host or a guest. */
 
 export interface LoadView {
   readonly startMs: number;
@@ -7,15 +7,15 @@ export interface LoadView {
   /** The host's total CPUs, or those in the guest's spec. */
   readonly cpus: number | undefined;
   readonly memoryBytes: number | undefined;
-  /** Why samples are missing. */
+  /** The errors from querying agents, shown to explain why the usage graphs lack data. */
   readonly notes: readonly string[];
-  /** No agent has answered or failed yet. */
+  /** The usage graphs are still loading: there are no samples, and the agent has neither answered nor failed. */
   readonly isWaiting: boolean;
   /** A host's storage pools, once its agent has answered. Undefined for a guest. */
   readonly pools: readonly Pool[] | undefined;
 }
 
-/** Samples of one host without a gap. The values of a point are `UsageValues`. */
+/** An unbroken series of resource usage samples from one host. Each point is a time, followed by `UsageValues`. */
 export interface Run {
   readonly node: string;
   readonly points: readonly Point[];
@@ -44,7 +44,7 @@ export interface Share {
 
 export interface Holder {
   readonly name: string;
-  /** The path of the guest's view, if the Guest exists in this cluster. */
+  /** The link to the guest's page in the web UI, if the Guest exists in this cluster. */
   readonly path: string | undefined;
   readonly isCopy: boolean;
   readonly bytes: number;

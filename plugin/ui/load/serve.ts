@@ -7,9 +7,9 @@ import { encode } from "../messages.ts";
 import type { UsageSessions } from "./sessions.ts";
 import { type Answers, isSilent, loadView, nodesOf, type Objects, type Subject } from "./view.ts";
 
-/** The polling interval, equal to the agents' sampling interval. */
+/** How often agents are polled for the usage graphs. It equals the interval at which they take samples. */
 const ASK_MS = 10_000;
-/** A browser that falls this far behind, as a frozen tab does, is disconnected. */
+/** A browser with this much unread WebSocket data, such as a frozen tab, is disconnected. */
 const MAX_UNREAD_BYTES = 4 * 1024 * 1024;
 
 interface Sources {
@@ -24,7 +24,7 @@ export function subjectAt(path = ""): Subject | undefined {
   return range === undefined ? undefined : ({ section, name, range } as Subject);
 }
 
-/** Sends a `LoadView` whenever an agent has answered, until the page leaves. A slow agent holds up no other. */
+/** Polls agents for the usage graphs, and updates the browser after each answer, so a slow agent delays no other. */
 export function serveLoad(page: WebSocket, { objects, namespace, usage }: Sources, subject: Subject): void {
   const answers = new Map<string, Answers>();
   const asking = new Set<string>();
@@ -59,7 +59,7 @@ export function serveLoad(page: WebSocket, { objects, namespace, usage }: Source
     if (nodes.length === 0) send(cluster);
     await Promise.all(nodes.filter((node) => !asking.has(node)).map((node) => ask(cluster, node)));
   };
-  // On a read error, just close: the main view reports the error, and the browser reconnects.
+  // If reading the cluster fails, just close the graphs' socket. The page shows the error anyway, and reconnects.
   const tryRound = () => void round().catch(() => page.close());
   const timer = setInterval(tryRound, ASK_MS);
   page.once("close", () => clearInterval(timer));

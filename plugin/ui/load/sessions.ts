@@ -3,7 +3,7 @@ import { UsageSession } from "../../console/index.ts";
 import { clock } from "../../shared/command-line.ts";
 import type { Connection } from "../../shared/connection.ts";
 
-/** An idle session stays open this long, across navigation, because opening one writes to the API server. */
+/** How long an idle connection for an agent's usage statistics stays open. Reopening it costs API server writes. */
 const IDLE_MS = 60_000;
 /** How long a permanent error, such as a missing permission, is cached before another attempt. */
 const REFUSED_MS = 30_000;
@@ -15,7 +15,7 @@ interface Open {
   refusal?: { readonly error: unknown; readonly untilMs: number };
 }
 
-/** At most one Usage session for each node, which all pages share. */
+/** A pool of connections for querying agents' resource usage: at most one per node, shared by all browser tabs. */
 export class UsageSessions implements Disposable {
   readonly #connection: Connection;
   readonly #open = new Map<string, Open>();
@@ -24,7 +24,7 @@ export class UsageSessions implements Disposable {
     this.#connection = connection;
   }
 
-  /** @throws as `UsageSession.history` */
+  /** Runs a resource usage query on the node's agent. A permanent error is cached, and rethrown for a while. */
   async ask<T>(node: string, request: (session: UsageSession) => Promise<T>): Promise<T> {
     const open = this.#open.get(node) ?? this.#add(node);
     open.idle.refresh();

@@ -1,4 +1,4 @@
-/** Joins the agents' answers with the cluster's objects. Pure. */
+/** Builds the data of the web UI's usage graphs from the agents' samples and the cluster's objects. Pure. */
 
 import type { PoolSpace, PoolUsage, UsageHistory, UsageRange } from "../../../controllers/relay/index.ts";
 import { bytesOf, findCondition, type GuestMirror } from "../../../crds/index.ts";
@@ -6,7 +6,7 @@ import type { ClusterView } from "../../shared/cluster-view.ts";
 import type { Holder, LoadView, Point, Pool, Run, Share } from "./model.ts";
 
 const SPAN_MS: Readonly<Record<UsageRange, number>> = { Hour: 3_600_000, Day: 86_400_000 };
-/** The maximum number of nodes asked for a guest's samples. Each needs a ConsoleSession. */
+/** The most nodes to query for one guest's usage history. Each connection needs a ConsoleSession object. */
 const MOST_NODES = 4;
 
 export interface Objects extends ClusterView {
@@ -19,14 +19,14 @@ export interface Subject {
   readonly range: UsageRange;
 }
 
-/** The last answers of one agent. They stay when a later request fails. */
+/** The usage history and pool sizes last received from one agent. They are kept when a later query fails. */
 export interface Answers {
   readonly history?: UsageHistory & { readonly atMs: number };
   readonly pools?: readonly PoolUsage[];
   readonly problem?: string | undefined;
 }
 
-/** The nodes that may have samples: the present one first, then those where the guest ran or has disks. */
+/** The nodes that may have a host's or guest's usage history: its own, then those where the guest ran or has disks. */
 export function nodesOf({ guests, migrations, inventories, nodes }: ClusterView, { section, name }: Subject): string[] {
   if (section === "hosts") return [name];
   const { nodeName, lastNodeName, vmid } = guests.find(({ metadata }) => metadata.name === name)?.status ?? {};
@@ -49,7 +49,7 @@ export function loadView(cluster: Objects, subject: Subject, answers: ReadonlyMa
   const nodes = nodesOf(cluster, subject);
   const problems = nodes.flatMap((node) => answers.get(node)?.problem ?? []);
   const runs = [...answers].flatMap(([node, { history }]) => (history ? runsOf(node, history, startMs) : []));
-  // After an error, keep the timestamped samples, but hide the pools, which would look current.
+  // If the agent's query failed, hide the old storage pool figures: unlike the graphs, they would look current.
   const pools = section === "hosts" && problems.length === 0 ? answers.get(name)?.pools : undefined;
   return {
     startMs,
@@ -116,7 +116,7 @@ function sharesOf({ used, volumes, snapshots, recoveryPoints }: PoolSpace): Shar
     ...(snapshots === undefined ? [] : [{ kind: "snapshots", label: "Snapshots", bytes: snapshots } as const]),
     { kind: "points", label: "Recovery points", bytes: recoveryPoints },
   ];
-  // Clones share blocks, so the known parts may add up to more than is used.
+  // Keep the pool's "other" space from going negative: clones share blocks, so the categories can exceed the total.
   const bytes = Math.max(0, used - sum(known));
   return [...known, { kind: "other", label: snapshots === undefined ? "Snapshots and other" : "Other", bytes }];
 }

@@ -93,7 +93,7 @@ function stayConnected(path: string, viewer: Viewer, onStatus: (status: Badge) =
     socket.addEventListener("close", () => {
       signal.removeEventListener("abort", close);
       connected = undefined;
-      // Once connected, keep retrying: while a machine stops or starts, its host may refuse for any reason.
+      // Give up on a permanent refusal. Retry a doubtful one if the console worked before: the guest may be restarting.
       if (refusal?.retry === false && (refusal.isFinal || !wasConnected))
         return onStatus({ text: refusal.error, tone: "bad" });
       onStatus({

@@ -1,4 +1,4 @@
-/** A host, the activity, and the last failover. */
+/** Renders the web UI's pages for one host, for the cluster's activity, and for the last failover. */
 import { h } from "preact";
 import type { Activity, FailoverView, HostView, Loss } from "../model.ts";
 import { actionButtons } from "./dialog.ts";
@@ -71,7 +71,7 @@ export function activity({ transfers, events }: Activity): Content {
 }
 
 export function failover({ title, time, svgs, notes, guests, holds, steps, commands }: FailoverView): Content {
-  // As an image, an SVG can run no script and load nothing.
+  // Embed the timeline as an image, not inline, so that the SVG can run no script and load nothing.
   const [wide, narrow] = svgs.map((svg) => `data:image/svg+xml,${encodeURIComponent(svg)}`);
   const picture = [
     el("source", { media: "(width < 700px)", srcset: narrow }),

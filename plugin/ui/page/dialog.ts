@@ -1,4 +1,4 @@
-/** Each action is confirmed in a dialog that shows its command. */
+/** The dialog in which the user confirms a web UI action. It shows the equivalent kubectl command. */
 import { h, render, type VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Action } from "../model.ts";

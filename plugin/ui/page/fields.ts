@@ -7,7 +7,7 @@ import { shownFields } from "./shown.ts";
 
 export type OnChange = (name: string, value: string | readonly Row[], file?: File) => void;
 
-/** Marks the rows that the user has added. No column has this name. */
+/** The key that flags a row which the user has added to a form's table. It cannot collide with a column's name. */
 const IS_NEW = "+";
 
 export function initialValues(fields: readonly Field[]): Values {

@@ -59,7 +59,7 @@ function Form({ link, dialog }: { link: FormLink; dialog: HTMLDialogElement }): 
     el(
       "div.body",
       { ref: body },
-      // Hidden, not removed: a file input cannot be filled in again.
+      // During the preview, hide the fields instead of removing them, or a file input would lose its selection.
       sheet &&
         el(
           "div.fields",
@@ -112,7 +112,7 @@ function reviewOf({ changes, notes, warnings, yaml }: Review): Content {
   );
 }
 
-/** The form's socket, which lasts as long as its dialog. */
+/** A hook that connects a form to the plugin over a WebSocket, for as long as its dialog is open. */
 function useForm(link: FormLink, dialog: HTMLDialogElement) {
   const [state, setState] = useState<State>({ values: {}, isBusy: true, refusal: "", log: [], progress: "" });
   const update = (change: (before: State) => Partial<State>) =>
@@ -146,7 +146,7 @@ function useForm(link: FormLink, dialog: HTMLDialogElement) {
   const isApplying = state.isBusy && state.review !== undefined;
   useEffect(() => {
     if (!isApplying) return;
-    // A stray Escape or a reload would end an upload.
+    // Guard against an accidental Escape or page reload, which would abort a running upload.
     const keep = (event: Event) => event.preventDefault();
     const ended = new AbortController();
     dialog.addEventListener("cancel", keep, ended);

@@ -1,4 +1,4 @@
-/** Four graphs over one period. The pointer or the arrow keys choose a moment in all of them. */
+/** Draws the four resource usage graphs of a host or guest. They share a time axis, and a cursor on it. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { bytes } from "../../shared/age.ts";
@@ -7,9 +7,9 @@ import { type Content, el } from "./parts.ts";
 
 /** The SVG's coordinate system, which is stretched to the element's size. */
 const [WIDTH, HEIGHT] = [1000, 100];
-/** The maximum distance from the cursor to the sample shown for it, as a fraction of the period. */
+/** The maximum distance from a graph's cursor to the sample shown for it, as a fraction of the time axis. */
 const NEAR = 0.012;
-/** The width of the label of a move, as a share of the period. */
+/** The width of the label that marks a guest's move to another host, as a fraction of the graph's width. */
 const LABEL = 0.15;
 const KEY_STEPS = 60;
 const TIME = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
@@ -18,10 +18,10 @@ const EXACT_TIME = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hou
 interface Graph {
   readonly title: string;
   readonly detail?: string | false;
-  /** Maps each line's label to the index of its value in a `Point`. */
+  /** For each line of the graph, its label and the index of its value in a sample's tuple. */
   readonly lines: Readonly<Record<string, number>>;
   readonly format: (value: number) => string;
-  /** The top of the scale. */
+  /** Computes the maximum of the graph's y axis from the highest sample. */
   readonly top: (peak: number) => number;
 }
 
@@ -151,7 +151,7 @@ function movesOf({ runs, startMs, endMs }: LoadView): { atMs: number; label: str
   });
 }
 
-/** The coordinates of one line. A value that was not measured interrupts it. */
+/** The SVG coordinates of one line of a graph, split into segments wherever a sample has no value. */
 function strokesOf(points: readonly Point[], at: number, shareOf: (atMs: number) => number, top: number): string[][][] {
   const strokes: string[][][] = [[]];
   for (const point of points) {

@@ -5,7 +5,10 @@ import type { ActionRequest, FromPage, Heartbeat, ToPage } from "../model.ts";
 export type Outcome = Pick<ToPage & { type: "done" }, "failed" | "text">;
 
 const RECONNECT_MS = 1_000;
-/** The timeout for the plugin's heartbeat, sent every second. A plugin suspended by Ctrl-Z keeps its socket open. */
+/**
+ * The page counts as disconnected after this long without the plugin's heartbeat, which comes every second. An open
+ * socket proves nothing: the plugin may be suspended by Ctrl-Z.
+ */
 const SILENT_MS = 10_000;
 
 export const linkState: {
@@ -26,7 +29,7 @@ export function route(): string[] {
   return location.hash.replace(/^#\/?/, "").split("/");
 }
 
-/** The route without its tab, because all tabs of a guest share one view. */
+/** The path that the page subscribes to, such as `guests/web1`. It omits the tab, as all tabs use the same data. */
 export function viewPath(): string {
   return route().slice(0, 2).join("/");
 }

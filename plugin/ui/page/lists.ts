@@ -1,4 +1,4 @@
-/** The lists that several views show. */
+/** Renders the lists that appear on several pages of the web UI, such as the list of problems. */
 import type { VNode } from "preact";
 import type { EventRow, GuestRow, Problem, Transfer } from "../model.ts";
 import { age, badge, bar, type Content, card, command, el, guestLink, hostLink, link, note, table } from "./parts.ts";

@@ -1,7 +1,4 @@
-/**
- * The graphs of a host or a guest, and the pools of a host. They have their own socket, because they come from the
- * agents.
- */
+/** Shows a host's or guest's usage graphs, and a host's storage pools. The agents' data has its own WebSocket. */
 import { h } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { LoadView } from "../load/model.ts";
@@ -16,13 +13,13 @@ const RANGES = { Hour: "Last hour", Day: "Last day" };
 /** The selected time range, kept when the user navigates to another host or guest. */
 let chosenRange = "Hour";
 
-/** @param path of the view, such as `hosts/n1` */
+/** Renders the resource usage graphs. @param path the host or guest, such as `hosts/n1` */
 export function Load({ path }: { path: string }): Content {
   const [range, setRange] = useState(chosenRange);
   const [view, setView] = useState<LoadView | undefined>(undefined);
   useEffect(() => {
     chosenRange = range;
-    // Keep the previous pools, because the new ones arrive after the first samples.
+    // Keep showing the previous storage pool figures until new ones arrive, which is later than the graphs' data.
     const take = (next: LoadView) =>
       setView((last) => ({ ...next, pools: next.pools ?? (next.notes.length > 0 ? undefined : last?.pools) }));
     return follow(`Usage/${path}/${range}`, take);
@@ -48,7 +45,7 @@ function whyEmpty(view: LoadView | undefined): string {
     : "There are no samples in this period. An agent takes one every ten seconds of its host and of each running guest.";
 }
 
-/** Subscribes only while the tab is visible, since measuring pools runs host commands. @returns an unsubscriber */
+/** Subscribes to usage data only while the tab is visible, as measuring runs host commands. Returns a stop function. */
 function follow(path: string, take: (view: LoadView) => void): () => void {
   let socket: WebSocket | undefined;
   let again: ReturnType<typeof setTimeout> | undefined;

@@ -1,4 +1,4 @@
-/** The building blocks of all views. Text becomes text nodes: nothing on the page sets HTML. */
+/** The web UI's basic components. They create text nodes and never set HTML, so object data cannot inject markup. */
 import { type ComponentChildren, h, isValidElement, type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { ageOf } from "../../shared/age.ts";
@@ -34,7 +34,7 @@ export function note(text: Content): VNode {
   return el("p.note", text);
 }
 
-/** The content of a `pre`. A line that wraps continues two columns right of its key. */
+/** Renders YAML for a `<pre>` element. A wrapped line continues with a hanging indent, two columns past its key. */
 export function yamlLines(yaml: string): Content {
   return yaml.split("\n").map((line, index) => {
     const style = { "--hang": `${Math.min(line.search(/[^ -]|$/), 16) + 2}ch` };
@@ -73,7 +73,7 @@ function Age({ time }: { time: string }): VNode {
 }
 
 export function command(text: string): Content {
-  // Each word gets a span, or a line could break after the hyphen of a flag.
+  // Wrap each word of the command in a span, or the browser could break the line after a flag's hyphen.
   const words = text.split(" ").map((word, index) => [index > 0 && " ", el("span", word)]);
   return el("div.command", el("code", words), copyButton(text, "Copy the command"));
 }
@@ -96,11 +96,11 @@ interface TableProps<T> {
   readonly headings: readonly string[];
   readonly items: readonly T[];
   readonly cells: (item: T) => readonly Content[];
-  /** Rows that are drawn until the user asks for all. */
+  /** How many rows of the table are shown until the user asks for all. */
   readonly limit: number;
 }
 
-/** On a narrow screen, each row becomes a block with labels. */
+/** Renders a table. On a narrow screen, each row becomes a block with labels. */
 export function table<T>(
   headings: readonly string[],
   items: readonly T[],

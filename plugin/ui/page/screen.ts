@@ -7,7 +7,7 @@ export function viewerIn(box: HTMLElement): Viewer {
     attach(socket) {
       const isFirst = screen === undefined;
       screen = Object.assign(new RFB(box, socket), { scaleViewport: true, background: "transparent" });
-      // Restore the focus that was lost with the old canvas, unless the user has moved it elsewhere.
+      // A VNC reconnect replaces the canvas, so restore the keyboard focus, unless the user has moved it elsewhere.
       const focus = () => (isFirst || document.activeElement === document.body) && screen?.focus();
       screen.addEventListener("connect", focus);
     },

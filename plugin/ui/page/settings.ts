@@ -1,4 +1,4 @@
-/** The views that exist for their forms: a guest's settings, and the images. */
+/** Renders a guest's settings and the list of GuestImages, with the buttons that open their forms. */
 import type { Setting } from "../forms/model.ts";
 import type { ImageList, ImageRow } from "../model.ts";
 import { formButton } from "./form.ts";

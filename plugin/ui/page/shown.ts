@@ -1,6 +1,6 @@
 import type { Field, Values } from "../forms/model.ts";
 
-/** The fields whose conditions hold. The plugin ignores the values of the others. */
+/** The form fields that are visible, given the values of other fields. The plugin ignores hidden fields' values. */
 export function shownFields(fields: readonly Field[], values: Values): Field[] {
   const shown: Field[] = [];
   const holds = ([name, wanted]: [string, string | true]) =>

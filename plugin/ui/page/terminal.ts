@@ -22,7 +22,10 @@ export function viewerIn(box: HTMLElement): Viewer {
   let current: WebSocket | undefined;
   let unwritten = 0;
   let lastNode: string | undefined;
-  /** Replays in progress. Input is dropped meanwhile, or answers to replayed queries would reach the guest as keys. */
+  /**
+   * How many writes of past console output are in progress. Input is dropped meanwhile: the terminal answers escape
+   * sequences in that output, and the guest would receive the answers as keystrokes.
+   */
   let replays = 0;
   terminal.loadAddon(fit);
   terminal.open(box);
@@ -34,7 +37,7 @@ export function viewerIn(box: HTMLElement): Viewer {
   return {
     attach(socket, node, replayed) {
       current = socket;
-      // Each node has its own log. A replay from the same node repeats what is shown, so clear the terminal first.
+      // On a reconnect, the same node resends console output that is already shown, so clear the terminal first.
       if (node === lastNode && replayed.length > 0) terminal.write(RESET);
       if (node !== lastNode && lastNode !== undefined) terminal.write(`\r\n\x1b[2m── ${node} ──\x1b[22m\r\n`);
       lastNode = node;

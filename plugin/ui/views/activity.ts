@@ -30,7 +30,7 @@ export async function activity(scene: Scene): Promise<Activity> {
   return { kind: "activity", transfers: transfers.slice(0, MOST_TRANSFERS), events };
 }
 
-/** All transfers: running ones first, then the newest. A replication job contributes only its last run. */
+/** The activity list of moves, backups and so on: running ones first, then the newest. A ReplicationJob has one row. */
 export async function transfersOf(scene: Scene): Promise<Transfer[]> {
   const [backups, restores, promotions] = await Promise.all([
     all(scene, BACKUPS),
@@ -122,7 +122,7 @@ function ofRun({ metadata, spec, status = {} }: ReplicationJob): Transfer {
   const runs = status.state === "Running";
   return {
     guest: spec.guestName,
-    // Name no target for a past run: the job may have reversed its direction since.
+    // Name no target for a finished replication run: source and target swap if the guest has moved since.
     what: runs ? `Replication to ${status.targetNodeName ?? spec.targetNodeName}` : `Replication ${metadata.name}`,
     state: runs ? { text: "Running", tone: "busy" } : badgeOf(outcome),
     time: runs ? (status.lastAttemptTime ?? startTime) : (completionTime ?? startTime),

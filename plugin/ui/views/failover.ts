@@ -7,7 +7,7 @@ import { readEvents } from "../../shared/cluster-view.ts";
 import type { FailoverView, Missing } from "../model.ts";
 import type { Scene } from "./scene.ts";
 
-/** What `timeline` and `prove` show of the last fence. */
+/** The data of the web UI's page on the last failover: its timeline, and the proof that the lost host was fenced. */
 export async function failoverView({ objects, cluster, kubectl }: Scene): Promise<FailoverView | Missing> {
   const facts = findFailover({ ...cluster, events: await readEvents(objects, cluster.namespace) }, undefined);
   const node = cluster.nodes.find(({ metadata }) => metadata.name === facts?.node);

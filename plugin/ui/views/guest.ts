@@ -24,7 +24,7 @@ import { all, badgeOf, byNumber, factsOf, joined, newestFirst, type Scene } from
 
 const MOST_TRANSFERS = 5;
 
-/** @throws QuorateError GuestNotFound */
+/** Builds the data of a guest's page in the web UI. @throws QuorateError GuestNotFound */
 export async function guestView(scene: Scene, name: string): Promise<GuestView> {
   const { cluster, status } = scene;
   const [row] = await guestRows(scene, (guest) => guest.name === name);

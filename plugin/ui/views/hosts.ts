@@ -63,7 +63,7 @@ function meter(
     : { share: Math.min(1, used / total), text: `${format(Math.min(used, total))} of ${whole}` };
 }
 
-/** @throws QuorateError ClusterNodeNotFound */
+/** Builds the data of a host's page in the web UI. @throws QuorateError ClusterNodeNotFound */
 export async function hostView(scene: Scene, name: string): Promise<HostView> {
   const { status, cluster } = scene;
   const report = status.nodes.find((node) => node.name === name);

@@ -1,4 +1,4 @@
-/** The other sites, and the guests that are mirrored to and from them. */
+/** Builds the web UI's data on peer sites, and on the guests that are mirrored to and from them. */
 import { type GuestMirrorReport, scheduleText } from "../../reports/mirrors.ts";
 import type { Badge, Overview, Peer, ProtectionRow, Standby } from "../model.ts";
 import { counted, joined, type Scene } from "./scene.ts";

@@ -104,7 +104,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
   const members = nodes
     .filter((node) => node.status?.nodeId !== undefined)
     .sort((a, b) => byNumber(a.metadata.name, b.metadata.name));
-  // Ignore the link reports of lost hosts, which may be stale.
+  // Ignore the corosync link status that lost hosts last reported, because it may be stale.
   const reporting = new Set(
     status.nodes
       .filter((node) => node.linksUp !== undefined && node.agent.ready !== false && !isLost(node))
@@ -121,7 +121,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
         const id = to.status?.nodeId ?? 0;
         if (to === from) return "self";
         if (report?.unreachedNodeIds?.includes(id)) return "down";
-        // A host that has not joined is in no link report, so its absence does not mean that it is reachable.
+        // Nodes never list a host that has not joined as unreachable, so its link state is unknown, not up.
         if (report?.unreachedNodeIds === undefined || to.status?.state === undefined) return "unknown";
         return report.slowPeers?.some(({ nodeId }) => nodeId === id) ? "slow" : "up";
       });

@@ -10,7 +10,7 @@ import { standbysOf } from "./mirrors.ts";
 import { overview } from "./overview.ts";
 import type { Scene } from "./scene.ts";
 
-/** @throws QuorateError GuestNotFound, ClusterNodeNotFound; ApiError */
+/** Builds the data of the web UI page at a path such as `guests/web1`. Throws if its guest or host does not exist. */
 export async function viewAt(path: string, scene: Scene): Promise<View> {
   const [section, name = ""] = path.split("/");
   if (section === "") return overview(scene);

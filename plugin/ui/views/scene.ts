@@ -5,7 +5,7 @@ import { type Palette, paintOfState } from "../../shared/palette.ts";
 import type { Badge, Facts, Tone } from "../model.ts";
 import type { Right } from "../rights.ts";
 
-/** The input from which all views of the web UI are built. */
+/** The cluster's objects and status, and the user's permissions, from which every web UI page is built. */
 export interface Scene {
   readonly objects: Reader;
   readonly cluster: ClusterView;
@@ -21,7 +21,7 @@ export function all<T extends KubeObject>({ objects, cluster }: Scene, type: Res
   return listIfServed(objects, type, cluster.namespace);
 }
 
-/** A palette that returns tone names instead of coloured text, so that the web UI reuses the CLI's colour rules. */
+/** A palette that returns a category, such as "good", instead of coloured text, so the web UI can reuse CLI colours. */
 export const TONES: Palette = {
   good: () => "good",
   warn: () => "warn",
