@@ -9,7 +9,7 @@ import type { Stage } from "./stage.ts";
 
 type Command = (op: Op, world: Stage) => void;
 
-/** The default lifetime of a quorum override. */
+/** The lifetime of a `Cluster.spec.quorumOverride` for which the scenario gives none. */
 const OVERRIDE_MS = 3_600_000;
 
 const service = (op: Op): string => String(op.service);
@@ -86,7 +86,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     const resources = { cpu: set.maxcpu ?? cpu, memory: String(set.maxmem ?? memory) };
     change(world, GUESTS, service(op), { spec: { resources } });
   },
-  /** The host gets a fence device, which answers if it `works`. With `only`, nothing else may prove the host off. */
+  /** Gives the host a fence device, which responds if `op.works`. With `op.only`, no watchdog timeout can fence it. */
   "fence.device": (op, world) => {
     const node = String(op.node);
     if (op.works === true) world.fenceDevices.working.add(node);
@@ -115,7 +115,7 @@ const LOCKS: Readonly<Record<string, string>> = {
   snapshot: "Snapshot",
 };
 
-/** @returns false when the operation is none of these */
+/** Performs a scenario operation if it is an administrator's routine command. @returns whether it was one */
 export function administer(op: Op, world: Stage): boolean {
   const command = Object.hasOwn(COMMANDS, op.op) ? COMMANDS[op.op] : undefined;
   command?.(op, world);

@@ -11,7 +11,7 @@ import {
 } from "../lib/kube/index.ts";
 import type { MemoryApi, StoreWrite } from "./api/memory-api.ts";
 
-/** @throws ForbiddenError */
+/** Checks an API write as the chart's admission policies would. @throws ForbiddenError */
 export function admit(api: MemoryApi, write: StoreWrite): void {
   const { type, before, after, manager } = write;
   const refuse = (message: string): never => {
@@ -23,7 +23,7 @@ export function admit(api: MemoryApi, write: StoreWrite): void {
       throw new NamespaceTerminatingError("Forbidden", 403, `namespace ${namespace.metadata.name} is being terminated`);
   }
   if (before === undefined || after === undefined) return;
-  // quorate-guest-binding, and quorate-agents-own-node
+  // As the policies quorate-guest-binding and quorate-agents-own-node: agents write only their own guests' status.
   const given = (guest: KubeObject) =>
     JSON.stringify([(guest as Guest).status?.nodeName, (guest as Guest).status?.vmid]);
   if (type.plural === GUESTS.plural && manager.startsWith("quorate-agent") && given(before) !== given(after))
@@ -34,7 +34,7 @@ export function admit(api: MemoryApi, write: StoreWrite): void {
   const isOwned = type.plural === GUESTS.plural || type.plural === HA_RESOURCES.plural;
   if (isOwned && manager.startsWith("quorate-agent") && !`${manager}/`.startsWith(`${agentManager(owner ?? "")}/`))
     refuse(`${manager} may not write the status of "${after.metadata.name}", which belongs to ${owner ?? "no node"}`);
-  // quorate-lease-epoch
+  // As the admission policy quorate-lease-epoch: `leaseTransitions` of a node's Lease never decreases.
   const isNodeLease = type.plural === LEASES.plural && nodeOfLease(after.metadata.name) !== undefined;
   if (isNodeLease && leaseEpoch(after as Lease) < leaseEpoch(before as Lease))
     refuse(`leaseTransitions of "${after.metadata.name}" is its epoch and cannot fall`);

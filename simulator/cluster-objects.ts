@@ -57,13 +57,12 @@ export const AUTHKEY = Buffer.alloc(256, "key");
 
 type Spec<T extends { spec: unknown }> = T["spec"];
 
-/** An object to make, with its kind. */
 export interface Declared<T extends KubeObject = KubeObject> {
   readonly type: ResourceType<T>;
   readonly object: Written<T>;
 }
 
-/** All that administrators declare, in the order in which it is applied. */
+/** The Kubernetes objects that an administrator would write for the scenario, in creation order. */
 export function declaredObjects(scenario: Scenario): Declared[] {
   const nodes = Object.keys(scenario.nodes).sort();
   return [
@@ -81,7 +80,7 @@ export function declaredObjects(scenario: Scenario): Declared[] {
   ];
 }
 
-/** One of two sites declares only the guests that begin on its hosts. */
+/** The guests to create in this cluster. In a two-site scenario, only those that start on this site's hosts. */
 function ownServices({ services, nodes }: Scenario): [string, ScenarioService][] {
   const isSite = Object.values(nodes).some(({ site }) => site !== undefined);
   return Object.entries(services).filter(([, { node }]) => !isSite || node in nodes);
@@ -220,7 +219,7 @@ function ruleSpec(id: string, rule: DeclaredRule): Omit<Spec<HARule>, "enabled">
   return { nodeAffinity: { ...guests, ...nodes, enforcement: rule.strict === true ? "Required" : "Preferred" } };
 }
 
-/** The nodes of the rule or group `id`. By label, each has its priority as the value of a label with that name. */
+/** The nodes in the spec of the HARule or HAGroup `id`: by name, or as selectors for the label `<id>=<priority>`. */
 function nodesOf(id: string, nodes: Readonly<Record<string, number>>, byLabel: boolean) {
   if (!byLabel) return { nodes: Object.entries(nodes).map(([name, priority]) => ({ name, priority })) };
   const priorities = [...new Set(Object.values(nodes))];
@@ -235,7 +234,7 @@ function nodeLabels({ nodes, groups, rules }: Scenario, name: string): Record<st
   return { ...(rack === undefined ? {} : { rack }), ...labelsBy([...rules, ...grouped], valueIn) };
 }
 
-/** The labels that an object needs to be selected by the rules and groups with `by_label`. */
+/** The labels that a Guest or ClusterNode needs to match those HARules and HAGroups that select it by label. */
 function labelsBy(declarations: readonly unknown[], valueIn: (declared: DeclaredRule) => string | undefined) {
   const labels = (declarations as readonly DeclaredRule[]).flatMap((declared) => {
     const value = declared.by_label === true ? valueIn(declared) : undefined;
@@ -313,13 +312,13 @@ function corosyncConfig({ nodes, cluster }: Scenario): CorosyncConfig {
   };
 }
 
-/** Hosts whose Cluster was deleted change nothing until an administrator has adopted them. */
+/** Whether the Cluster controls its hosts. After a deletion, a recreated one first needs a user's confirmation. */
 export function isAdopted(api: MemoryApi): boolean {
   const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
   return cluster !== undefined && findCondition(cluster, "Adopted")?.status !== "False";
 }
 
-/** The schema refuses these timings, but the API server in memory stores them. The CRM then decides nothing. */
+/** Whether the token or watchdog timeout is below the CRD's minimum. The simulated API accepts that; the CRM halts. */
 export function hasInvalidTimings(api: MemoryApi): boolean {
   return api.all(CLUSTERS).some(({ spec }) => spec.tokenMilliseconds < 1000 || spec.ha.watchdogTimeoutSeconds < 5);
 }

@@ -1,7 +1,7 @@
-/** An intended difference between Quorate and the reference system in the final state of conformance scenarios. */
+/** A deliberate deviation of Quorate from the final state that an HA conformance scenario expects. */
 export interface Difference {
   readonly why: string;
-  /** Scenario -> guest -> how it ends. */
+  /** Scenario -> guest -> its final state in Quorate, such as "Started on node1, runs on node1". */
   readonly ends: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 

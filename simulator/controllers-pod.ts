@@ -93,7 +93,7 @@ export class ControllersPod {
     if (process === undefined) return;
     this.#process = undefined;
     process.kill();
-    // The simulated process is dead. This only releases resources of the real process.
+    // Stop the killed controllers' loops and watches, only to free the simulator's own resources.
     this.#forget();
     this.#setLeads(false);
   }

@@ -1,7 +1,7 @@
 /**
- * Simulates each host's corosync membership. A lost member is noticed after the membership change time, and a new one
- * after a second. Until then a host reports its old membership. A thawed corosync keeps reporting it for the consensus
- * timeout if its token has expired, and otherwise for the membership change time.
+ * Simulates each host's corosync membership. A host reports its old membership until corosync's timeouts reveal a lost
+ * member, or for a second after a new one appears. After a freeze, it does so for the consensus timeout if its token
+ * has expired, and otherwise for as long as it takes to detect a lost member.
  */
 import { deriveTimings, effectiveToken } from "../controllers/ha/step/index.ts";
 import type { CorosyncConfig } from "../controllers/membership/index.ts";
@@ -9,7 +9,7 @@ import type { Network } from "./network.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const JOIN_MILLISECONDS = 1000;
-/** How often a ring re-forms while an outside host reaches only some members. Real corosync takes 5 to 30 s. */
+/** How often corosync re-forms its membership while a non-member reaches only some members. In reality, 5 to 30 s. */
 const DISTURBED_MILLISECONDS = 7000;
 
 /** A configuration that a corosync runs with. */
@@ -29,7 +29,9 @@ export interface Membership {
 /** How often hosts ping each other. */
 const PING_MILLISECONDS = 300;
 
-/** A ping counter for one direction: the count of earlier periods, and when the current unbroken one began. */
+/**
+ * Counts pings from one host to another: the total `before` the link's last outage, and `since` when it is up again.
+ */
 interface Pings {
   readonly before: number;
   readonly since: number | undefined;
@@ -51,12 +53,12 @@ export class Corosync {
   readonly #received = new Map<string, Pings>();
   /** The pings that were answered, keyed by `from to`. */
   readonly #answered = new Map<string, Pings>();
-  /** The hosts whose keeper is in the process group of vacant hosts. */
+  /** The hosts whose keeper announces, through a corosync process group, that no agent has been active since boot. */
   readonly vacant = new Set<string>();
   #rings = 0;
   #isDisturbing = false;
 
-  /** @param onChange a host has a new membership */
+  /** @param onChange called when a host's corosync membership changes */
   constructor(time: VirtualTime, network: Network, onChange: (host: string) => void) {
     this.#time = time;
     this.#network = network;
@@ -145,7 +147,7 @@ export class Corosync {
     return daemon?.loaded !== undefined && !daemon.frozen;
   }
 
-  /** The rings that form if nothing else changes, excluding those that an outside host keeps disrupting. */
+  /** The corosync memberships that will form, excluding those that a partly connected host keeps disrupting. */
   rings(): { readonly members: readonly string[] }[] {
     const rings = new Map<string, { members: readonly string[] }>();
     for (const name of this.#running()) {
@@ -155,7 +157,7 @@ export class Corosync {
     return [...rings.values()];
   }
 
-  /** Whether `witnesses`, a subset of `ring`, have a majority, counting the QDevice if it votes for that ring. */
+  /** Whether the hosts in `witnesses` have a majority, counting the QDevice if it votes for their partition, `ring`. */
   isMajority(witnesses: readonly string[], ring: readonly string[]): boolean {
     const loaded = this.#daemons.get(ring[0] ?? "")?.loaded;
     if (loaded === undefined) return false;
@@ -190,7 +192,7 @@ export class Corosync {
       return same && known.members.join() === members.join();
     });
     if (isFormed && !force) return;
-    // A ring is formed by all of its members together.
+    // All members get the new membership and ring ID at the same instant.
     const formed = { quorate, members, ringId: this.#nextRing(), qdeviceVotes };
     for (const other of members) this.#daemon(other).membership = formed;
     for (const other of members) this.#onChange(other);
@@ -245,7 +247,7 @@ export class Corosync {
     );
   }
 
-  /** Gives each disrupted ring a new id with the same members, as a failed join does. */
+  /** Gives a new ring ID to each membership that a partly connected host tries to join, as a failed join does. */
   #disturb(): void {
     this.#isDisturbing = this.#network.isUneven;
     if (!this.#isDisturbing) return;

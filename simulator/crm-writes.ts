@@ -1,4 +1,4 @@
-/** Recognises the effect of the CRM behind a write, from the change that it makes. */
+/** Classifies the CRM's API writes, such as taking a Lease, so that a scenario can crash it after a given one. */
 import { CLUSTER_NODES, CRM_HOLDER, GUESTS, type Guest, HA_RESOURCES } from "../crds/index.ts";
 import { LEASES, type Lease, leaseHolder } from "../lib/kube/index.ts";
 import type { StoreWrite } from "./api/memory-api.ts";

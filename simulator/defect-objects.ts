@@ -1,4 +1,4 @@
-/** Objects as a planted defect shows them. */
+/** Helpers that falsify the API objects that a component reads or writes, to inject a deliberate bug. */
 import {
   BEAT_ANNOTATION,
   GUESTS_ANNOTATION,
@@ -19,7 +19,7 @@ export function changed<T extends KubeObject>(type: ResourceType<T>, change: (ob
     seen.plural === type.plural ? { ...object, ...change(object as T) } : object;
 }
 
-/** Rewrites the membership report of a Lease, if it has one. */
+/** Falsifies the corosync membership that a node's Lease reports, if it reports one. */
 export function withReport(lease: Lease, change: (report: NodeMembership) => NodeMembership): Change<Lease> {
   const report = parseNodeMembership(lease.metadata.annotations?.[MEMBERSHIP_ANNOTATION]);
   if (report === undefined) return {};

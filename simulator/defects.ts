@@ -1,7 +1,6 @@
 /**
- * Known defects that can be planted in the simulated cluster, one at a time. Each disables one rule that protects
- * guests. It is placed between a part and its surroundings, so the shipped parts stay unchanged. A search that misses
- * one of these defects would also miss new ones.
+ * Deliberate bugs, injected one at a time to test that the simulator's random search finds them. Each disables one
+ * safeguard by altering a component's inputs or outputs, so the production code stays unchanged.
  */
 import { CLUSTER_NODES, CRM_HOLDER, HA_RESOURCES, type HAResource, nodeOfLease } from "../crds/index.ts";
 import { QuorateError } from "../lib/errors.ts";
@@ -17,7 +16,7 @@ import { SITE_DEFECTS } from "./sites/defects.ts";
 import type { Defect, Stage } from "./stage.ts";
 import { SYNC_DEFECTS } from "./sync/defects.ts";
 
-/** Plants a defect by changing the objects of one kind as the controllers read them. */
+/** Injects a deliberate bug by falsifying the objects of one kind as the controllers read them. */
 function controllersSee<T extends KubeObject>(type: ResourceType<T>, see: (object: T, world: Stage) => Change<T>) {
   return (world: Stage): Seams => ({
     controllers: (client) => through(client, { see: changed(type, (object) => see(object, world)) }),
@@ -140,10 +139,7 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
 
 const NONE: Defect = { summary: "nothing is broken", plant: () => ({}) };
 
-/**
- * @param name "none" or undefined: no defect.
- * @throws QuorateError of class user for a name that is not one of DEFECTS.
- */
+/** Looks up a deliberate bug to inject. "none" or undefined injects nothing. @throws QuorateError UnknownDefect */
 export function defectNamed(name: string | undefined): Defect {
   if (name === undefined || name === "none") return NONE;
   const defect = Object.hasOwn(DEFECTS, name) ? DEFECTS[name] : undefined;

@@ -1,6 +1,6 @@
 /**
- * The cases in which a broken rule is no defect of Quorate. Each is limited to the host or guest that its cause
- * affects, and names the section of the manual that documents it. Fix a finding in the product before you widen one.
+ * The cases in which a violated invariant is a documented limit and not a bug. Each covers only the affected host or
+ * guest, and names its section of the manual. Try to fix the product before widening one.
  */
 import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
 import { ADOPT_ANNOTATION, GUESTS, HA_RESOURCES, nodeLeaseName } from "../crds/index.ts";
@@ -11,7 +11,7 @@ import { START_MS } from "./host/guest-units.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
-/** The details of a broken rule. They become the fields of its event. */
+/** The details of a violated invariant. They become the fields of its event. */
 export type Details = Readonly<Record<string, unknown>>;
 
 export interface Case {
@@ -19,23 +19,23 @@ export interface Case {
   readonly details: Details;
   readonly world: Stage;
   readonly health: Health;
-  /** The operations injected so far, excluding those that still wait for a protocol step. */
+  /** The scenario operations injected so far, excluding faults whose trigger has not fired yet. */
   readonly ops: readonly Op[];
 }
 
 export interface Exemption {
   readonly rules: RegExp;
   readonly because: string;
-  /** A page of the manual, and a heading on it. */
+  /** Where the manual documents this limit, as `page#heading`. */
   readonly see: string;
-  /** The event keeps the class `violation`, so `quorate simulate` reports it. */
+  /** The failure is a documented limit but still harms a guest, so `quorate simulate` reports it as a violation. */
   readonly isHarmful?: true;
   readonly applies: (failure: Case) => boolean;
 }
 
 /** The controllers know a host, and its disks, after it has been healthy for this long. */
 export const KNOWN_MS = 15_000;
-/** Copies and statuses have caught up this long after the second history was set aside. */
+/** The time allowed for copies and statuses to catch up after a guest's split brain has been resolved. */
 const REJOINED_MS = 60_000;
 
 const PROGRESS =
@@ -185,7 +185,7 @@ function awaitsAdoption({ subject: name, world, ops }: Case): boolean {
   return needsIt && ops.some((op) => deletes(op, "Guest", name)) && !metadata?.annotations?.[ADOPT_ANNOTATION];
 }
 
-/** Whether the guest was never confirmed under an armed watchdog. A status with `guarded` always rules that out. */
+/** Whether the guest's agent never confirmed that an armed watchdog covers it, so that no timeout can fail it over. */
 function isUnguarded({ subject, details, world, health }: Case): boolean {
   if (details.hadAgent !== undefined) return details.hadAgent === false;
   const statusOf = (name: string) => world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status;
@@ -208,7 +208,7 @@ function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: readonly Op[
   });
 }
 
-/** Whether the rules allow a host that has power, with every other guest left where it is. */
+/** Whether HARules and HAGroups allow the guest on any powered host, with every other guest left where it is. */
 function hasEligibleNode(guest: string, { scenario, api, nodes }: Stage): boolean {
   const resources = new Map(api.all(HA_RESOURCES).map((resource) => [resource.metadata.name, resource]));
   const groupOf = new Map(

@@ -20,9 +20,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     world.host(node(op)).link.set({ cut: op.up !== true, isServerAlone: false });
     world.network.setHost(node(op), op.up === true);
   },
-  /** Only corosync's links; the API stays reachable. */
+  /** Cuts or restores only the host's corosync links. The API server stays reachable. */
   "node.ring": (op, world) => world.network.setHost(node(op), op.up === true),
-  /** `cells` {node: name}: hosts of one cell reach each other; all reach the API, except those in `without_api`. */
+  /** Splits the network by `op.cells` (node -> partition). Hosts in `op.without_api` also lose the API server. */
   "network.partition": (op, world) => {
     world.network.partition(op.cells as Record<string, string>);
     for (const name of (op.without_api as string[] | undefined) ?? []) world.host(name).link.set({ cut: true });
@@ -42,9 +42,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     if (op.controllers !== false) for (const pod of world.pods) pod.link.set({ cut });
   },
   /**
-   * The API server works badly for these `nodes` [all] and, unless `controllers` is false, for the controllers. A
+   * Degrades the API server for `nodes` (default all) and, unless `controllers` is false, for the controllers. A
    * request takes up to `delay_ms` in each direction, a share fails (`failing`) or loses its answer (`answers_lost`),
-   * and watches lag by `watch_lag_ms`. Fields that are left out mean no such fault.
+   * and watches lag by `watch_lag_ms`. Omitted fields mean no such fault.
    */
   "api.ails": (op, world) => {
     const ails = {
@@ -65,7 +65,6 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "node.reboot": (op, world) => world.host(node(op)).shutDown("reboot"),
   "node.shutdown": (op, world) => world.host(node(op)).shutDown("power-off"),
   "agent.restart": (op, world) => world.host(node(op)).restartAgent(),
-  /** The guest ends by itself on that node. */
   "guest.panic": (op, world) => world.guests.panic(String(op.service), node(op)),
   /** Kills the guest's process on that node, even if it is paused. */
   "guest.kill": (op, { guests }) => {
@@ -104,8 +103,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     world.host(node(op)).wallOffset += Number(op.seconds) * 1000;
   },
   /**
-   * Kills the leading controllers, or with `after` does so once they have written that type of effect. They restart
-   * after `seconds`. With `standby: false`, the other replica is killed too.
+   * Kills the leading controllers, either now or after the CRM's next write of type `op.after`, such as "takeLease".
+   * They restart after `seconds`. With `standby: false`, the other replica is killed too.
    */
   "leader.crash": (op, world) => {
     const crash = { afterMs: Number(op.seconds ?? 5) * 1000, withStandby: op.standby === false };
@@ -113,8 +112,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     else world.crashLeader(crash);
   },
   /**
-   * Repairs everything: hosts, links, API, processes, devices. Ends maintenance, disarms and locks. A host that is
-   * shutting down is switched on again. Otherwise it could wait for its guests and go down long after the last repair.
+   * Ends all faults, maintenance and guest locks, and rearms HA. A host that is shutting down is power-cycled, or it
+   * could wait for its guests and go down long after this repair.
    */
   repair: (_op, world) => {
     world.network.mend();
@@ -148,7 +147,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "skip-round": () => undefined,
 };
 
-/** @throws QuorateError of class user for an operation that is not known. */
+/** Injects a fault into hosts, processes or the network. @throws QuorateError UnknownOperation */
 export function befall(op: Op, world: Stage): void {
   const fault = Object.hasOwn(FAULTS, op.op) ? FAULTS[op.op] : undefined;
   if (!fault) throw new QuorateError("UnknownOperation", `operation "${op.op}" is not known`);

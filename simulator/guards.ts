@@ -1,13 +1,13 @@
 import { CLUSTERS, HA_RESOURCES } from "../crds/index.ts";
 import type { Stage } from "./stage.ts";
 
-/** An agent has confirmed its guest, and the controllers have recorded that, within this time. */
+/** The time allowed for an agent to confirm that an armed watchdog covers a guest, and for the CRM to record that. */
 const CONFIRMED_MS = 30_000;
 
-/** Tracks the guests that the controllers must know to be under an armed watchdog. It never reads `status.guarded`. */
+/** Tracks which guests the CRM should know to run under an armed watchdog, independently of what its status claims. */
 export class Guards {
   readonly #world: Stage;
-  /** By guest. A change of its `terms` needs a new confirmation. */
+  /** By guest: whether its watchdog protection is confirmed. A change of its spec or node (`terms`) resets that. */
   readonly #guests = new Map<string, { readonly terms: string; since: number; isConfirmed: boolean }>();
 
   constructor(world: Stage) {
@@ -22,7 +22,10 @@ export class Guards {
     this.#guests.clear();
   }
 
-  /** @param canConfirm whether the answers of this host's agent reach working controllers */
+  /**
+   * Updates which guests count as protected by a watchdog.
+   * @param canConfirm whether a node's agent can currently report to working controllers
+   */
   check(canConfirm: (node: string) => boolean): void {
     const { api, guests, nodes, time } = this.#world;
     const [cluster] = api.all(CLUSTERS);

@@ -7,7 +7,7 @@ import { type FailureModel, failureModel, type Scenario } from "./scenario.ts";
 const NONE: ReadonlyMap<string, number> = new Map();
 
 export class Guests {
-  /** The guests whose last start, or a stop since then, failed by their failure model. */
+  /** The guests whose last start, or a stop since then, failed because the scenario prescribes it. */
   readonly failing = new Set<string>();
   /** By node: guests, with when they were started. */
   readonly #running = new Map<string, Map<string, number>>();
@@ -63,7 +63,7 @@ export class Guests {
     this.#count(id, running ? 1 : -1);
   }
 
-  /** The host lost power. */
+  /** Ends all guest processes on a host that lost power. */
   lose(node: string): void {
     for (const id of this.#running.get(node)?.keys() ?? []) this.#count(id, -1);
     this.#running.delete(node);
@@ -91,7 +91,7 @@ export class Guests {
     return this.heldOn(node).has(id);
   }
 
-  /** Starts a process that waits for the guest's memory. */
+  /** Registers a paused guest process on the node, such as the target of a live migration. */
   await(id: string, node: string, since = this.#now()): void {
     this.#held.set(node, new Map(this.heldOn(node)).set(id, since));
   }
@@ -121,7 +121,7 @@ export class Guests {
     this.#held.get(node)?.delete(id);
   }
 
-  /** The node fails the check before a live migration. */
+  /** Whether the scenario makes the node fail the compatibility check before the guest's live migration. */
   isUnfit(id: string, node: string): boolean {
     const { not_live: isUnfit = false, only_on_node: only = node } = this.#model(id);
     return isUnfit && only === node;
@@ -179,7 +179,7 @@ export class Guests {
     return this.#model(id).cannot_stop && this.failing.has(id);
   }
 
-  /** Whether a move away from the node succeeds; the caller stops or carries the guest. */
+  /** Counts an attempt to migrate the guest off the node. @returns false if the scenario makes it fail */
   move(id: string, node: string): boolean {
     const model = this.#model(id);
     return !this.#fails(this.#failedMoves, id, model.move_failures, model, node);
@@ -206,7 +206,7 @@ export class Guests {
     return this.#models.get(id) ?? failureModel(id, undefined);
   }
 
-  /** The first `limit` tries fail; the counter starts again after a success. */
+  /** Whether this start or move fails. The first `limit` attempts do, and the count restarts after a success. */
   #fails(counters: Map<string, number>, id: string, limit: number, model: FailureModel, node: string): boolean {
     if (model.only_on_node !== undefined && model.only_on_node !== node) return false;
     const failed = counters.get(id) ?? 0;

@@ -1,4 +1,4 @@
-/** A CRM state that a scenario starts from, in the words of the scenario files. */
+/** Sets up the HA states of guests and nodes that a scenario file specifies for its start. */
 import type { DecidedState, NodeState } from "../controllers/ha/step/index.ts";
 import { CLUSTER_NODES, HA_RESOURCES, MANAGERS } from "../crds/index.ts";
 import { applyStatus, execute, type KubeApi } from "../lib/kube/index.ts";
@@ -26,7 +26,9 @@ export function restoreState(initial: InitialState, objects: SharedObjects): voi
   }
 }
 
-/** The same state in the objects, as an earlier leader of the shipped controllers would have left it. */
+/**
+ * Writes a scenario's initial HA states to the status of HAResources and ClusterNodes, as an earlier CRM would have.
+ */
 export async function storeState(initial: InitialState, client: KubeApi): Promise<void> {
   const metadata = (name: string) => ({ namespace: NAMESPACE, name });
   for (const [id, given] of Object.entries(initial.services)) {

@@ -1,28 +1,23 @@
 /**
- * The invariants of every run with shipped parts. They are checked after each event. A failure becomes an event of
- * class `violation`:
+ * The invariants of every simulation. They are checked after each event, against the API server's current objects. A
+ * failure becomes an event of class `violation`, unless exemptions.ts excuses it:
  *
- * - guest.runs-twice: on two hosts that both run.
- * - guest.started-without-lease: on a node whose lease its agent no longer holds.
- * - guest.not-running: wanted, and not up where it belongs, when the scenario says that all must be well again
- *   (`settled_at`).
- * - guest.in-error: given up although nothing of it ever failed.
- * - lease.held-again: by a boot that was fenced while guests ran there.
- * - start.too-often: tried again more often on a node, or on more nodes, than its policy allows.
- * - decision.failed: an exception in a decision.
- * - fence.not-proven: the proof on record does not hold when it is checked again, as `kubectl quorate prove` does.
- * - fence.without-cause: while only API servers, agents and controllers failed.
- * - decision.livelock: processes react to each other's writes for ever, see livelock.ts. The world ends with it.
- * - reset.needless: a host that had its Lease and reached the API server all the time, see needless-reset.ts.
- * - late-fence: a proof that could be complete is not, see late-fence.ts.
- * - leak: a snapshot, clone, lock or temporary file is left when all is settled, see protection/leaks.ts.
+ * - guest.runs-twice: a guest runs on two hosts, neither of which is frozen.
+ * - guest.started-without-lease: a guest started on a node whose agent does not hold its Lease.
+ * - guest.not-running: a guest that should run is not up on its node at the scenario's deadline (`settled_at`).
+ * - guest.in-error: a guest is in the state Error, although none of its starts, stops or moves failed.
+ * - lease.held-again: a host that was fenced with running guests regained its Lease without a reboot.
+ * - start.too-often: a start was retried beyond `maxRestarts` or `maxRelocations`.
+ * - decision.failed: the HA logic threw an exception.
+ * - fence.not-proven: a fence's recorded evidence fails the check of `kubectl quorate prove`.
+ * - fence.without-cause: a host was fenced although only API servers, agents and controllers failed.
+ * - decision.livelock: processes react to each other's writes forever, which ends the simulation. See livelock.ts.
+ * - reset.needless: a host was reset although it held its Lease and reached the API server. See needless-reset.ts.
+ * - late-fence: fencing a lost host took too long. See late-fence.ts.
+ * - leak: a snapshot, clone, lock or temporary file remains at the end. See protection/leaks.ts.
  * - data.*: see disks/data-rules.ts.
  * - status.*: see protection/results.ts and protection/standing-status.ts.
- * - progress.*, loss.*, and the rules that span two sites: see sites/.
- *
- * What is decided is read from the store itself, as it is at that moment.
- *
- * exemptions.ts has the cases in which a failure is no defect.
+ * - progress.*, loss.*, and the invariants that span two sites: see sites/.
  */
 import {
   CLUSTER_NODES,
@@ -44,7 +39,7 @@ import type { Recorder, SimEvent } from "./recorder.ts";
 import type { Op, Scenario } from "./scenario.ts";
 import type { Leak } from "./storage-moves/move-rules.ts";
 
-/** Only these operations may get a node fenced. */
+/** The injected faults that justify a fence. A fence in a scenario without any of them is a violation. */
 const MAY_FENCE = /^(node\.(?!remake)|network\.|keeper\.|quorum\.override)/;
 const FENCES = new Set(["node.self-fenced", "fence.acknowledged"]);
 const FAILURES = new Set(["start.fail", "run.fail", "stop.fail", "move.fail"]);
@@ -59,7 +54,7 @@ export interface WatchedParts {
   runs(node: string): boolean;
   /** The host's current boot id. */
   bootOf(node: string): string;
-  /** No mirror keeps the guest from running in this cluster. */
+  /** Whether the guest is unmirrored, or this cluster is its primary site. */
   isPrimary(id: string): boolean;
   /** No node has data that the guest may start from. */
   lacksData(id: string): boolean;
@@ -72,7 +67,7 @@ export class Invariants {
   #mayFence: boolean;
   /** `<node>/<boot>` whose Lease the CRM took while guests ran there. */
   readonly #fenced = new Set<string>();
-  /** `service@node` -> failed starts in a row under one agent. */
+  /** `guest@node` -> consecutive failed starts since the node's agent started. */
   readonly #failedHere = new Map<string, number>();
   readonly #wasUp = new Set<string>();
   /** Guests with a failed start, stop or move. */
@@ -127,7 +122,7 @@ export class Invariants {
     );
   }
 
-  /** A boot that was fenced while guests ran there never holds its Lease again. */
+  /** Checks that a host that was fenced with running guests does not regain its Lease without a reboot. */
   #leaseWritten(before: string, after: string): void {
     const [node = ""] = before.split("/");
     const { guests, bootOf } = this.#parts;
@@ -150,7 +145,7 @@ export class Invariants {
     return this.#parts.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: id })?.status?.state;
   }
 
-  /** Every guest that is wanted runs where it belongs, or waits for a person. */
+  /** Whether nothing has leaked, and each guest that should run does, unless it is in Error or has no usable data. */
   get isWell(): boolean {
     const waits = ({ metadata, status }: HAResource) =>
       status?.state === "Error" || this.#parts.lacksData(metadata.name);
@@ -159,12 +154,12 @@ export class Invariants {
     );
   }
 
-  /** Every wanted guest runs where it belongs. */
+  /** Whether every guest that should run does so, on its assigned node only. */
   get areUp(): boolean {
     return this.#wanted().every((resource) => this.#isUp(resource));
   }
 
-  /** Records which guests are up shortly before the final check, when one might happen to be moving. */
+  /** Records which guests are up shortly before the final check, so that a move at that instant is no violation. */
   settling(): void {
     for (const resource of this.#wanted()) if (this.#isUp(resource)) this.#wasUp.add(resource.metadata.name);
   }

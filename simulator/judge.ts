@@ -1,20 +1,20 @@
-/** Receives the result of every rule, applies the exemptions, and counts the verdicts. */
+/** Collects the result of every invariant check, excuses documented limits, and counts the outcomes. */
 import type { Health } from "./disks/health.ts";
 import { type Details, EXEMPTIONS } from "./exemptions.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
-/** By `RULE VERDICT`. A verdict is `held`, `violated` or the name of an exemption. */
+/** Counts checks by `<invariant> <outcome>`. An outcome is `held`, `violated` or the name of an exemption. */
 export type Verdicts = Record<string, number>;
 
-/** The rules that judge a start. */
+/** The names of the invariants that a guest's start can violate. */
 const OF_START = /^(guest\.(runs-twice|started-without-lease)|data\.(not-newest|too-old|loss-not-shown))/;
 
 export class Judge {
   readonly verdicts: Verdicts = {};
   readonly ops: Op[] = [];
-  /** The starts for which an exemption waived a rule, by guest and time. */
+  /** The guest starts, as `<guest> <time>`, that violated an invariant but were excused as a documented limit. */
   readonly exemptStarts = new Set<string>();
   starts = 0;
   readonly #world: Stage & { readonly recorder: Recorder };
@@ -28,13 +28,13 @@ export class Judge {
     this.#health = health;
   }
 
-  /** Counts a start. Call it before checking the rules on that start. */
+  /** Counts a guest's start. Call it before checking invariants, so that failures are attributed to this start. */
   started(guest: string): void {
     this.starts += 1;
     this.#lastStart.set(guest, this.#world.time.now);
   }
 
-  /** Records a rule's result: a failure if `details` is given. A failure counts once per guest run and node. */
+  /** Records an invariant check: a failure if `details` is given. A failure counts once per guest run and node. */
   check(rule: string, subject: string, details?: Details | false): void {
     if (!details) return void this.#count(rule, "held");
     const world = this.#world;

@@ -1,14 +1,11 @@
 /**
- * Checks that fencing completes in time. It is possible while hosts with a majority of the votes form a ring, their
- * agents reach the API server, and the controllers have a leader. Every other host must then lose its Lease within the
- * bound in the Cluster's status, or a `late-fence` violation is recorded.
+ * Checks that fencing completes in time. It is possible while a corosync majority has agents that reach the API server,
+ * and the controllers have a leader. Every other host must then lose its Lease within the Cluster's
+ * `status.timings.recoveryBound`. That includes isolated hosts, unless their guests are meant to keep running.
  *
- * The check reads the simulated hosts, not the CRM's state, so that a faulty fence gate cannot excuse itself. Any
- * change of the conditions restarts the wait. A host whose last report has no contact time is fenced by membership
- * alone, which takes longer. An isolated host must release its guests within the same bound, unless they are to run on.
- *
- * The bound assumes that the wait began with a membership change, after which agents renew faster at the right moment.
- * Other beginnings, such as a new leader or the API server's return, get `UNTIMED_MS` in addition.
+ * The check reads the simulated hosts, not the CRM's state, so that a CRM bug cannot hide itself. Any change of the
+ * conditions restarts the deadline. It is longer if hosts report no ping times, or if it did not begin with a
+ * membership change, by which agents time their faster Lease renewals.
  */
 import {
   ARMED,
@@ -33,15 +30,15 @@ import type { SimulatedNode } from "./host/node.ts";
 import type { Judge } from "./judge.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-/** Extra time for a fence whose beginning the agents cannot observe: three renewals, plus reopening a watch. */
+/** Extra time for a fence that begins without a membership change: three Lease renewals, plus reopening a watch. */
 const UNTIMED_MS = 3 * 2_000 + 5_000;
 
 /** Tolerance in milliseconds: the CRM's polling interval, and the maximum age of a reported corosync state. */
 const RESOLUTION = 1_000;
 
-/** The longest time for which an isolated host keeps its Lease during a final sync. */
+/** The longest time for which an isolated host keeps its Lease to replicate its stopped guests' last writes. */
 const LAST_DIFFERENCE_MS = 60_000;
-/** Time allowed from the end of the final sync until the Lease is released and taken. */
+/** The time allowed from an isolated host's last replication run until the CRM has taken its Lease. */
 const RELEASE_MS = 5_000;
 
 /** An isolated host lets its watchdog expire if a guest still runs after this time. */
@@ -60,9 +57,9 @@ export interface WatchedWorld {
 }
 
 interface Wait {
-  /** A fingerprint of the conditions for the fence. A change restarts the wait. */
+  /** A fingerprint of what a fence depends on: leader, majority and Lease. A change restarts the fence's deadline. */
   readonly ground: string;
-  /** Virtual milliseconds. */
+  /** When fencing the host became possible, in virtual milliseconds. */
   readonly since: number;
   readonly bound: number;
 }
@@ -87,8 +84,8 @@ export class LateFence {
   }
 
   /**
-   * Call it after each event. Checks immediately after an injected operation, and otherwise once a second. Short
-   * changes are still detected, because restarts, boots and Lease epochs are counted.
+   * Updates the fence deadlines. Call it after each event; it acts after an injected fault, and otherwise once a
+   * second. Shorter outages are still detected, because restarts, boots and Lease holder changes are counted.
    */
   check(): void {
     const { time } = this.#world;
@@ -110,7 +107,7 @@ export class LateFence {
     this.#noteRings();
     const untimed = this.#ringsSince === time.now ? 0 : UNTIMED_MS;
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
-    // The age of corosync's answer counts at both ends of this proof.
+    // The deadline for a fence based only on corosync's membership. Its first and last report may each be a second old.
     const byMembership =
       (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + 2 * RESOLUTION;
     for (const host of nodes.values()) {
@@ -131,7 +128,7 @@ export class LateFence {
     }
   }
 
-  /** Records when the majority's ring last changed. Its members cannot observe changes outside it. */
+  /** Records when the majority's corosync membership last changed. Its agents cannot observe other partitions. */
   #noteRings(): void {
     const { corosync, time } = this.#world;
     const rings = corosync
@@ -148,9 +145,9 @@ export class LateFence {
   #majority(): Majority | undefined {
     const { api, corosync, leader, nodes } = this.#world;
     const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
-    // Unsafe timings have no recovery bound.
+    // With unsafe token or watchdog timeouts, the Cluster's status promises no fencing deadline.
     if (cluster?.status?.timings?.recoveryBound === undefined) return undefined;
-    // The CRM does not act for a recreated Cluster before its adoption.
+    // The CRM fences nothing for a recreated Cluster until a user confirms that it may take over the hosts.
     if (!isAdopted(cluster)) return undefined;
     const { quorumOverride, ha } = cluster?.spec ?? {};
     const isOverridden = quorumOverride !== undefined || findCondition(cluster, "QuorumOverridden")?.status === "True";
@@ -193,7 +190,7 @@ export class LateFence {
     if (!isHeld || isOverridden || node?.spec.fencing.mode === "Hardware") return undefined;
     if (livesByLease && this.#isolation === "RunOn") return undefined;
     if (livesByLease && this.#hasOnlyData(host.name)) return undefined;
-    // A thawed host may report its stale membership for a while, so a thaw restarts the wait.
+    // A host may report a stale membership after a freeze, so resuming from one (`wokeUp`) restarts the deadline.
     return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${livesByLease}`;
   }
 
@@ -229,7 +226,9 @@ export class LateFence {
     return isHeldUp && host !== undefined && this.#speaks(host) && time.now < since + bound + LAST_DIFFERENCE_MS;
   }
 
-  /** The host lives by its Lease, and runs a guest that has failed to stop. Its reset begins another wait. */
+  /**
+   * Whether an isolated host cannot stop a guest, and is still within the time allowed for its watchdog to reset it.
+   */
   #awaitsReset(node: string, { since, bound }: Wait): boolean {
     const { api, guests, nodes, time } = this.#world;
     const host = nodes.get(node);

@@ -1,4 +1,4 @@
-/** Defects that only a restore of etcd shows. Each removes a part of what hosts remember. */
+/** Deliberate bugs that erase parts of a host's ledger: the local record by which it detects an etcd restore. */
 import { PATHS } from "../agent/runtime/index.ts";
 import { CLUSTER_NODES, GUESTS, LEDGER_ANNOTATION, type LedgerEntry } from "../crds/index.ts";
 import { changed } from "./defect-objects.ts";
@@ -42,7 +42,7 @@ export const LEDGER_DEFECTS: Readonly<Record<string, Defect>> = {
   },
 };
 
-/** Hides a ledger field from the agent, along with the renewal count, which alone would reveal the restore. */
+/** Injected bug: a host forgets one fact about its guests, and the Lease renewal count that reveals an etcd restore. */
 function forgets(field: keyof LedgerEntry): Seams {
   const reviver = (key: string, value: unknown) => (key === field ? undefined : key === "renewals" ? 0 : value);
   return { host: readsAs(PATHS.ledger, (text) => JSON.stringify(JSON.parse(text, reviver))) };

@@ -3,7 +3,7 @@ import type { StoreWrite } from "./api/memory-api.ts";
 
 /** Limit on API writes at one virtual instant. 32 hosts that start together make about 250. */
 const MOST_WRITES = 1_000;
-/** Creating a guest with its HAResource takes about 6 writes at one moment, and its jobs take more. */
+/** Raises the livelock limit for each guest. Creating one takes about 6 API writes at one instant, more with jobs. */
 const WRITES_PER_GUEST = 20;
 
 /**
@@ -21,9 +21,9 @@ export class Livelock {
   }
 
   /**
-   * Counts a write.
+   * Counts an API write.
    * @param now virtual milliseconds
-   * @returns the object that was written most, once, when the limit is reached; undefined before and after that
+   * @returns the most written object, only for the write that reaches the limit for one instant
    */
   written({ type, before, after }: StoreWrite, now: number): string | undefined {
     if (now !== this.#moment) {
@@ -32,7 +32,7 @@ export class Livelock {
       this.#perObject.clear();
     }
     this.#writes += 1;
-    // Objects are counted only from here on, because this runs for every write.
+    // To keep normal writes cheap, count per object only once half the livelock limit is reached.
     if (this.#writes <= this.#limit / 2) return undefined;
     const { metadata } = (after ?? before) as NonNullable<typeof after>;
     const object = `${type.kind} ${formatKey(metadata)}`;

@@ -2,7 +2,7 @@ import type { Scenario } from "./scenario.ts";
 import { hasSites, SiteWorld } from "./sites/site-world.ts";
 import { World } from "./world.ts";
 
-/** The world of a scenario: one cluster, or two sites. */
+/** Builds the simulation for a scenario: one cluster, or two sites. */
 export function makeWorld(scenario: Scenario): Promise<World | SiteWorld> {
   return hasSites(scenario) ? SiteWorld.make(scenario) : World.make(scenario);
 }

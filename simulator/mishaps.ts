@@ -1,6 +1,6 @@
 /**
- * Unusual actions of administrators: objects are deleted and applied again, settings are edited, the store is restored,
- * a finalizer is removed, the release is installed again or twice. The admission policies can refuse them.
+ * Risky actions of administrators: deleting and reapplying objects, editing timeouts, restoring etcd, removing a
+ * finalizer, or installing Quorate again. The admission policies can refuse them.
  */
 import {
   ADOPT_ANNOTATION,
@@ -21,7 +21,7 @@ type Mishap = (op: Op, world: Stage) => void;
 const MISHAPS: Readonly<Record<string, Mishap>> = {
   /**
    * Deletes the objects that match `kind` and `name` (default all), and applies their original manifests after
-   * `seconds` (default 1). With `adopt_after`, each new Guest is adopted that many seconds later.
+   * `seconds` (default 1). `adopt_after` seconds later, if given, lets each new Guest take over its old disks.
    */
   "objects.reapply": (op, world) => {
     const gone = declaredObjects(world.scenario).filter(
@@ -43,7 +43,7 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
       if (op.adopt_after !== undefined) world.time.after(Number(op.adopt_after) * 1000, adopt);
     });
   },
-  /** Confirms that a recreated Cluster may adopt the hosts, as `kubectl quorate adopt` does. */
+  /** Confirms that a recreated Cluster may take over the running hosts, as `kubectl quorate adopt` does. */
   "cluster.adopt": (_op, world) => {
     const uid = world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.metadata.uid;
     if (uid !== undefined)
@@ -63,7 +63,7 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
     change(world, CLUSTER_NODES, String(op.node), { metadata: { finalizers: [] } });
     world.time.after(Number(op.seconds ?? 1) * 1000, () => applyAgain(world, { ...declared, object }));
   },
-  /** `kubectl quorate confirm-off`. */
+  /** A user confirms that the host is powered off, as with `kubectl quorate confirm-off`. */
   "node.confirm-off": ({ node }, world) => {
     const lease = world.api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(String(node)) });
     const annotations = lease && { [HOST_OFF_ANNOTATION]: leaseTerm(lease) };
@@ -105,7 +105,7 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
   "release.second": (_op, world) => world.installAgain(),
 };
 
-/** @returns false when the operation is none of these */
+/** Performs a scenario operation if it is a risky action, such as an etcd restore. @returns whether it was one */
 export function mishap(op: Op, world: Stage): boolean {
   const happens = Object.hasOwn(MISHAPS, op.op) ? MISHAPS[op.op] : undefined;
   happens?.(op, world);

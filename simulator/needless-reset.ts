@@ -1,7 +1,6 @@
 /**
- * Checks that healthy hosts are not reset. A host whose agent has reached the API server and held its Lease for longer
- * than the Lease age plus the watchdog timeout must survive any corosync fault. Otherwise a `reset.needless` violation
- * is recorded.
+ * Checks that healthy hosts are not reset. A host whose agent has long reached the API server and held its Lease must
+ * survive any corosync fault. Otherwise a `reset.needless` violation is recorded.
  */
 
 import { STATE_PATH, type StoredState } from "../agent/keeper/index.ts";
@@ -22,7 +21,7 @@ export class NeedlessReset {
   readonly #world: Watched;
   /** By host: since when it has been healthy, in virtual milliseconds. */
   readonly #wellSince = new Map<string, number>();
-  /** By boot, the highest beat that its Lease has shown. */
+  /** By host and boot: the highest uptime that its Lease has shown. A lower one reveals an etcd restore. */
   readonly #beats = new Map<string, number>();
   #checkedAt = Number.NEGATIVE_INFINITY;
 
@@ -58,9 +57,9 @@ export class NeedlessReset {
     if (api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.isolation === "Reset") return false;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return false;
-    // A Lease from a backup of etcd may hide a fence, so only quorum keeps its host alive.
+    // After an etcd restore, the Lease cannot show that the host was not fenced, so a reset without quorum is right.
     if (this.#isFromBackup(host, lease) && !this.#world.corosync.membership(host.name).quorate) return false;
-    // An expiry that the agent ordered is intentional. Other invariants check its cause.
+    // If the agent told the keeper to let the watchdog expire, the reset is intentional.
     const state = host.disk.read(STATE_PATH);
     return state === undefined || (JSON.parse(state.toString()) as StoredState).expiring !== true;
   }

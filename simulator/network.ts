@@ -33,7 +33,7 @@ export class Network {
     else this.#lost.add(`${from} ${to}`);
   }
 
-  /** Partitions the named hosts, so that only those in the same cell reach each other. */
+  /** Splits the network so that only hosts with the same value in `cells` reach each other. */
   partition(cells: Readonly<Record<string, string>>): void {
     const names = Object.keys(cells);
     for (const [i, one] of names.entries()) {

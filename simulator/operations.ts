@@ -1,13 +1,10 @@
-/** The scenario operations of the round-based world that change only objects, not hosts. */
+/** Applies administrators' commands in the simplified simulator that runs the HA conformance scenarios. */
 import { QuorateError } from "../lib/errors.ts";
 import type { Guests } from "./guests.ts";
 import type { Op, Want } from "./scenario.ts";
 import type { SharedObjects } from "./shared-objects.ts";
 
-/**
- * @returns false if this file does not handle the operation
- * @throws QuorateError UnknownGuest
- */
+/** Performs a scenario operation if it changes only objects. @returns whether it did @throws on an unknown guest */
 export function applyToObjects(op: Op, objects: SharedObjects, guests: Guests): boolean {
   const service = typeof op.service === "string" ? op.service : "";
   const known = (): void => {

@@ -98,7 +98,7 @@ export class Process implements Clock {
     });
   }
 
-  /** The sleepers of a signal. They share one abort listener, which is cheaper than one for each sleep. */
+  /** The pending sleeps that a signal aborts. They share one listener, which is cheaper than one for each sleep. */
   #sleepersOf(signal: AbortSignal): Set<Sleeper> {
     const known = this.#sleepers.get(signal);
     if (known !== undefined) return known;

@@ -42,7 +42,7 @@ export class Random {
     return found as T;
   }
 
-  /** Each entry with the given probability, in their order. */
+  /** A random subset, in the original order. Each entry is included with the given probability. */
   some<T>(list: readonly T[], probability: number): T[] {
     return list.filter(() => this.chance(probability));
   }

@@ -1,4 +1,4 @@
-/** What a simulated world prints: one JSON object for each event, in the order in which they happened. */
+/** Collects a simulation's output: one JSON object per event, in chronological order. */
 
 import type { LrmEvent } from "../agent/ha/lrm/step/index.ts";
 import type { HaEvent } from "../controllers/ha/step/index.ts";
@@ -16,9 +16,8 @@ export interface SimEvent {
 
 export class Recorder {
   readonly events: SimEvent[] = [];
-  /** The first violation without an exemption. */
+  /** The first invariant violation that is not excused as a documented limit. */
   violation: SimEvent | undefined;
-  /** Called for each event. */
   onEvent: ((event: SimEvent) => void) | undefined;
 
   /** @param t virtual seconds. */
@@ -53,7 +52,7 @@ export class Recorder {
   }
 }
 
-/** The scenario format calls a guest under HA a service. */
+/** Translates the kind of a CRM event for scenario files, which call a guest a "service". */
 function scenarioKind(kind: string): string {
   return kind.replace(/^guest\./, "service.").replace("without-guests", "without-services");
 }

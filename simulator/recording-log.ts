@@ -5,8 +5,8 @@ import type { Recorder } from "./recorder.ts";
 type LogFields = Readonly<Record<string, unknown>>;
 
 /**
- * The log of a simulated process. Log entries with a kind are decisions and actions, and become events. Errors of class
- * bug become violations. Other entries are ignored.
+ * A logger that turns entries with the fields `kind` and `class` into simulation events, and errors classified as bugs
+ * into violations. It drops all other entries.
  * @param at the host; undefined for the controllers
  * @param now virtual seconds
  */

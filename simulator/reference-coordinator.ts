@@ -1,6 +1,6 @@
 /**
- * A CRM replica of the round-based world: it lives on a host, competes for the leader's lease, and leads with
- * `crmStep`. The shell around the step with the timings of the scenario file.
+ * A CRM replica in the simplified simulator that runs the HA conformance scenarios. It lives on a host, competes for
+ * leadership, and as the leader calls the real decision function, `crmStep`, at a fixed interval.
  */
 
 import { type CrmEffect, type CrmView, crmStep, initialCrmState, type NodeView } from "../controllers/ha/step/index.ts";
@@ -26,7 +26,7 @@ export interface LeaderLease {
 export interface CoordinatorWorld extends World {
   readonly hosts: ReadonlyMap<string, ReferenceHost>;
   readonly leader: LeaderLease;
-  /** Nodes for which maintenance was requested since the leader's last round. */
+  /** Nodes for which maintenance was requested since the leading CRM last ran. */
   readonly maintenanceAsked: Set<string>;
 }
 
@@ -55,7 +55,7 @@ export class ReferenceCoordinator {
     this.role = undefined;
   }
 
-  /** One round. @returns true when it exited. */
+  /** Runs one iteration of the CRM's main loop. @returns whether it exited */
   step(): boolean {
     if (this.role === undefined) return false;
     if (this.stopping) {

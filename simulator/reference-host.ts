@@ -1,6 +1,6 @@
 /**
- * A host of the round-based world and its agent: the shell around `lrmStep` with the timings of the scenario file. Work
- * is done inline, so the step is called again until it asks for nothing more.
+ * A host in the simplified simulator that runs the HA conformance scenarios. Its agent calls the LRM's real decision
+ * function, `lrmStep`, and performs the requested actions instantly, until there are no more.
  */
 
 import {
@@ -48,7 +48,7 @@ export class ReferenceHost {
   network = false;
   boot = 0;
   agent: LrmState | undefined;
-  /** Last renewal of the watchdog by the agent, and by the coordinator while it leads. */
+  /** When the host's agent, and its CRM replica while that leads, last petted the watchdog, in virtual seconds. */
   readonly watchdogs: { agent: number | undefined; coordinator: number | undefined } = {
     agent: undefined,
     coordinator: undefined,
@@ -79,7 +79,7 @@ export class ReferenceHost {
     this.agent = undefined;
   }
 
-  /** Requests a shutdown. The agent plans it immediately, and executes it in its next step. */
+  /** Requests a shutdown. The agent plans it immediately, and executes it in its next loop iteration. */
   ask(kind: ShutdownKind): void {
     this.shutdown = kind;
     if (!this.agent || !this.power) return;
@@ -89,7 +89,7 @@ export class ReferenceHost {
     for (const effect of result.effects) this.#apply(effect);
   }
 
-  /** One round of the agent. @returns true when it exited. */
+  /** Runs one iteration of the agent's main loop. @returns whether it exited */
   step(): boolean {
     if (!this.agent) return false;
     if (this.storeFault) {
@@ -121,13 +121,13 @@ export class ReferenceHost {
     );
   }
 
-  /** Applies an effect. @returns whether the step must run again to see the result */
+  /** Performs an action that the LRM requested. @returns whether the LRM must run again to see the result */
   #apply(effect: LrmEffect): boolean {
     const { objects, now } = this.#world;
     const lease = objects.lease(this.name);
     switch (effect.type) {
       case "acquireLease":
-        // In the reference system, an agent does not reacquire its lease while its node is being fenced.
+        // The conformance scenarios expect that an agent does not reacquire its lease while its node is being fenced.
         if (!this.online || objects.crm?.nodes[this.name]?.state === "Fence") return false;
         Object.assign(lease, { holder: "agent", boot: this.boot, epoch: lease.epoch + 1, renewedAt: now * 1000 });
         this.#event("role", "lease.taken", { lease: "agent", node: this.name });
@@ -217,7 +217,7 @@ export class ReferenceHost {
     return true;
   }
 
-  /** Adapts events to the reference format: no `move.begin` for a refused move, and no data in `move.fail`. */
+  /** Adapts events for the conformance scenarios: no `move.begin` for a failing move, and no data in `move.fail`. */
   #referenceEvents(events: readonly LrmEvent[]): LrmEvent[] {
     return events
       .filter(
@@ -270,7 +270,7 @@ export class ReferenceHost {
   }
 }
 
-/** A guest as the objects show it to the agent of `node`. */
+/** Builds the LRM's input for one guest: the CRM's command, and whether the guest runs on `node`. */
 export function lrmGuest(
   id: string,
   record: GuestRecord,

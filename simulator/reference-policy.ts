@@ -1,4 +1,4 @@
-/** The policies that reproduce the reference system of the conformance scenarios. Used only for comparison. */
+/** Switches off Quorate's own HA refinements, so that the CRM and LRM behave as the conformance scenarios expect. */
 import type { LrmPolicy } from "../agent/ha/lrm/step/index.ts";
 import type { CrmPolicy } from "../controllers/ha/step/index.ts";
 

@@ -1,7 +1,6 @@
 /**
- * The round-based world with the timings of the scenario file: rounds of max(20, 2 x nodes) seconds in which, node by
- * node, the coordinator and then the agent take one second each. For results that can be compared with the expected
- * events.
+ * A simplified simulator with the fixed timing that the HA conformance scenarios expect. Every max(20, 2 x nodes)
+ * seconds, each node in turn runs its CRM replica and then its agent, for one second each.
  */
 import { QuorateError } from "../lib/errors.ts";
 import { Guests } from "./guests.ts";

@@ -1,17 +1,20 @@
-/** Guests move, so an operation with a `service` may name hosts and sites by their role for that guest. */
+/** Resolves placeholders in scenario operations, such as `$host` for whichever host the guest is on at that time. */
 import { GUESTS } from "../crds/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
-/** The hosts of the guest's cluster: its own, then those with a copy, then the others. */
+/** Placeholders for hosts in scenario operations: the guest's host, then those with a copy of it, then the others. */
 export const HOST_ROLES = ["$host", "$copy", "$spare", "$fourth", "$fifth", "$sixth", "$seventh"];
-/** The hosts of the standby site. */
+/** Placeholders for the standby site's hosts in scenario operations. `$receiver` receives the guest's mirror. */
 export const STANDBY_ROLES = ["$receiver", "$standbyCopy", "$standbySpare"];
 
 export type Cast = Readonly<Record<string, string | undefined>>;
 
-/** Assigns hosts to roles. In a small cluster, the last host fills the rest. @param first the first role's host */
+/**
+ * Maps placeholders such as `$host` and `$copy` to hosts. If there are too few hosts, the last one repeats.
+ * @param first the host for the first placeholder
+ */
 export function castOf(
   { api, disks, names, scenario }: Stage,
   guest: string,
@@ -32,7 +35,10 @@ export class Roles {
     this.#castOf = cast;
   }
 
-  /** Operations with the same `episode` keep the roles of the first, so a fault and its end hit the same host. */
+  /**
+   * Replaces placeholders such as `$host` with names. Operations with the same `episode` ID get the same hosts, so that
+   * a fault and its repair match even if the guest has moved.
+   */
   resolve({ episode, ...op }: Op): Op {
     if (typeof op.service !== "string") return op;
     const cast = this.#episodes.get(episode) ?? this.#castOf(op.service);

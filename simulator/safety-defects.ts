@@ -1,7 +1,4 @@
-/**
- * Planted defects in HA safety, which the search must find. Where several safeguards prevent the same failure, a defect
- * disables all of them.
- */
+/** Deliberate HA bugs, to test that the simulator detects them. Each disables all safeguards against one failure. */
 import { deriveTimings } from "../controllers/ha/step/index.ts";
 import {
   CLUSTER_NODES,
@@ -56,7 +53,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         const permit = () => ({
           ...options.permit(),
           confirm: async (guest: string) => caches.guest(guest) as Guest,
-          // Disable `recordStart` too, because its compare-and-swap would also reject a stale Guest.
+          // Skip the status write before a start too, or its compare-and-swap would catch this injected bug.
           recordStart: async () => undefined,
         });
         return { ...options, permit };
@@ -181,7 +178,9 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
   },
 };
 
-/** Hides results of earlier commands from lists, so that a new leader cannot recognise them as stale. */
+/**
+ * Injected bug: hides results of earlier commands in listed HAResources, so a new CRM leader cannot mark them stale.
+ */
 function withoutSpentResult(type: ResourceType, object: KubeObject, how: string): KubeObject {
   if (type.plural !== HA_RESOURCES.plural || how !== "list") return withoutGuests(type, object);
   const { status } = object as HAResource;

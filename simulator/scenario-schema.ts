@@ -1,7 +1,4 @@
-/**
- * What a scenario file must have. Files of other tools write numbers as texts and carry fields of their own, so the
- * schema leaves open whatever `scenario.ts` has a default for.
- */
+/** The JSON schema of scenario files. It is lenient, because other tools write numbers as strings and add fields. */
 import { Ajv, type ValidateFunction } from "ajv";
 import { QuorateError } from "../lib/errors.ts";
 
@@ -50,7 +47,7 @@ const ajv = new Ajv({ meta: false, validateSchema: false, strictTypes: false, ve
 export const checkScenario = checker("scenario", SCENARIO);
 export const checkService = checker("service", SERVICE);
 
-/** @returns a function that throws QuorateError InvalidScenario */
+/** Builds a schema validator that throws QuorateError InvalidScenario. */
 function checker(what: string, schema: object): (value: unknown, source: string) => void {
   let validate: ValidateFunction | undefined;
   return (value, source) => {

@@ -15,14 +15,14 @@ export interface FailureModel {
   readonly start_hangs?: boolean;
   /** The guest's kernel panics this many seconds after each start. */
   readonly panics_after?: number;
-  /** No target passes the check before a live migration. */
+  /** The compatibility check before a live migration of this guest fails. */
   readonly not_live?: boolean;
 }
 
 /** The settings of a ReplicationJob, or with `count` of a ReplicationPolicy. */
 export interface ScenarioJob {
   readonly schedule?: string;
-  /** Seconds. */
+  /** `intervalSeconds` of the ReplicationJob or Mirror. */
   readonly interval?: number;
   readonly count?: number;
   /** The job is synchronous, with this `onTargetFailure`. */
@@ -68,15 +68,15 @@ export interface ScenarioNode {
   readonly cpus: number;
   readonly memory: number;
   readonly votes: number;
-  /** False: declared, but its host never joined; it is in no configuration and never has power. */
+  /** False if the ClusterNode exists but its host never joined: it is not in corosync.conf, and never has power. */
   readonly joined: boolean;
-  /** A label, for rules that spread guests. */
+  /** The node's `rack` label, for HARules that spread guests across racks. */
   readonly rack?: string;
-  /** The name of its cluster, in a world with two. */
+  /** The node's site, in a two-site scenario. */
   readonly site?: string;
 }
 
-/** With `by_label`, a rule or group finds its guests and nodes by labels, not by names. */
+/** An HAGroup in a scenario. With `by_label`, it selects its nodes by label instead of by name. */
 interface ScenarioGroup {
   readonly nodes: Record<string, number>;
   readonly restricted: boolean;
@@ -95,7 +95,7 @@ export interface Scenario {
   readonly rules: readonly unknown[];
   readonly policy: {
     readonly onShutdown: "conditional" | "freeze" | "failover" | "migrate";
-    /** The policy for a host that has no quorum but reaches the API server. Ignored with `--timings file`. */
+    /** What a host does when it has no quorum but reaches the API server. The conformance simulator ignores it. */
     readonly isolation: "GiveUp" | "RunOn" | "Reset";
     readonly scheduler: "basic" | "static" | "dynamic";
     readonly placeOnStart: boolean;
@@ -104,7 +104,7 @@ export interface Scenario {
   readonly defined: Readonly<Record<string, Usage>>;
   readonly measured: Readonly<Record<string, Usage>>;
   readonly initialState?: InitialState;
-  /** Cluster settings, used only with `--timings quorate`. */
+  /** Cluster settings. Only the full simulator (`--timings quorate`) uses them. */
   readonly cluster: {
     readonly tokenMilliseconds: number;
     readonly watchdogTimeoutSeconds: number;
@@ -115,9 +115,9 @@ export interface Scenario {
     readonly apiLatencyMs: number;
     /** Replication uses the API server's network instead of corosync's links. */
     readonly transferNetwork: boolean;
-    /** Enables a BackupStore, and the controllers and checks for snapshots, backups and drills. */
+    /** Enables a BackupStore, and the controllers and checks for snapshots, backups and FailoverTests. */
     readonly protection: boolean;
-    /** An operation moves a volume, so each host has several storages. */
+    /** Whether the scenario moves a volume between storages. Each host then gets several storages. */
     readonly movesVolumes: boolean;
     /** On how many hosts a standby site keeps each guest. */
     readonly standbyCopies: number;
@@ -127,9 +127,9 @@ export interface Scenario {
   readonly final: { readonly services: Readonly<Record<string, Final>> };
   /** Assertions on the recorded events. */
   readonly checks: readonly Check[];
-  /** The default for `--timings`. */
+  /** The default simulator: "quorate" runs the real components, "file" only the HA logic at fixed intervals. */
   readonly timings: "file" | "quorate";
-  /** A defect to plant, see defects.ts. */
+  /** The name of a deliberate bug to inject, from defects.ts. */
   readonly defect?: string;
   /** The random seed, which decides when caches relist and which requests are lost. Defaults to 1. */
   readonly seed: number;
@@ -156,7 +156,7 @@ export interface InitialState {
 
 /**
  * Expects `count` events with the fields of `match`, by default at least one. They must occur between `after` and
- * `before` seconds or, with `within`, at most the Cluster's recovery bound after `after`.
+ * `before` seconds. With `within`, the window's length is instead the failover time that the Cluster promises.
  */
 export interface Check {
   readonly match: Readonly<Record<string, unknown>>;
@@ -256,7 +256,9 @@ function parseNode(node: Json): ScenarioNode {
   };
 }
 
-/** Converts a scenario's rule to the CRM's form. A spread rule uses racks, or nodes with `over: "node"`. */
+/**
+ * Converts a scenario's placement rule for the CRM. Guests are spread over racks, or with `over: "node"` over nodes.
+ */
 function parseRule({ services, ...rule }: Json, nodes: Scenario["nodes"]): Json {
   if (rule.kind !== "spread") return { ...rule, guests: services };
   const places = mapValues(nodes as Json, ({ rack }) => String(rack ?? ""));

@@ -1,20 +1,20 @@
-/** Plays the steps of a scenario at their times, and ends the run when the world has recovered from the last one. */
+/** Injects a scenario's operations at their times, and ends the simulation once the cluster has recovered. */
 import type { Op, Scenario } from "./scenario.ts";
 import type { Alarm, VirtualTime } from "./virtual-time.ts";
 
-/** Seconds before `settled_at`. A guest that is up at one of these times counts as running. */
+/** Seconds before the scenario's final check. A guest that is up at any of these times counts as running. */
 const SETTLING = [20, 15, 10, 5];
-/** Seconds from the last fault to the first check whether the run can end. */
+/** Seconds from the last fault to the first check of whether the simulation can end. */
 const WELL_AFTER = 25;
 const RECHECK_MS = 5_000;
-/** An early step leaves the previous one at least this long to take effect. */
+/** The minimum time after an operation before the next may run ahead of its schedule. */
 const EFFECT_MS = 10_000;
 const POLL_MS = 2_000;
 
 export interface Scripted {
   readonly scenario: Scenario;
   readonly time: VirtualTime;
-  /** Nothing has a fault, and nothing is left to do. */
+  /** Whether all faults have ended and the cluster has recovered, so that the simulation may end. */
   readonly isWell: boolean;
   inject(op: Op): void;
   /** Whether the guests have recovered from the fault that this operation ends. */
@@ -26,12 +26,12 @@ export interface Scripted {
 interface Entry {
   readonly atMs: number;
   readonly run: () => void;
-  /** The entry's operation, if it has `early` and so may run as soon as the guests have recovered. */
+  /** Set if this operation ends a fault, and may run ahead of its schedule once the guests have recovered. */
   readonly early?: Op | undefined;
 }
 
 export class Script {
-  /** How far early steps have put the script ahead of virtual time. */
+  /** How much scheduled time was skipped by ending faults as soon as the guests had recovered. */
   skippedMs = 0;
   readonly #world: Scripted;
   readonly #pending = new Map<Entry, Alarm>();
@@ -66,7 +66,9 @@ export class Script {
     this.#pending.set(entry, alarm);
   }
 
-  /** Brings the rest of the script forward if its next step ends a fault that has had its effect. */
+  /**
+   * Skips ahead to the next operation if it is marked `early`, and the guests have recovered from the fault it ends.
+   */
   #poll(): void {
     const { time } = this.#world;
     time.after(POLL_MS, () => this.#poll());

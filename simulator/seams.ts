@@ -1,4 +1,4 @@
-/** The places where a planted defect can change what a part of the simulated cluster reads or writes. */
+/** Hooks for injecting deliberate bugs: each alters what a component of the simulated cluster reads or writes. */
 
 import type { NodeCaches } from "../agent/caches.ts";
 import type { Host } from "../agent/host/index.ts";
@@ -14,27 +14,27 @@ export interface Seams {
   readonly randomBytes?: () => (size: number) => Buffer;
   /** Wraps the API client of a node's agent. */
   readonly agent?: (client: KubeApi, node: string) => KubeApi;
-  /** Changes the LRM hooks with which an agent builds the parts that start guests. */
+  /** Replaces the LRM callbacks through which an agent gets permission to start a guest. */
   readonly starts?: (lrm: LrmHooks, caches: NodeCaches) => LrmHooks;
   /** Wraps a replication target of the agent on `source`. */
   readonly target?: (target: ReplicationTarget, source: string) => ReplicationTarget;
   /** Wraps an agent's access to its host's files and commands. */
   readonly host?: (host: Host) => Host;
-  /** Patches the methods of an agent's ledger. */
+  /** Patches an agent's ledger: its local record of guest runs and mirrors, by which it detects an etcd restore. */
   readonly ledger?: (ledger: HostParts["ledger"]) => void;
   /** Wraps an agent's connection to its keeper. */
   readonly keeperLine?: (line: KeeperTransport) => KeeperTransport;
   /** Changes the quorum state that a keeper reads from corosync. */
   readonly corosync?: (quorum: QuorumState, node: string) => QuorumState;
-  /** A keeper that dies disarms the watchdog. */
+  /** Injected bug: a keeper that dies disarms the watchdog. */
   readonly keeperCloses?: boolean;
-  /** Each installation of the controllers elects its own leader, in its own namespace. */
+  /** Injected bug: each installation of the controllers elects its own leader, so that two lead at once. */
   readonly electsAtHome?: boolean;
   /** The factor by which watchdogs fire later than their timeout. Defaults to 1. */
   readonly watchdogSlowness?: number;
 }
 
-/** A host whose files under `prefix` have another content, or none. */
+/** Wraps a host so that reads of files under `prefix` pass through `change`. Undefined makes a file seem missing. */
 export function readsAs(prefix: string, change: (text: string) => string | undefined): NonNullable<Seams["host"]> {
   return (host) => {
     const readFile = async (path: string) => {

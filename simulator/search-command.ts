@@ -68,7 +68,7 @@ export async function main(args: string[]): Promise<void> {
   }
 }
 
-/** @returns undefined after printing the help or the list of defects */
+/** Parses the command line. @returns undefined if it only printed the help or the list of injectable bugs */
 function parse(args: string[]): SearchRequest | undefined {
   const { values } = parseArgs({
     args,
@@ -140,7 +140,7 @@ function report({ name, plan, violation }: Found, { out }: SearchRequest): strin
   return `violation at ${violation.t} virtual s: ${violation.text}\nwritten as ${file}; look at it with: quorate simulate ${file} --timeline out.svg\n`;
 }
 
-/** How often each rule was applied, and how often each exemption set it aside. */
+/** A table of how often each invariant was checked, violated, or excused as a documented limit. */
 function verdictTable({ verdicts, totals: { starts, exemptStarts } }: Counts): string {
   const entries = Object.entries(verdicts).sort();
   const rules = Map.groupBy(entries, ([key]) => key.split(" ")[0] ?? "");

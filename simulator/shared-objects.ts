@@ -1,4 +1,4 @@
-/** The shared state of the round-based world: users' requests, the CRM's and agents' records, and the leases. */
+/** Replaces the API server in the simplified conformance simulator: users' requests, HA states and leases. */
 import type {
   AgentMode,
   CommandResult,
@@ -26,7 +26,7 @@ import {
 
 export interface Lease {
   holder: "agent" | "crm" | "none";
-  /** Which boot of the host holds it. */
+  /** The number of the host's boot in which its agent took the lease. */
   boot: number;
   epoch: number;
   /** Virtual milliseconds of the last renewal. */
@@ -45,13 +45,13 @@ export class SharedObjects {
   readonly maintenance = new Set<string>();
   readonly leases = new Map<string, Lease>();
   readonly agents = new Map<string, AgentStatus>();
-  /** Membership annotations of the leases. */
+  /** By node: the corosync membership that its lease reports. */
   readonly reports = new Map<string, MembershipReport>();
   disarm: DisarmMode | undefined;
   requests: GuestRequest[] = [];
-  /** What the CRM wrote. */
+  /** The HA states of guests and nodes, as the CRM last stored them. */
   crm: CrmState | undefined;
-  /** The last view of each guest. It is used again while nothing in it has changed. */
+  /** Caches the CRM's input for each guest, which is reused while the guest is unchanged. */
   readonly #views = new Map<string, { service: ScenarioService; view: GuestView }>();
   readonly #seen: Record<string, GuestView> = {};
   readonly #byNode = new Map<string, Set<string>>();
@@ -76,7 +76,7 @@ export class SharedObjects {
     return status;
   }
 
-  /** Writes the record of one guest. Undefined removes it. */
+  /** Stores the CRM's state for one guest. Undefined removes it. */
   writeService(id: string, record: GuestRecord | undefined): void {
     const services = this.#stored().guests as Record<string, GuestRecord>;
     const old = services[id];
@@ -102,12 +102,12 @@ export class SharedObjects {
     this.crm = { ...rest, ...(disarm === undefined ? {} : { disarm }) };
   }
 
-  /** Guests whose record has the node as node or target. */
+  /** The guests that the CRM has assigned to the node, or is moving there. */
   servicesOf(node: string): ReadonlySet<string> {
     return this.#byNode.get(node) ?? NO_SERVICES;
   }
 
-  /** The whole CRM state at once, as the round-based world writes it. */
+  /** Replaces the CRM's whole state, and rebuilds the index of guests by node. */
   writeState(state: CrmState): void {
     this.crm = state;
     this.#byNode.clear();
@@ -167,10 +167,7 @@ export class SharedObjects {
     };
   }
 
-  /**
-   * The CRM's view of all guests. One object is updated during the whole run, so the result is valid until the next
-   * call.
-   */
+  /** The CRM's input for all guests. The returned object is reused, so it is valid only until the next call. */
   guestViews(guests: Guests): Readonly<Record<string, GuestView>> {
     for (const id in this.#seen) if (!this.services.has(id)) delete this.#seen[id];
     for (const [id, service] of this.services) {
@@ -180,7 +177,7 @@ export class SharedObjects {
     return this.#seen;
   }
 
-  /** The CRM's view of one guest. */
+  /** The CRM's input for one guest: its settings, load, last command result, and whether it runs. */
   #guestView(id: string, service: ScenarioService, guests: Guests): GuestView {
     const recordNode = this.crm?.guests[id]?.node ?? service.node;
     const result = this.agents.get(recordNode)?.results.get(id);

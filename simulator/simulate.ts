@@ -8,7 +8,7 @@ import { simulateReference } from "./reference-world.ts";
 import { readScenario } from "./scenario.ts";
 import { timeline } from "./timeline.ts";
 
-/** Events written at once. */
+/** The number of events per write to standard output. */
 const BATCH = 5000;
 
 const USAGE = `usage: quorate simulate FILE [--timings file|quorate] [--timeline OUT.svg]

@@ -20,7 +20,7 @@ export interface Crash {
   readonly withStandby: boolean;
 }
 
-/** Makes a cluster one of two sites. They share `guests` and `disks`, so a guest that runs at both is detected. */
+/** A cluster's context in a two-site simulation. `guests` and `disks` are shared, to detect a guest running at both. */
 export interface Site {
   readonly name: string;
   readonly time: VirtualTime;
@@ -35,7 +35,7 @@ export interface Site {
   written(write: StoreWrite): void;
 }
 
-/** The interface of the world for operations and planted defects. */
+/** A simulated cluster, as scenario operations, invariant checks and injected bugs access it. */
 export interface Stage {
   readonly scenario: Scenario;
   readonly time: VirtualTime;
@@ -62,7 +62,7 @@ export interface Stage {
   moves: number;
   /** Restores etcd from the last backup, if there is one. */
   restore: (() => void) | undefined;
-  /** A pending crash of the leader, triggered by its next write of this effect. */
+  /** A pending crash of the leading controllers, after their next write of the type `effect`, such as "takeLease". */
   crashAfter: (Crash & { readonly effect: string }) | undefined;
   /** @throws QuorateError UnknownNode */
   host(name: string): SimulatedNode;
@@ -73,20 +73,20 @@ export interface Stage {
   installAgain(): void;
   usageOf(guest: string): Usage;
   lockedServices(): readonly string[];
-  /** The host's corosync is in a ring that has a majority. */
+  /** Whether the host is in a quorate corosync membership. */
   isMember(name: string): boolean;
   /** False while a mirror keeps the guest from running in this cluster. */
   isPrimary(guest: string): boolean;
   /** The other site has taken the guest over, whether or not this one knows it. */
   isAtPeer(guest: string): boolean;
-  /** A failover to data of this time waits for consent, because the other site has a much newer copy. */
+  /** Whether the peer's copy is so much newer than `dataAt` that a local failover would need a user's consent. */
   isFarBehindPeer(guest: string, dataAt: number): boolean;
   env(kind: string, data: Readonly<Record<string, unknown>>): void;
 }
 
 export interface Defect {
   readonly summary: string;
-  /** The feature that a simulation needs to expose this defect. */
+  /** The feature that a simulation needs to expose this deliberate bug. */
   readonly needs?: "disks" | "sites";
   readonly plant: (world: Stage) => Seams;
 }

@@ -27,7 +27,7 @@ export function guestLanes(events: readonly SimEvent[], end: number): Lane[] {
   }));
 }
 
-/** A labelled mark for each injected operation. */
+/** A labelled marker on the timeline for each injected fault or command. */
 export function inputMarks(events: readonly SimEvent[]): Mark[] {
   return events
     .filter((event) => event.class === "input")

@@ -30,7 +30,7 @@ const TONES: Readonly<Record<string, Tone>> = {
 const HOW_TO_READ =
   "thick bar: state of node or service; thin bar: where the guest runs, or what its host does; dotted line: what was done to the world";
 
-/** @param events of one run, in their order. @returns the SVG document. */
+/** Renders the events of one simulation, given in chronological order, as an SVG document. */
 export function timeline(title: string, events: readonly SimEvent[]): string {
   const last = events.reduce((latest, event) => Math.max(latest, event.t), 1);
   const end = shownUntil(events, last);

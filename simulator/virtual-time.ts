@@ -3,13 +3,13 @@
  * Simultaneous events run in the order in which they were scheduled, so a simulation is deterministic.
  */
 export class VirtualTime {
-  /** Virtual milliseconds since the world began. */
+  /** Virtual milliseconds since the simulation began. */
   now = 0;
   readonly #heap: Alarm[] = [];
   #order = 0;
   #isStopped = false;
 
-  /** @returns the alarm, to be given to `cancel` */
+  /** Schedules the callback `ring` at a virtual time. @returns a handle for `cancel` */
   at(time: number, ring: () => void): Alarm {
     const alarm = { at: Math.max(time, this.now), order: this.#order++, ring };
     const heap = this.#heap;

@@ -1,4 +1,4 @@
-/** Connects a host to its world: what happens there when it is reset, shuts down, or reloads corosync. */
+/** Creates a simulated cluster's hosts, and handles their watchdog resets, shutdowns and corosync reloads. */
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { DataRules } from "./disks/data-rules.ts";
 import { type NodeParts, SimulatedNode } from "./host/node.ts";
@@ -68,7 +68,7 @@ function goDown(world: World, node: SimulatedNode, kind: "reboot" | "power-off")
   });
 }
 
-/** Every corosync of the ring reads its own file again. */
+/** Makes every member of the host's corosync partition reload its own corosync.conf, as `corosync-cfgtool -R` does. */
 function reloadRing({ corosync, nodes }: World, name: string): void {
   const { members } = corosync.membership(name);
   for (const member of members.length === 0 ? [name] : members) {

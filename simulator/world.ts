@@ -51,11 +51,9 @@ import { VirtualTime } from "./virtual-time.ts";
 import { cutPower, makeNode } from "./world-hosts.ts";
 
 const WRITE_MS = 1_000;
-/** Kinds whose routine writes do not count as steps of a guest operation. */
+/** Kinds that are written periodically. Their writes are not used as crash points in exhaustive crash testing. */
 const PERIODIC = new Set(["Lease", "Event", "Cluster", "ClusterNode"]);
-/**
- * Operations that can make another replica of the controllers take over. Without them a standby would only cost time.
- */
+/** Operations that can change the controllers' leader. Only scenarios with one simulate a second replica, for speed. */
 const NEEDS_STANDBY = /^(leader|coordinator|api|watches|release|namespace)\.|^store\.(?!reach)/;
 
 export class World implements Stage {
@@ -86,7 +84,7 @@ export class World implements Stage {
   moves = 0;
   /** Restores etcd from the last backup, if there is one. */
   restore: (() => void) | undefined;
-  /** A pending crash of the leader, triggered by its next write of this effect. */
+  /** A pending crash of the leading controllers, after their next write of the type `effect`, such as "takeLease". */
   crashAfter: (Crash & { readonly effect: string }) | undefined;
   readonly seams: Seams;
   readonly script: Script = new Script(this);
@@ -96,7 +94,7 @@ export class World implements Stage {
   readonly invariants: Invariants;
   readonly dataRules: DataRules;
   readonly activity = new Activity(this);
-  /** Only a world with snapshots, backups or drills checks its status. */
+  /** Checks that statuses match the disks. Only set in scenarios with snapshots, backups or similar operations. */
   readonly #truth: { readonly results: Results; readonly standing: StandingStatus } | undefined;
   readonly #site: Site | undefined;
   readonly #lateFence: LateFence;
@@ -186,7 +184,7 @@ export class World implements Stage {
     return [...this.nodes.keys()];
   }
 
-  /** The host's corosync is in a ring that has a majority. */
+  /** Whether the host is in a quorate corosync membership. */
   isMember(name: string): boolean {
     return this.names.some((other) => {
       const { quorate, members } = this.corosync.membership(other);
@@ -212,7 +210,7 @@ export class World implements Stage {
     return this.#site?.isFarBehindPeer(guest, dataAt) ?? false;
   }
 
-  /** All hosts and the controllers work, and every guest that is wanted runs or waits for a person. */
+  /** Whether all hosts and the controllers work, and every guest that should run does, or needs an administrator. */
   get isWell(): boolean {
     const isWhole = [...this.nodes.values()].every(
       ({ name, agentRuns, goesDown }) =>
@@ -222,7 +220,7 @@ export class World implements Stage {
     return isWhole && this.disks.isWhole && this.leader !== undefined && isDone();
   }
 
-  /** Every wanted guest is up, and all are bound to healthy hosts other than the operation's. */
+  /** Whether every guest that should run does, and all are bound to healthy hosts other than the faulty `op.node`. */
   hasRecovered(op: Op): boolean {
     const { node } = this.#roles.resolve(op);
     const bound = this.api.all(GUESTS).flatMap(({ status }) => status?.nodeName ?? []);

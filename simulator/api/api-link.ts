@@ -7,7 +7,6 @@ export class ApiLink {
     return this.#state;
   }
 
-  /** @param change fields that are left out stay the same */
   set(change: Partial<LinkState>): void {
     this.#state = { ...this.#state, ...change };
     for (const listener of [...this.#onChange]) listener();

@@ -26,7 +26,7 @@ export interface Asked<T> {
   /** Called when any response arrives, including an error. */
   readonly heard: () => void;
   readonly after: (ms: number, work: () => void) => void;
-  /** In [0, 1). */
+  /** A random number in [0, 1). */
   readonly random: () => number;
 }
 
@@ -88,7 +88,7 @@ export function askBadly<T>({
   return answer.promise;
 }
 
-/** An unsent request is repeated as long as its caller waits. So it may arrive when the link works again. */
+/** Sends a request once a cut API connection is back, unless its caller has given up. This models retransmission. */
 function whenWhole(link: ApiLink, isOver: () => boolean, send: () => void): void {
   const unsubscribe = link.subscribe(() => {
     if (link.state.cut && !isOver()) return;

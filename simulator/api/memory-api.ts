@@ -53,7 +53,7 @@ export interface StoreWrite {
 }
 
 export interface MemoryApiOptions {
-  /** In [0, 1). Decides about failures and delays. */
+  /** A random number in [0, 1), for injected request failures and delays. */
   readonly random?: () => number;
   /** Called before each write. @throws ApiError to refuse it, as an admission policy does */
   readonly admit?: (write: StoreWrite) => void;
@@ -63,7 +63,6 @@ export interface MemoryApiOptions {
   readonly uidPrefix?: string;
   /** The maximum one-way delay of a simulated process's requests over a healthy link. Defaults to 0. */
   readonly latencyMs?: number;
-  /** Called after each write. */
   readonly onWrite?: (write: StoreWrite) => void;
 }
 
@@ -113,7 +112,7 @@ export class MemoryApi {
     };
   }
 
-  /** The present object in the store, without a request of the simulated cluster. */
+  /** Reads an object directly, bypassing simulated delays and faults. */
   peek<T extends KubeObject>(type: ResourceType<T>, key: ObjectKey): T | undefined {
     return this.#entry(type, key)?.object as unknown as T | undefined;
   }
@@ -139,7 +138,6 @@ export class MemoryApi {
     }
   }
 
-  /** All open watches break. */
   breakWatches(): void {
     const broken = new UnreachableError("WatchBroken", 0, "watch: connection reset");
     for (const watches of this.#watches.values()) for (const { watch } of [...watches]) watch.end(broken);
@@ -373,7 +371,7 @@ export class MemoryApi {
     return this.#put(type, result, owners, before?.object, how.fieldManager);
   }
 
-  /** A write without an effect changes nothing: the object keeps its version, and there is no watch event. */
+  /** Stores an object. If it is unchanged, it keeps its resourceVersion, and there is no watch event. */
   #put(
     type: ResourceType,
     object: Stored,

@@ -18,7 +18,7 @@ type Values = Record<string, unknown>;
 
 /**
  * All fields that are set in `value`.
- * @param withoutEmpty empty objects are no fields: the client leaves them out of a status
+ * @param withoutEmpty do not count empty objects as fields, because the real client omits them from a status
  */
 export function fieldsOf(value: unknown, listKeys: ListKeys, withoutEmpty = false, field = ""): Fields {
   const keys = Array.isArray(value) ? listKeys(field) : undefined;
@@ -79,7 +79,7 @@ export function merged(
   return keys === undefined ? result : Object.values(result);
 }
 
-/** The rest of a value after its owner gave up these fields. */
+/** Removes the fields that a manager stopped applying (`gone`), except those that `others` own or `keep` names. */
 function without(value: unknown, gone: Fields, others: readonly Fields[], keep: readonly string[]): unknown {
   if (others.includes(true)) return value;
   if (gone === true) return others.length > 0 ? value : undefined;
@@ -139,7 +139,6 @@ export function conflicts(
   return found;
 }
 
-/** Fields without the one at the path. */
 export function withoutPath(fields: Fields, [name, ...rest]: readonly string[]): Fields {
   if (fields === true || name === undefined || fields[name] === undefined) return fields;
   const { [name]: at, ...others } = fields;

@@ -43,7 +43,7 @@ export interface WatchHow extends Selection {
   signal?: AbortSignal;
 }
 
-/** Lists that are maps, as the definitions of the kinds say (`x-kubernetes-list-map-keys`). */
+/** Field name -> the keys by which server-side apply merges that list, as in the CRDs' `x-kubernetes-list-map-keys`. */
 const MAPS: Readonly<Record<string, readonly string[]>> = {
   conditions: ["type"],
   linkStatus: ["number"],
@@ -110,7 +110,7 @@ export function fixedOf(metadata: KubeObject["metadata"]): object {
   return Object.fromEntries(Object.entries(fixed).filter(([, value]) => value !== undefined));
 }
 
-/** The part of an applied object that its field manager owns by it. */
+/** The fields that a server-side apply claims: either the status, or the spec and the user-set metadata. */
 export function appliedPart(applied: Applied<KubeObject>, part: "" | "status"): object {
   const { metadata, status, ...rest } = applied as Applied<KubeObject> & Record<string, unknown>;
   if (part === "status") return status === undefined ? {} : { status };

@@ -3,8 +3,8 @@ import type { RecoveryPoint } from "../../crds/index.ts";
 import type { Disks } from "./disks.ts";
 
 /**
- * The real RecoveryPoints on a clock that `points.age` advances, because expiry takes days. Destroying a point's data
- * is allowed only if its expiry was announced before such a step.
+ * Runs the agent's recovery point code on a clock that scenarios can advance, because expiry takes days. Destroying a
+ * recovery point counts as data loss unless an event announced its expiry before the clock jumped.
  */
 export function ageingPoints(
   [context, collaborators]: ConstructorParameters<typeof RecoveryPoints>,

@@ -1,4 +1,6 @@
-/** Planted defects that lose data. Where several safeguards prevent the same loss, a defect disables all of them. */
+/**
+ * Deliberate data-loss bugs, to test that the simulator detects them. Each disables all safeguards against one loss.
+ */
 import { DISK_INVENTORIES, type DiskReport, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
@@ -12,12 +14,12 @@ const withoutData = changed(HA_RESOURCES, ({ status }) => {
   return { status: { ...status, command } };
 });
 
-/** A stopped guest seems to have its data wherever it is bound. */
+/** Injected bug: a Guest appears to have last run, and so to have its newest data, on whichever node it is bound to. */
 const boundAsRun = changed(GUESTS, ({ status }) =>
   status?.nodeName === undefined ? {} : { status: { ...status, lastNodeName: status.nodeName } },
 );
 
-/** Makes jobs appear suspended after their first run. */
+/** Injected bug: ReplicationJobs appear suspended after their first run. */
 const suspended = changed(REPLICATION_JOBS, ({ spec, status }) => ({
   spec: { ...spec, suspend: status?.lastSyncTime !== undefined },
 }));

@@ -1,20 +1,20 @@
 /**
- * The invariants on data. They are judged by the records on the disks, never by a status. A failure becomes an event of
- * class `violation`:
+ * The invariants on guests' data. They are checked against the numbered writes on the simulated disks, never against a
+ * status. A failure becomes an event of class `violation`:
  *
  * - data.wrong-report: the DiskInventory of a healthy node differs from its pool.
- * - data.not-newest: a guest started without records that a healthy node has.
+ * - data.not-newest: a guest started without writes that a healthy node has.
  * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented. A guest without HA may lose nothing.
- * - data.move-loses: a Migration succeeded, and its target lacks the last records.
- * - data.resumed-without: a live migration or a storage move resumed a guest on disks that lack some of its records.
- * - data.loss-not-shown: `lastFailover` names a smaller loss than there was.
- * - data.unused: a wanted guest stays down, although a healthy node has data that it may start from.
- * - data.wrong-disks: a guest runs with a copy, or with volumes of different moments.
- * - data.last-holder-removed: an agent removed records that no other disk has.
- * - data.plugged-early: a running guest got a volume that a job has not copied, or that a failover would create empty.
- * - data.held-back: a job misses its interval while it sends a volume that the guest has yet to get.
- * - data.copy-unusable: in a world with storage moves, a failover could use a job's copy, and then cannot.
- * - data.not-sent: after an orderly end, a healthy target lacks the last records.
+ * - data.move-loses: a Migration succeeded, and its target lacks the last writes.
+ * - data.resumed-without: a live migration or a storage move resumed a guest on disks that lack some of its writes.
+ * - data.loss-not-shown: `lastFailover` understates the data loss.
+ * - data.unused: a guest that should run stays down, although a healthy node has data that it may start from.
+ * - data.wrong-disks: a guest runs on disks still marked as copies, or on mutually inconsistent volumes.
+ * - data.last-holder-removed: an agent removed writes that no other disk has.
+ * - data.plugged-early: a volume was hot-plugged before it was replicated, or while a failover would create it empty.
+ * - data.held-back: a ReplicationJob misses its interval while it sends a volume that waits to be hot-plugged.
+ * - data.copy-unusable: in a scenario with storage moves, a usable copy became unusable for a failover.
+ * - data.not-sent: after a guest's orderly stop, a healthy replication target lacks the last writes.
  */
 import { type VolumeId, volumeName } from "../../agent/storage/drivers/index.ts";
 import {
@@ -44,15 +44,15 @@ import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { ShownLosses, unseenMs } from "./shown-losses.ts";
 import { TrueReports } from "./true-reports.ts";
 
-/** A failed run delays the next one by up to this long. */
+/** A failed replication run delays the next one by up to this long. */
 const RETRY_MS = 25_000;
-/** The deadline for a final sync after a guest has stopped. */
+/** The deadline for replicating a guest's last writes after it has stopped. */
 const SOON_MS = 15_000;
 /** The deadline for a guest's start, from the last change of hosts or pools. */
 const STARTS_WITHIN_MS = 70_000;
-/** A failed pool is reported after a minute. */
+/** Extra time allowed for a guest's start while a pool has failed, because agents report that only after a minute. */
 const POOL_REPORT_MS = 75_000;
-/** The pause between the starts of a guest without HA grows with the time that it is down, up to this. */
+/** The longest backoff between start attempts of a guest without HA. */
 const LONGEST_BACKOFF_MS = 320_000;
 
 interface Holder {
@@ -60,7 +60,7 @@ interface Holder {
   readonly content: Content;
 }
 
-/** An orderly stop of a guest, and the nodes that must receive its final sync. */
+/** An orderly stop of a guest, and the nodes to which its last writes must be replicated. */
 interface End extends Holder {
   readonly at: number;
   readonly targets: readonly string[];
@@ -75,7 +75,7 @@ export class DataRules implements DiskObserver {
   #copies: UsableCopies | undefined;
   readonly #sync: SyncRules;
   readonly #ends = new Map<Writer, End>();
-  /** Since when a guest is down, and since when the cluster is healthy and its circumstances are the same. */
+  /** For each guest that should run but is down: since when, and when the last fault restarted its start deadline. */
   readonly #down = new Map<Writer, { readonly downSince: number; since: number; circumstances: string }>();
   readonly #lost: { readonly at: number; readonly volume: string; readonly contents: readonly Content[] }[] = [];
 
@@ -89,7 +89,7 @@ export class DataRules implements DiskObserver {
     if (world.scenario.cluster.movesVolumes) this.#copies = new UsableCopies(world);
   }
 
-  /** Call it after each operation, and every second. */
+  /** Checks the data invariants. Call it after each scenario operation, and every simulated second. */
   check(): void {
     this.health.check();
     this.losses.check();
@@ -104,7 +104,7 @@ export class DataRules implements DiskObserver {
     }
   }
 
-  /** Resets the checks after an etcd restore. A status that names a former storage is then not a move's fault. */
+  /** Resets the checks after an etcd restore, so that an outdated storage name is not blamed on a volume move. */
   storeRestored(): void {
     this.health.storeRestored();
     this.#copies &&= new UsableCopies(this.#world);
@@ -142,7 +142,7 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs });
     if (!isLoss) return;
     this.#sync.loses(guest, node, content);
-    // A diverged copy also lacks records older than itself, but the status shows only the copy's age.
+    // Cap the loss at the copy's age, which is all that a status can show. A diverged copy lacks older writes too.
     this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)));
   }
 
@@ -163,7 +163,7 @@ export class DataRules implements DiskObserver {
     const earlier = guest.volumes.filter(({ volume }) => volume !== id.volume);
     const setsBack = (target: string) => {
       const [before, after] = [earlier, guest.volumes].map((ids) => disks.at(target).startable(ids));
-      // A run may be under way, with the first of the volumes.
+      // Tolerate a copy whose volumes differ in age while a replication run is sending them one by one.
       const isSending = [...disks.transfers.streams].some(({ vmid, to }) => vmid === id.vmid && to === target);
       return before !== undefined && (after === undefined || (after.content !== before.content && !isSending));
     };
@@ -219,7 +219,7 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.move-loses", guestName, has !== guest.newest && shown);
   }
 
-  /** The host is about to switch itself off after an orderly shutdown. */
+  /** Checks that a host replicated its guests' last writes before it powers off in an orderly shutdown. */
   goesDown(node: string): void {
     for (const [guest, end] of this.#ends) if (end.node === node) this.#requireSent(guest, end);
   }
@@ -257,7 +257,7 @@ export class DataRules implements DiskObserver {
 
   #newerHolder(guest: Writer, content: Content): Holder | undefined {
     const holders = this.#holders(guest);
-    // With an age limit, ignore synchronous clones, because unconfirmed ones may count as too old.
+    // With `maxDataAgeSeconds`, ignore synchronous copies: the CRM may reject one that its node has not confirmed.
     const targets = limitMs(this.#resource(guest)) < Infinity ? [] : holders;
     const clones = targets.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
@@ -292,12 +292,12 @@ export class DataRules implements DiskObserver {
     });
   }
 
-  /** Whether the guest may start from this data without consent. Conservatively measures its age up to the present. */
+  /** Whether a node's data is recent enough to start the guest without a user's consent. Errs toward false. */
   #mayUse(guest: Writer, { node, content }: Holder): boolean {
     const limit = limitMs(this.#resource(guest));
     if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;
     const at = content?.at ?? 0;
-    // An explicit limit replaces the comparison with the peer.
+    // `maxDataAgeSeconds` decides if it is set. Otherwise, the data must not be far older than the peer site's copy.
     if (limit < Infinity) return this.#world.time.now - at + 2000 < limit;
     return !this.#world.isFarBehindPeer(guest.name, at);
   }
@@ -307,7 +307,7 @@ export class DataRules implements DiskObserver {
     const { spec, status, guest: withoutHa } = this.#resource(guest) ?? {};
     const host = nodes.get(status?.nodeName ?? "");
     const isWanted = spec?.state === "Started" && status?.state !== "Freeze";
-    // A guest without HA stays on a host that is off.
+    // A guest without HA does not fail over, so it is not expected to run while its host is off.
     const hasHost = host !== undefined && (host.power || !withoutHa);
     const isDown = isWanted && hasHost && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
     const holders = isDown ? this.#holders(guest).filter((holder) => this.#mayUse(guest, holder)) : [];
@@ -335,7 +335,7 @@ export class DataRules implements DiskObserver {
     const { api, disks, time } = this.#world;
     const withinMs = time.now - at + RETRY_MS;
     const jobs = api.all(REPLICATION_JOBS).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    // After a promotion, these disks follow the other site.
+    // If the other site has been promoted, this site's copies need not get the stopped guest's last writes.
     if (!this.#world.isPrimary(guest.name)) return;
     for (const target of targets) {
       const hasJob = jobs.some(
@@ -344,7 +344,7 @@ export class DataRules implements DiskObserver {
       if (!hasJob) continue;
       const has = disks.at(target).startable(guest.volumes)?.content;
       const shown = { node, target, has: numberOf(has), newest: numberOf(content), withinMs };
-      // A restore may have followed the end.
+      // The copy may also have the guest's newest content instead, if its disks were restored after it stopped.
       this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
     }
   }

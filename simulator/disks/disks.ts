@@ -13,23 +13,23 @@ import { contentsOf, Pool, type PoolContext, type PoolState, STORAGE, type Volum
 import { type Content, type DataRecord, includes, isOneMoment, numberOf, TORN } from "./records.ts";
 import { Transfers } from "./transfers.ts";
 
-/** A guest with local disks. */
+/** A simulated guest with local disks, to which it writes numbered records so that data loss can be detected. */
 export interface Writer {
   readonly name: string;
-  /** The volumes that the guest has used and still has. The first is never removed. */
+  /** The volumes that the guest writes to. Scenarios never remove the first one. */
   volumes: readonly VolumeId[];
   /** The names of the volumes that were removed from the guest's spec. */
   readonly removed: Set<string>;
-  /** The removed volumes that the guest's process still has open. */
+  /** The volumes that were removed from the guest's spec, but that its process still has open. */
   readonly idle: Set<string>;
   /** For a cloned guest: the hosts of its site. The other site may use its vmid for another guest. */
   readonly hosts?: readonly string[];
   readonly everyMs: number;
-  /** The last record that the guest wrote to its first volume, on any host. */
+  /** The guest's latest write to its first volume, on any host. */
   newest: Content;
-  /** The highest record number used. It can exceed that of `newest`, which an unplanned promotion sets back. */
+  /** The highest sequence number of the guest's writes, including writes lost in an unplanned promotion. */
   highest?: number;
-  /** When the guest's data last diverged outside recovery points, in virtual milliseconds. */
+  /** When the guest last had two conflicting write histories, as after running twice, in virtual milliseconds. */
   divergedAt?: number;
   readonly restores: Restored[];
 }
@@ -43,20 +43,20 @@ export interface Restored {
 export interface Mirror {
   readonly pool: Pool;
   readonly target: Volume;
-  /** Virtual milliseconds. */
+  /** When the QEMU block mirror has caught up, in virtual milliseconds. */
   readonly readyAt: number;
-  /** The mirror copies only tracked blocks, and the others were never copied. */
+  /** The QEMU block mirror's target is incomplete: only changed blocks are copied, and the others never were. */
   readonly hasGaps: boolean;
 }
 
-/** What one process of a guest has open. */
+/** The disks that one process of a guest has open. */
 export interface OpenDisks {
   /** The storage of each open volume. */
   readonly storages: Map<string, string>;
   readonly mirrors: Map<string, Mirror>;
-  /** The volume move attempt in which the process last switched disks. */
+  /** The ID of the storage move attempt in which the guest's process last switched to new disks. */
   switchedIn?: string;
-  /** The process is paused for a disk switch. */
+  /** The guest is paused while it switches to disks on another storage. */
   isPaused?: boolean;
   /** The virtual time until which a snapshot blocks the guest's writes. */
   stillUntil?: number;
@@ -64,9 +64,9 @@ export interface OpenDisks {
 
 /** Receives the events that affect guests' data. */
 export interface DiskObserver {
-  /** The storage on which the objects of the node's cluster have this volume. */
+  /** The volume's current storage, according to its Guest object in the node's cluster. */
   storageOf?(id: VolumeId, node: string): string | undefined;
-  /** The other site was promoted, though this one may not know it. */
+  /** Whether the other site has been promoted for this guest, even if the node's site does not know it yet. */
   isSuperseded?(guest: Writer, node: string): boolean;
   /** The guest has opened its disks on the node, and has not written yet. */
   starts(guest: Writer, node: string): void;
@@ -78,7 +78,7 @@ export interface DiskObserver {
   wrote?(guest: Writer, node: string): void;
   /** The agent has stopped the guest. */
   stopped(guest: Writer, node: string): void;
-  /** The guest runs on the node with missing or inconsistent disks, or on a copy. */
+  /** Called when the guest writes while its disks are missing, mutually inconsistent, or still marked as copies. */
   lacksDisks(guest: Writer, node: string): void;
   removed: PoolContext["onRemoved"];
   /** A fault is about to take the data of this pool away. */
@@ -101,16 +101,16 @@ export class Disks {
   readonly migrations = new Migrations();
   readonly sync: SyncLinks = new SyncLinks(this);
   readonly repository = new Repository();
-  /** See `PoolContext`. */
+  /** Every snapshot ever taken on any host, by ID. */
   readonly snapshots: PoolContext["snapshots"] = new Map();
   readonly images: Content[] = [];
-  /** Counts the names that administrators have given to snapshots, backups and volumes. */
+  /** A counter that generates unique names for a scenario's snapshots, backups and volumes. */
   names = 0;
-  /** By host: how often it has got new, empty pools. */
+  /** By host: how often its pools were replaced with empty ones. */
   readonly emptied = new Map<string, number>();
   /** By volume: the contents of recovery points that an administrator has discarded, or has let expire. */
   readonly discarded = new Map<string, Content[]>();
-  /** How far `points.age` has advanced the clock of recovery points. */
+  /** How far the scenario has advanced the clock by which recovery points expire. */
   pointsAgedMs = 0;
   observer: DiskObserver | undefined;
   /** The disks of each guest's last process on each node, keyed by `guest@node`. */
@@ -133,7 +133,7 @@ export class Disks {
       pool: (...place) => this.pool(...place),
       snapshots: this.snapshots,
       images: this.images,
-      // The disks of a drill, and those of a clone that was never filled, hold no data of their own.
+      // Check removals for data loss, except for guests that never write: FailoverTests and unfinished clones.
       onRemoved: (node, id, contents) => this.writerOf(id.vmid, node) && this.observer?.removed(node, id, contents),
       onChange: () => this.migrations.changed(),
       onRestored: (...restore) => this.#restored(...restore),
@@ -177,7 +177,7 @@ export class Disks {
     return storagesOf(this.#parts.scenario).map(({ name }) => this.pool(node, name));
   }
 
-  /** The disks that count on a host: those that a guest has open there, or else those that a start would use. */
+  /** A host's disks. For a volume on two storages, picks the one that its guest has open, or else would start from. */
   at(node: string): PlacedDisks {
     if (!this.#parts.scenario.cluster.movesVolumes) return new PlacedDisks(() => this.pool(node));
     return new PlacedDisks((id) => {
@@ -186,12 +186,12 @@ export class Disks {
     });
   }
 
-  /** The disks of the guest's last process there, which may be starting or have ended. */
+  /** The disks opened by the guest's latest process on the node, even if that process has ended. */
   opened(name: string, node: string): PlacedDisks {
     return new PlacedDisks(({ volume }) => this.pool(node, this.#open.get(`${name}@${node}`)?.storages.get(volume)));
   }
 
-  /** Injects the faults that wait for this step of a volume move. `$target` is the first other host with a copy. */
+  /** Injects the faults scheduled for this phase of a storage move. In them, `$target` is another host with a copy. */
   reached(step: MoveStep, guest: string | undefined, source: string): void {
     const [id] = this.writers.get(guest ?? "")?.volumes ?? [];
     if (id === undefined) return;
@@ -218,7 +218,7 @@ export class Disks {
     );
   }
 
-  /** Permits the loss of the point's records. @returns false if its data is gone */
+  /** Exempts a recovery point's data from the data-loss checks. @returns false if the data is already gone */
   giveUp({ spec: { location } }: RecoveryPoint): boolean {
     const { kept } = this.pool(location.node, location.storage).recoveryPoints.get(location.branch) ?? {};
     if (kept === undefined) return false;
@@ -258,7 +258,7 @@ export class Disks {
   declared(name: string, before: readonly string[], after: readonly string[]): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
-    // A Guest that is applied again may lack a volume that was added to the earlier object.
+    // Include volumes in use: a Guest recreated from its original manifest lacks those that were added since.
     for (const volume of [...before, ...guest.volumes.map((id) => id.volume)]) guest.removed.add(volume);
     for (const volume of after) guest.removed.delete(volume);
     const idle = [...guest.idle, ...guest.volumes.map(({ volume }) => volume)];
@@ -266,7 +266,7 @@ export class Disks {
     for (const volume of idle) if (guest.removed.has(volume)) guest.idle.add(volume);
   }
 
-  /** The running guest gets a further volume, and writes to it at once. */
+  /** Hot-plugs a volume into a running guest, which writes to it immediately. */
   plug(name: string, node: string, volume: string, storage: string): void {
     this.openOn(name, node)?.storages.set(volume, storage);
     const guest = this.writers.get(name);
@@ -278,7 +278,7 @@ export class Disks {
     this.#write(guest, node);
   }
 
-  /** The guest is about to run with these volumes. */
+  /** Sets the volumes that the guest writes to, skipping those that were removed from its spec. */
   attach(name: string, volumes: readonly VolumeId[]): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
@@ -316,19 +316,19 @@ export class Disks {
     }
   }
 
-  /** Whether a process of the guest can open its disks there. */
+  /** Whether all the guest's disks exist on the node, in a pool that is neither missing nor suspended. */
   canOpen(name: string, node: string): boolean {
     const [{ state }, opened] = [this.pool(node), this.opened(name, node)];
     const volumes = this.writers.get(name)?.volumes ?? [];
     return volumes.every((id) => state !== "Missing" && state !== "Suspended" && opened.find(id) !== undefined);
   }
 
-  /** A process that waits for a suspended pool cannot be ended. */
+  /** Whether the guest cannot be killed, because it is blocked on I/O to a suspended pool. */
   isStuck(name: string, node: string): boolean {
     return this.writers.has(name) && this.pool(node).state === "Suspended";
   }
 
-  /** A guest that writes to a full pool is paused. */
+  /** Whether the guest is paused because its pool is full. */
   lacksSpace(name: string, node: string): boolean {
     return this.writers.has(name) && this.pool(node).state === "Full";
   }
@@ -347,7 +347,7 @@ export class Disks {
     this.#write(guest, node);
   }
 
-  /** A guest writes once more while it shuts down. */
+  /** Records an orderly stop, during which the guest writes to its disks once more. */
   stopped(name: string, node: string): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
@@ -355,13 +355,13 @@ export class Disks {
     this.observer?.stopped(guest, node);
   }
 
-  /** Makes the guest write one record immediately. */
+  /** Makes the guest write to its disks once, immediately. */
   write(name: string, node: string): void {
     const guest = this.writers.get(name);
     if (guest !== undefined) this.#write(guest, node);
   }
 
-  /** Lets the running guests write what is due. */
+  /** Makes each running guest write to its disks if its write interval has elapsed. */
   tick(): void {
     const { guests, time, isFrozen } = this.#parts;
     for (const guest of this.#diverged)
@@ -394,7 +394,7 @@ export class Disks {
     for (const { target } of mirrors?.values() ?? []) Object.assign(target, { content: TORN, cached: undefined });
   }
 
-  /** Records a restore, and returns the volume's new content. The first volume creates the record that all share. */
+  /** Logs a restore as one new write, shared by all the guest's volumes. @returns the volume's new content */
   #restored(node: string, { id }: Volume, content: Content): Content {
     const guest = this.writerOf(id.vmid, node);
     if (guest === undefined) return content;
@@ -413,7 +413,7 @@ export class Disks {
   }
 }
 
-/** Appends a record to a volume's history, which differs from the others' if the volume was added later. */
+/** Appends a write to one volume's history. A volume that was added later has a shorter history than the others. */
 function after(previous: Content, record: DataRecord): DataRecord {
   return previous === record.previous ? record : { ...record, previous };
 }

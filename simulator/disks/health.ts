@@ -3,21 +3,21 @@ import { hasInvalidTimings, isAdopted } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
 import type { Stage } from "../stage.ts";
 
-/** An agent has reported to a restored etcd, and the controllers have read it, within this time. */
+/** The time allowed after an etcd restore for an agent to report its state, and for the controllers to read it. */
 const REPORTED_MS = 30_000;
 
 /** For how long hosts and controllers have been without a fault. */
 export class Health {
   readonly guards: Guards;
   readonly #world: Stage;
-  /** Virtual milliseconds of the last check that found a fault. */
+  /** By component, such as `pool node1`: when it last had a fault, in virtual milliseconds. */
   readonly #faultAt = new Map<string, number>();
   readonly #lives = new Map<string, number>();
   /** The hosts that have not been healthy since the last restore of etcd. */
   readonly #unreported = new Set<string>();
-  /** By host: its last boot that met a majority, and the hosts that it saw leave and that are still off. */
+  /** By host: its last boot during which a majority was online, and the hosts that were off then and still are. */
   readonly #witnessed = new Map<string, { readonly boots: number; absent: readonly string[] }>();
-  /** Virtual milliseconds. */
+  /** When etcd was last restored, in virtual milliseconds. */
   restoredAt = 0;
 
   constructor(world: Stage) {
@@ -25,7 +25,7 @@ export class Health {
     this.guards = new Guards(world);
   }
 
-  /** Call it after each operation, and every second. */
+  /** Samples the health of hosts and controllers. Call it after each scenario operation, and every second. */
   check(): void {
     const { nodes, pods, disks, network, time } = this.#world;
     const note = (part: string, isWell: boolean, life = 0) => {
@@ -81,7 +81,10 @@ export class Health {
     return names.filter((node) => scenario.nodes[node]?.joined);
   }
 
-  /** Whether the host has seen no majority since booting, while a host that is off may know of later changes. */
+  /**
+   * Whether the host cannot rule out an etcd restore: it has seen no majority since booting, and a host that is off may
+   * remember newer state.
+   */
   lacksWitnesses(node: string): boolean {
     const { boots, absent } = this.#witnessed.get(node) ?? {};
     const mayKnowMore = (other: string) => !this.#world.host(other).power && !absent?.includes(other);
@@ -108,7 +111,7 @@ export class Health {
     return this.#isWell(`pool ${node}`, ms);
   }
 
-  /** Whether the host has been online with a working pool for the last `ms`. */
+  /** Whether the host has been online with a working pool for the last `ms`, so that the CRM should know its disks. */
   isKnown(node: string, ms: number): boolean {
     return this.isOnline(node, ms) && this.hasPool(node, ms);
   }

@@ -6,7 +6,7 @@ import type { Writer } from "./disks.ts";
 import type { Health } from "./health.ts";
 import { missingSpan } from "./records.ts";
 
-/** Allowed beyond the job's interval. */
+/** How far a copy may lag beyond its ReplicationJob's interval before that is a violation. */
 const LATE_MS = 25_000;
 
 export function heldBack(guest: Writer, { api, disks, guests, time }: Stage, health: Health) {
@@ -14,7 +14,7 @@ export function heldBack(guest: Writer, { api, disks, guests, time }: Stage, hea
   for (const { vmid, volume, from, to, since } of disks.transfers.streams) {
     const isAwaited = !guest.removed.has(volume) && !guest.volumes.some((id) => id.volume === volume);
     if (!isAwaited || disks.writerOf(vmid, from) !== guest || !guests.runsOn(guest.name, from)) continue;
-    // The target of a migration gets no runs.
+    // Regular replication to a node pauses while the guest migrates there.
     const isMoving = api.peek(HA_RESOURCES, key)?.status?.targetNodeName === to;
     if (isMoving || api.peek(GUESTS, key)?.spec.machine?.hotPlug !== "Enabled") continue;
     const job = api

@@ -1,5 +1,5 @@
 /**
- * Files of a host that hold a whole disk: an open snapshot, or a download. Such a file names its content and its size.
+ * Simulated disk image files, such as a downloaded backup. Each holds only a reference to its content, and its size.
  */
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disk } from "../host/disk.ts";

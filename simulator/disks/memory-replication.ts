@@ -25,7 +25,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import { contentsOf, type Pool, type StoredSnapshot, type Volume } from "./pool.ts";
 import type { PoolAccess } from "./pool-access.ts";
 
-/** Snapshots and streams of `MemoryStorage`. */
+/** The snapshot, send and receive operations of the simulated storage driver. */
 export class MemoryReplication implements ReplicationStorage {
   readonly #access: PoolAccess;
   readonly #volumes: Pick<StorageDriver, "inspect">;
@@ -147,7 +147,7 @@ export class MemoryReplication implements ReplicationStorage {
     const volume = pool.find(id);
     if (volume === undefined) return;
     if (volume.replicaOf !== job) throw new QuorateError("NotOurs", `${volumeName(id)} is no copy of job ${job}`);
-    // Its recovery points take over the history that they depend on.
+    // The volume's recovery points outlive it, so drop their dependency on its snapshots.
     for (const [name, point] of pool.recoveryPoints)
       if (volumeName(point.volume) === volumeName(id)) pool.clones.delete(name);
     requireNone(discard(pool, volume, job, volume.snapshots));
@@ -217,7 +217,7 @@ function arrive(
   mark(volume, marks);
 }
 
-/** Destroys snapshots. @returns the names of those kept because of another hold or a dependent clone */
+/** Destroys snapshots. @returns the names of those kept because another job holds them or a clone depends on them */
 function discard(pool: Pool, volume: Volume, job: JobId, old: readonly SnapshotRef[]): string[] {
   const named = old.flatMap(({ id, name }) => {
     const maker = checkedJobOfSnapshot(volume.id, name);

@@ -14,10 +14,10 @@ import type { PoolAccess } from "./pool-access.ts";
 
 type SnapshotAccess = NonNullable<StorageDriver["snapshots"]>;
 
-/** The names of open snapshots among the clones of a pool contain this. */
+/** Part of the name of each temporary clone through which a snapshot is read. The leak check searches for it. */
 export const OPEN = "/open-";
 
-/** Reads and restores the snapshots of `MemoryStorage`. As on ZFS, each use is a clone that keeps its snapshot. */
+/** Reads and restores simulated snapshots. As on ZFS, each reader has a clone, which blocks the snapshot's deletion. */
 export class MemorySnapshots implements SnapshotAccess {
   readonly #access: PoolAccess;
 
@@ -56,14 +56,14 @@ export class MemorySnapshots implements SnapshotAccess {
     volume.content = pool.world.onRestored(pool.node, volume, snapshotNamed(pool, id, version).content);
   }
 
-  /** See `RecoveryPointStorage.replace`. */
+  /** Replaces a volume's content with an image or a recovery point. The old content becomes a recovery point. */
   async replace(id: VolumeId, source: string, wallMs: number): Promise<void> {
     await this.#access.copy();
     const pool = await this.#access.allocate();
     const [volume, point] = [pool.get(id), pool.recoveryPoints.get(basename(source))];
     const { content } = point?.kept ?? readImage(this.#access, source);
     this.#keep(pool, id, wallMs);
-    // A recovery point is opened only to recover the writes before a live migration, which is no restore.
+    // Only an image counts as a restore. A recovery point is used here only to regain writes after a live migration.
     volume.content = point === undefined ? pool.world.onRestored(pool.node, volume, content) : content;
   }
 

@@ -7,7 +7,7 @@ import { STORAGE } from "./pool.ts";
 
 export const STORAGES: ClusterStorage[] = [{ name: STORAGE, type: "ZFS", dataset: STORAGE, shared: false }];
 
-/** Additional storages for scenarios with volume moves. Only the first can take a volume's snapshots. */
+/** Extra storages for scenarios with volume moves. A move to "fast" keeps snapshots; a move to "zvols" loses them. */
 const FURTHER_STORAGES: ClusterStorage[] = [
   { name: "fast", type: "ZFS", dataset: "fast", shared: false },
   { name: "zvols", type: "ZFS", dataset: "zvols", shared: false, volumeFormat: "Block" },
@@ -17,7 +17,7 @@ export function storagesOf({ cluster }: Scenario): ClusterStorage[] {
   return cluster.movesVolumes ? [...STORAGES, ...FURTHER_STORAGES] : STORAGES;
 }
 
-/** The label by which a ReplicationPolicy selects its guest. The value is the name of both. */
+/** The label by which a scenario's ReplicationPolicy selects its one guest. Its value is the guest's name. */
 export const POLICY_LABEL = "policy";
 
 export function hasDisks({ services }: Scenario): boolean {

@@ -57,11 +57,13 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
       if (world.disks.giveUp(point))
         change(world, RECOVERY_POINTS, point.metadata.name, { spec: { state: "Discarded" } });
   },
-  /** A year passes for all RecoveryPoints. The first step announces their expiry, and the next one ends the notice. */
+  /**
+   * Ages all RecoveryPoints by a year. The first use makes agents announce their expiry; the second lets them expire.
+   */
   "points.age": (_, { disks }) => {
     disks.pointsAgedMs += YEAR_MS;
   },
-  /** A person accepts the loss for which the guest waits. */
+  /** A user accepts the data loss of a failover that waits because the guest's copy is too old. */
   "service.consent": (op, world) => {
     const { status } = world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: guest(op) }) ?? {};
     if (status?.state !== "Recovery") return;
@@ -70,7 +72,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   },
 };
 
-/** @returns false when the operation is none of these */
+/** Performs a scenario operation if it concerns pools or replication. @returns whether it did */
 export function operateOnDisks(op: Op, world: Stage): boolean {
   if (op.op === "repair") repair(world);
   const operation = Object.hasOwn(OPERATIONS, op.op) ? OPERATIONS[op.op] : undefined;

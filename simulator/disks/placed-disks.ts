@@ -2,10 +2,7 @@ import type { VolumeId } from "../../agent/storage/drivers/index.ts";
 import type { Pool, Volume } from "./pool.ts";
 import { type Content, isOneMoment, isTorn } from "./records.ts";
 
-/**
- * The disks of one host that a guest uses, or would use. During a storage move the host has a volume twice, and only
- * one counts.
- */
+/** Finds the disks that guests use on one host. During a storage move a volume exists twice, and only one is in use. */
 export class PlacedDisks {
   readonly poolOf: (id: VolumeId) => Pool;
 
@@ -18,8 +15,8 @@ export class PlacedDisks {
   }
 
   /**
-   * The newest state that all these volumes have, with the name of its snapshot if they are copies. Undefined: a guest
-   * with them cannot start here.
+   * The content that a guest would start from on this host: its own disks, or the newest snapshot (`name`) that the
+   * copies of all its volumes share. Undefined if the volumes are missing or inconsistent.
    */
   startable(ids: readonly VolumeId[]): { readonly content: Content; readonly name?: string } | undefined {
     const volumes = ids.flatMap((id) => this.find(id) ?? []);

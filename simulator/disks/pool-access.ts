@@ -7,10 +7,10 @@ import type { Pool } from "./pool.ts";
 const CHANGE_MS = 20;
 /** The time to copy a whole volume within a host. */
 const COPY_MS = 2_000;
-/** A command on a suspended pool is given up after this. */
+/** The timeout of a storage command that hangs on a suspended pool. */
 const COMMAND_TIMEOUT_MS = 30_000;
 
-/** How an agent reaches its pool. Each call resolves when the operation can be carried out. */
+/** An agent's access to a simulated pool. It adds the delays and errors of real storage commands. */
 export class PoolAccess {
   readonly pool: Pool;
   readonly agent: Process;
@@ -28,7 +28,7 @@ export class PoolAccess {
     return new PoolAccess(this.pool.world.pool(this.pool.node, storage), this.agent, this.files);
   }
 
-  /** @throws QuorateError StorageMissing, CommandTimeout */
+  /** Returns the pool, waiting while it is suspended. @throws QuorateError StorageMissing, CommandTimeout */
   async read(): Promise<Pool> {
     const { pool, agent } = this;
     if (!agent.runs) await agent.sleep(1);
@@ -47,12 +47,12 @@ export class PoolAccess {
     return pool;
   }
 
-  /** The time that a copy of a volume takes. */
+  /** Waits for as long as copying a volume takes. */
   copy(signal?: AbortSignal): Promise<void> {
     return this.agent.sleep(COPY_MS, signal);
   }
 
-  /** Waits for a change that needs free space. @throws QuorateError NoSpace */
+  /** Simulates the delay of a pool write that needs free space. @throws QuorateError NoSpace if the pool is full */
   async allocate(): Promise<Pool> {
     const pool = await this.change();
     if (pool.state === "Full") throw new QuorateError("NoSpace", `${pool.storage} on ${pool.node} is full`);

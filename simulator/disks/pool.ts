@@ -37,11 +37,13 @@ export interface Volume {
   stamp?: Stamp | undefined;
   content: Content;
   sizeBytes: number;
-  /** For a copy: the data that an incoming live migration has written alongside it. */
+  /** Disk content received from an unfinished live migration. It replaces the copy's content when the guest resumes. */
   incoming?: { readonly content: Content } | undefined;
-  /** A QEMU mirror's writes, which snapshots include only after a flush. */
+  /** Writes that a QEMU block mirror has not flushed to this volume yet. Snapshots do not include them. */
   cached?: { readonly content: Content } | undefined;
-  /** When its last complete copy from another storage began, by `PoolContext.next`. */
+  /**
+   * When the last completed copy of this volume from another storage began, on the logical clock `PoolContext.next`.
+   */
   syncBegan?: number;
   /** The oldest first. */
   snapshots: StoredSnapshot[];
@@ -51,20 +53,20 @@ export interface PoolRecoveryPoint extends StoredRecoveryPoint {
   readonly kept: Volume;
 }
 
-/** What the pools of a world share. */
+/** The state and callbacks that all simulated pools share. */
 export interface PoolContext {
-  /** Each call gives a higher number. */
+  /** A counter for unique IDs and for ordering events. Each call returns a higher number. */
   readonly next: () => number;
   readonly pool: (node: string, storage: string) => Pool;
   /** All snapshots, by id. A simulated stream carries only that id. */
   readonly snapshots: Map<string, PoolSnapshot>;
-  /** What the image files of all hosts hold, see `images.ts`. */
+  /** The contents of all simulated disk image files. Each file stores only an index into this list. */
   readonly images: Content[];
-  /** A restore puts this content on the volume. @returns what the volume holds then */
+  /** Called when a snapshot or backup is restored onto a volume. @returns the volume's new content */
   readonly onRestored: (node: string, volume: Volume, content: Content) => Content;
-  /** An agent changes a pool. The change completes even if this call kills the agent. */
+  /** Called at each change to a pool, to inject faults. The change completes even if a fault kills the agent. */
   readonly onChange: () => void;
-  /** An agent has removed these data from a pool. */
+  /** Called when an agent has deleted a volume's data from a pool, to check that it was not the only copy. */
   readonly onRemoved: (node: string, id: VolumeId, contents: readonly Content[]) => void;
 }
 
@@ -74,10 +76,11 @@ export class Pool {
   readonly storage: string;
   readonly world: PoolContext;
   state: PoolState = "Available";
-  /** By `volumeName`. */
   readonly volumes = new Map<string, Volume>();
   readonly recoveryPoints = new Map<string, PoolRecoveryPoint>();
-  /** By the name of an open snapshot, a linked volume or a replaced disk: the id of the snapshot that it depends on. */
+  /**
+   * Clone name -> the ID of its origin snapshot. As on ZFS, that snapshot cannot be destroyed while the clone exists.
+   */
   readonly clones = new Map<string, string>();
 
   constructor(node: string, storage: string, world: PoolContext) {
@@ -97,7 +100,7 @@ export class Pool {
     return volume;
   }
 
-  /** Puts a volume with a new identity under its name. */
+  /** Creates or replaces a volume. It gets a unique `incarnation`, like the GUID of a new ZFS dataset. */
   put(volume: Omit<Volume, "incarnation">): Volume {
     const made = { ...volume, incarnation: `${this.world.next()}` };
     this.volumes.set(volumeName(volume.id), made);
@@ -120,7 +123,7 @@ export function pathOf(storage: string, name: string): string {
   return `/${storage}/${name}`;
 }
 
-/** The reverse of `pathOf`, for a volume. */
+/** Parses a simulated volume's path, `/<storage>/<volume name>`. */
 export function volumeAt(path: string): { readonly storage: string; readonly id: VolumeId } {
   const [, storage = "", name = ""] = path.split("/");
   const id = volumeOf(name);

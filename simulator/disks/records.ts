@@ -1,21 +1,21 @@
-/** What simulated guests write. The content of a disk is its last record, which leads to all earlier ones. */
+/** Models a simulated disk's content as a linked list of numbered writes ("records"), newest first. */
 
 export interface DataRecord {
-  /** Counts the records of one guest, over all its runs and hosts. */
+  /** The write's sequence number within its guest, across all restarts and hosts. */
   readonly number: number;
-  /** Virtual milliseconds. */
+  /** The time of the write, in virtual milliseconds. */
   readonly at: number;
   readonly previous: Content;
-  /** The names of the volumes that have a record with this number. Any other was added later. */
+  /** The names of the volumes that the guest had at this write. All of them receive it. */
   readonly volumes: readonly string[];
-  /** This record marks a restore of `previous`. It ensures that the current data always have the highest number. */
+  /** This entry stands for a restore of older data. It gets a new number, so that restored data count as the newest. */
   readonly isRestore?: true;
 }
 
-/** Undefined: an empty disk. */
+/** A simulated disk's content: its latest write, which links to all earlier ones. Undefined for an empty disk. */
 export type Content = DataRecord | undefined;
 
-/** The inconsistent content of a disk that is being copied. It holds no record. */
+/** The inconsistent content of a partly copied disk. It contains none of the guest's writes. */
 export const TORN: DataRecord = { number: 0, at: 0, previous: undefined, volumes: [] };
 
 export function isTorn(content: Content): boolean {
@@ -44,7 +44,7 @@ export function includes(content: Content, other: Content): boolean {
   return record === other;
 }
 
-/** Milliseconds from the first to the last record of `newest` that `content` lacks. */
+/** The data loss if a guest continues from `content`: milliseconds from the first to the last write that it lacks. */
 export function missingSpan(content: Content, newest: Content): number {
   let first = newest;
   for (let [kept, lost] = [content, newest]; kept !== lost; ) {

@@ -1,4 +1,4 @@
-/** data.loss-not-shown: a start lacked records, and `lastFailover` does not admit it once the cluster is healthy. */
+/** Checks that `HAResource.status.lastFailover` reports the data loss when a guest starts without its latest writes. */
 import { type Failover, HA_RESOURCES } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import { erasesStatus, KNOWN_MS } from "../exemptions.ts";
@@ -9,15 +9,18 @@ import type { Health } from "./health.ts";
 interface Loss {
   readonly node: string;
   readonly lostMs: number;
-  /** Virtual milliseconds. */
+  /** When the guest started from older data, in virtual milliseconds. */
   readonly at: number;
-  /** How many operations preceded the start. */
+  /** How many scenario operations had been injected when the guest started from older data. */
   readonly ops: number;
-  /** The start time of the failover that was on record before. */
+  /** `lastFailover.startTime` before this data loss, to detect when the status reports the new failover. */
   readonly earlier: string | undefined;
 }
 
-/** How far a reported loss may fall short: a disconnected host writes until its reset, but data age ends at the cut. */
+/**
+ * By how much a status may understate a failover's data loss. The CRM measures up to the host's disconnection, but the
+ * guest keeps writing until the watchdog resets the host.
+ */
 export function unseenMs({ recoveryBound }: Stage): number {
   return Math.max(20_000, recoveryBound);
 }
@@ -26,7 +29,7 @@ export class ShownLosses {
   readonly #world: Stage;
   readonly #health: Health;
   readonly #judge: Judge;
-  /** The losses that are not checked yet, by guest. */
+  /** By guest: data losses that have yet to be compared with its HAResource's status. */
   readonly #open = new Map<string, Loss>();
 
   constructor(world: Stage, health: Health, judge: Judge) {
@@ -46,7 +49,7 @@ export class ShownLosses {
     this.#open.set(guest, { node, lostMs, at: this.#world.time.now, ops: this.#judge.ops.length, earlier });
   }
 
-  /** Call it every second. */
+  /** Compares actual data losses with those that HAResources report. Call it every simulated second. */
   check(): void {
     for (const [guest, loss] of this.#open) {
       const { startTime = loss.earlier, sourceNodeName } = this.#failover(guest) ?? {};

@@ -17,7 +17,7 @@ import type { PoolAccess } from "./pool-access.ts";
 const REQUEST_MS = 5;
 const STREAM_MS = 200;
 const POLL_MS = 500;
-/** The timeouts of the real client. */
+/** The same timeouts as in the agent's real replication client. */
 const CONNECT_WITHIN_MS = 10_000;
 const SILENCE_MS = 30_000;
 
@@ -40,7 +40,7 @@ export class Transfers {
   readonly cut = new Set<string>();
   /** By host: how long a stream to it takes, in milliseconds, where that is longer than usual. */
   readonly slow = new Map<string, number>();
-  /** Slow hosts to which only full streams are slow, as with large disks that change little. */
+  /** Hosts to which full replication streams are slow but incremental ones are not, as with large, idle disks. */
   readonly slowWhenFull = new Set<string>();
   /** By host: when a stream from it was last held up by a slow link, in virtual milliseconds. */
   readonly heldUpAt = new Map<string, number>();
@@ -58,7 +58,7 @@ export class Transfers {
     return !this.cut.has(one) && !this.cut.has(other) && this.#linked(one, other);
   }
 
-  /** The transport of one agent. */
+  /** The simulated replication server and client of one agent. */
   of(access: PoolAccess): Transport {
     const { agent, pool } = access;
     const identity = { ca: "", cert: "", key: "" };

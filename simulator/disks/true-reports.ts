@@ -15,7 +15,7 @@ const MISSED_WITHIN_MS = 145_000;
 export class TrueReports {
   readonly #world: Stage;
   readonly #health: Health;
-  /** By guest and node. */
+  /** By guest and node: what the pool holds, what the DiskInventory reports, and since when neither has changed. */
   readonly #seen = new Map<string, { readonly holds: string; readonly reports: string; readonly since: number }>();
 
   constructor(world: Stage, health: Health) {
@@ -23,7 +23,7 @@ export class TrueReports {
     this.#health = health;
   }
 
-  /** For each node: how its report differs from its disks, if it has had time to follow them. */
+  /** For each node: how its DiskInventory differs from the guest's actual disks, if an update is overdue. */
   compare(guest: Writer): (Details | undefined)[] {
     const { names, time } = this.#world;
     return names.map((node) => {
@@ -43,7 +43,7 @@ export class TrueReports {
     const vmid = volumes[0]?.vmid;
     if (vmid === undefined || found.length === 0) return "";
     const data = pool.startable(volumes);
-    // A job's copy that a promotion has left behind does not learn that the peer has removed a volume.
+    // After the peer's promotion, a ReplicationJob's copy here may still count volumes that the peer has since removed.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const dependsOn = (volume: string) => pool.startable([...volumes, { vmid, volume }])?.name !== data?.name;
     if (isLeftBehind && [...removed].some(dependsOn)) return "a part";
@@ -53,7 +53,7 @@ export class TrueReports {
 
   #reports({ volumes }: Writer, node: string): string {
     const { disks = [] } = this.#world.api.peek(DISK_INVENTORIES, { namespace: NAMESPACE, name: node })?.status ?? {};
-    // The disk of a removed volume stays, and is reported.
+    // Compare only volumes in use. A volume removed from the spec keeps its disk, which the DiskInventory still lists.
     const placed = this.#world.disks.at(node);
     const isUsed = (disk: DiskReport) =>
       volumes.some(({ vmid, volume }) => vmid === disk.vmid && volume === disk.volume) &&

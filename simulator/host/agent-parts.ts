@@ -29,13 +29,13 @@ export interface SimulatedGuests {
   readonly guests: Guests;
   readonly disks: Disks;
   readonly files: Disk;
-  /** The world has snapshots, backups or volumes that change. */
+  /** Whether the scenario uses snapshots, backups or volume changes, which need more of the agent's components. */
   readonly hasProtection: boolean;
   readonly machine: Process;
   readonly agent: Process;
-  /** What a guest uses of its host. */
+  /** A guest's CPU and memory usage. */
   readonly usage: (guest: string) => Usage;
-  /** The two hosts reach each other. */
+  /** Whether this host and `other` can reach each other. */
   readonly reaches: (other: string) => boolean;
   readonly onStarted: (guest: string) => void;
   readonly seams: Seams;
@@ -45,14 +45,12 @@ export interface SimulatedGuests {
 /** The duration of each transfer step when a guest without volumes moves. */
 const SEND_MS = 1000;
 
-/** A machine that is restored from a backup is placed only on a node that reports a QEMU. */
+/** A fake QEMU for nodes to report. Without one, a machine restored from a backup would not be placed. */
 const MACHINES = { architecture: "x86_64", emulator: "qemu", accelerator: "KVM" } as const;
 
 const nothing = async () => undefined;
 
-/**
- * The shipped parts of the agent, with simulated drivers of guests and storages, and a simulated network for copies.
- */
+/** Builds the real agent's components, with simulated guest drivers, storage drivers and replication network. */
 export function agentParts(options: NodeAgentOptions, hooks: LrmHooks, simulated: SimulatedGuests): NodeParts {
   const { node, namespace } = options;
   const { disks, agent } = simulated;
@@ -103,7 +101,7 @@ function withoutRealHost({ consoles: _, ...parts }: GuestParts, simulated: Simul
         return usageOf(parts.guests, simulated);
       },
     },
-    // The health check is needed only to change the volumes of running guests.
+    // Skip the guest health check, unless the scenario needs it to apply volume changes to running guests.
     ...(!simulated.hasProtection && { health: { check: () => undefined } }),
     // Without volumes, omit replication and its watches to save time.
     ...(simulated.disks.writers.size === 0 && {
@@ -114,7 +112,7 @@ function withoutRealHost({ consoles: _, ...parts }: GuestParts, simulated: Simul
   };
 }
 
-/** The move of a guest without volumes takes its time too, and fails as the scenario says. */
+/** The real replication, except that moving a guest without volumes also takes time, and can be made to fail. */
 class SimulatedReplication extends NodeReplication {
   readonly #node: string;
   readonly #simulated: SimulatedGuests;
@@ -136,7 +134,7 @@ class SimulatedReplication extends NodeReplication {
   }
 }
 
-/** The scheduler counts guests by what they use. What else a host uses is not simulated. */
+/** A host's CPU and memory usage, simulated as the sum over its guests. */
 function usageOf(guests: GuestWatch, { usage }: SimulatedGuests): NodeUsage {
   const here = guests.here().map((name) => {
     const { cpu, memory } = usage(name);

@@ -1,4 +1,4 @@
-/** The answers of a simulated corosync, in the form of its library and its programs. */
+/** Formats a simulated corosync's state as the real library and command-line tools report it. */
 import type { CmapEntries, LinkTraffic, QuorumState } from "../../agent/keeper/index.ts";
 import { type Corosync, consensusOf, tokenOf } from "../corosync.ts";
 
@@ -26,7 +26,10 @@ export function quorumState(corosync: Corosync, host: string): QuorumState | und
   };
 }
 
-/** The keeper of the host joins or leaves the group. @returns the group's members in its ring */
+/**
+ * Sets whether a host is "vacant": no agent has been active on it since boot.
+ * @returns the node IDs of all vacant hosts in its corosync membership
+ */
 export function vacantIds(corosync: Corosync, host: string, isMember: boolean): number[] {
   corosync.vacant[isMember ? "add" : "delete"](host);
   const { members } = corosync.membership(host);
@@ -88,7 +91,7 @@ export function cmapEntries(corosync: Corosync, host: string): CmapEntries {
   };
 }
 
-/** As `corosync-quorumtool -s -i` writes it. */
+/** Formats the output of `corosync-quorumtool -s -i`. */
 export function quorumText(quorum: QuorumState): string {
   const { nodeId, ringId, quorate, members, votes, flags, qdeviceVotes } = quorum;
   const row = (id: number, count: number, rest: string) =>
@@ -109,7 +112,7 @@ Flags:            ${flags.join(" ")}
 ${members.map((member) => row(member.nodeId, member.votes, `${member.qdevice ?? ""} 10.0.0.${member.nodeId}`.trim())).join("")}${isQdevice ? row(0, qdeviceVotes, "Qdevice") : ""}`;
 }
 
-/** As `corosync-cmapctl` writes it. */
+/** Formats the output of `corosync-cmapctl`. */
 export function mapText(entries: readonly (readonly [string, string])[]): string {
   return entries.map(([key, value]) => `${key} (str) = ${value}\n`).join("");
 }

@@ -1,10 +1,9 @@
 /** Simulates the hosts' BMCs, and the fence agent that controls them. */
 import type { Process } from "../process.ts";
 
-/** The name of the program. */
 export const FENCE_AGENT = "fence_simulated";
 
-/** What a device can switch. */
+/** A host, as its fence device sees it. */
 export interface Switched {
   readonly power: boolean;
   powerOff(): void;

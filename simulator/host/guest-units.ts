@@ -19,11 +19,11 @@ import { MemorySwitcher } from "../storage-moves/memory-switcher.ts";
 
 export const START_MS = 1000;
 const STOP_MS = 1000;
-/** A start that hangs is given up after this. */
+/** The timeout of a guest start that hangs. */
 const START_LIMIT_MS = 60_000;
-/** From a start to the prompt on the console. */
+/** The time from a guest's start to the login prompt on its console. */
 const BOOT_MS = 5_000;
-/** A pause for snapshots ends by itself after this. */
+/** A guest that is paused for a snapshot resumes automatically after this time. */
 const PAUSE_MS = 1000;
 export const PROMPT = "login:";
 const PANICKED = { reason: "Panicked", message: "its kernel panicked, as the scenario says" };
@@ -42,12 +42,12 @@ export interface GuestUnitsParts {
 }
 
 /**
- * A guest driver whose guests start, stop and fail as the scenario specifies. The `Service` instance lists all guests,
- * including machines.
+ * A guest driver whose guests start, stop and fail as the scenario specifies. Each host has one named "Service" and one
+ * named "QEMU". Only the first lists running guests, of both types.
  */
 export class GuestUnits implements GuestDriver {
   readonly #parts: GuestUnitsParts;
-  /** Cached wall-clock start times, by virtual time. Recomputing one could differ, as each clock reading is unique. */
+  /** Virtual start time -> its RFC 3339 form. Cached because a guest's reported start time must never vary. */
   readonly #startTimes = new Map<number, string>();
   readonly name: "Service" | "QEMU";
   readonly stopsWithHost = true;

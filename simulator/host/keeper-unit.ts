@@ -29,7 +29,7 @@ export interface KeeperUnitParts {
   readonly disk: Disk;
   readonly device: KernelWatchdog;
   readonly log: Logger;
-  /** Milliseconds of virtual time at which the host booted, and the name of that boot. */
+  /** The host's current boot: its time in virtual milliseconds, and its ID. */
   readonly boot: () => { readonly at: number; readonly id: string };
   /** Registers the keeper's process, so that it freezes with the host. */
   readonly register: (process: Process) => void;
@@ -37,7 +37,7 @@ export interface KeeperUnitParts {
   readonly ask: () => Promise<QuorumState>;
   readonly traffic: () => LinkTraffic;
   readonly maps: () => CmapEntries;
-  /** Joins or leaves the group of vacant hosts. @returns the ids of those in this host's ring */
+  /** Announces whether no agent has been active here since boot. @returns the IDs of all such corosync members */
   readonly vacant: (isMember: boolean) => number[];
 }
 
@@ -45,7 +45,7 @@ const UNIT_PATH = `/etc/systemd/system/${UNIT_NAME}`;
 const OCCUPIED_PATH = "/run/quorate/keeper.sock.occupied";
 const RESTART_MS = 200;
 
-/** `quorate-keeper.service` of a simulated host: the shipped keeper, and systemd's part. */
+/** Runs the real keeper on a simulated host, and simulates systemd's handling of `quorate-keeper.service`. */
 export class KeeperUnit {
   readonly #parts: KeeperUnitParts;
   #process: Process | undefined;
@@ -53,7 +53,7 @@ export class KeeperUnit {
   #isStored = false;
   #isFrozen = false;
   #powerOffs = 0;
-  /** The keeper's stored proof. It survives a keeper restart, but not a power loss. */
+  /** The keeper's last evidence that it may pet the watchdog. It survives a keeper restart, but not a power loss. */
   #proof: Proof | undefined;
 
   constructor(parts: KeeperUnitParts) {
@@ -157,7 +157,6 @@ export class KeeperUnit {
     else this.#process.thaw();
   }
 
-  /** The host is off. */
   powerOff(): void {
     this.stop();
     this.#powerOffs += 1;

@@ -66,7 +66,7 @@ interface Agent {
 }
 
 const RELEASE = { folder: "/image", version: "1.0.0", node: "bin/node", script: "lib/quorate.mjs" };
-/** An agent that ended is started again after this. */
+/** The delay before systemd restarts an agent that has exited. */
 const AGENT_RESTART_MS = 1_000;
 
 /** A host: its power, its boots, and the processes that live on it. */
@@ -88,7 +88,7 @@ export class SimulatedNode {
   #goesDown: string | undefined;
   /** The error of the host's wall clock, in milliseconds. No decision may depend on it. */
   wallOffset = 0;
-  /** How often the host has been thawed. */
+  /** How often the host has resumed after a freeze. */
   wokeUp = 0;
   /** Incremented whenever an agent starts or dies. */
   life = 0;
@@ -162,7 +162,7 @@ export class SimulatedNode {
     this.startAgent();
   }
 
-  /** Everything of this boot is gone, guests included. */
+  /** Cuts the host's power, which kills all its processes and guests. */
   powerOff(): void {
     if (!this.power) return;
     const { corosync, guests, name } = this.#parts;
@@ -341,7 +341,7 @@ export class SimulatedNode {
   }
 }
 
-/** The network of the links is 10.0.0.0/16. */
+/** The corosync address of the nth host, in 10.0.0.0/16. */
 export function addressOf(number: number): string {
   return `10.0.${number >> 8}.${number & 255}`;
 }

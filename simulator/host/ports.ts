@@ -7,11 +7,11 @@ interface Inbox {
   readonly packets: { readonly data: Buffer; readonly at: number }[];
 }
 
-/** Packets for a process that does not read them are lost beyond so many. */
+/** The receive buffer of a simulated socket, in packets. Further packets are dropped. */
 const MOST_UNREAD = 64;
 const MOST_BYTES = 1_472;
 
-/** The ports of corosync on all simulated hosts, as their agents use them. Packets take no time. */
+/** Simulates the packets that agents exchange over corosync's ports. They arrive instantly. */
 export class Ports {
   readonly #network: Network;
   readonly #time: VirtualTime;

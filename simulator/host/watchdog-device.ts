@@ -22,7 +22,7 @@ export class KernelWatchdog implements WatchdogDevice {
   #checksAtMs = Number.POSITIVE_INFINITY;
   #isBroken = false;
   brokeInThisBoot = false;
-  /** There is no such device any more. */
+  /** While set, opening the watchdog device fails with ENODEV. */
   isGone = false;
 
   readonly #defects: WatchdogDefects;
@@ -30,7 +30,7 @@ export class KernelWatchdog implements WatchdogDevice {
 
   /**
    * @param fires resets the host
-   * @param isLate the device is Intel's, and takes twice its timeout
+   * @param isLate simulates Intel's iTCO watchdog, which fires only after twice its timeout
    */
   constructor(time: VirtualTime, fires: () => void, defects: WatchdogDefects = {}, isLate = false) {
     this.#isLate = isLate;
@@ -55,7 +55,7 @@ export class KernelWatchdog implements WatchdogDevice {
     return { identity, magicClose: true, nowayout: false, active: this.#isActive };
   }
 
-  /** The keeper's software reset. It fails along with the device, so that faults can test the remaining safeguards. */
+  /** The keeper's software reset of the host. It fails if the watchdog is broken, to test the remaining safeguards. */
   resetHost(): void {
     if (!this.brokeInThisBoot && this.#defects.watchdogSlowness === undefined) this.#fires();
   }

@@ -1,8 +1,8 @@
-/** Each disables one rule of a live migration. */
+/** Deliberate bugs in live migration, to test that the simulator detects them. */
 import type { Seams } from "../seams.ts";
 import type { Defect } from "../stage.ts";
 
-/** Alters each migration marker file as a host writes it. */
+/** Injects a bug by altering the files in which a host persists the phase of each live migration. */
 function marksAs(change: (text: string) => string): Seams {
   return {
     host: (host) =>

@@ -1,18 +1,20 @@
-/** What can happen to each party of a live migration. `$source` and `$target` stand for its nodes. */
+/** The faults to inject during a live migration. `$source` and `$target` are placeholders for its two nodes. */
 import type { Op } from "../scenario.ts";
 
 export interface LiveFault {
   readonly ops: readonly Op[];
-  /** Operations injected after a third of `seconds`. */
+  /** Operations injected a third of the way through the fault's duration. */
   readonly soon?: readonly Op[];
   /** Operations that end the fault after `seconds`. */
   readonly ends?: readonly Op[];
   readonly seconds?: number;
-  /** The guest may have to boot. */
+  /** The fault may cause the migrating guest to restart. */
   readonly boots?: true;
   /** The API server outage lasts longer than the guest may stay paused. */
   readonly lacksApi?: true;
-  /** Afterwards the guest runs on, but a person has to adopt it. */
+  /**
+   * After the fault, the guest keeps running, but a user must confirm that its recreated Guest object takes it over.
+   */
   readonly needsPerson?: true;
 }
 

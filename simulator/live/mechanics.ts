@@ -1,7 +1,4 @@
-/**
- * The mechanics of a live migration on a simulated host. The replication run is the shipped one; QEMU and the channels
- * are simulated.
- */
+/** Simulates QEMU and the network connections of a live migration. Disks are sent by the real replication code. */
 import type {
   HostMechanics,
   Mechanics,
@@ -49,12 +46,12 @@ export class MemoryMechanics implements Mechanics {
   readonly #options: Options;
   readonly #world: SimulatedGuests;
   readonly #access: PoolAccess;
-  /** By guest: the function that releases its cutover lock. */
+  /** By guest: releases the replication lock that its outgoing live migration holds. */
   readonly #cutovers = new Map<string, () => void>();
   readonly #runsEnded = new Map<string, Promise<void>>();
   readonly #receives = new Set<string>();
   readonly #awaited = new Set<string>();
-  /** Migrated guests without a reverse run, whose disks become copies as soon as their process has ended. */
+  /** Guests that migrated away with no replication back to this node pending. Their disks here just become copies. */
   readonly #unwanted = new Set<string>();
   readonly #sent = new Map<string, { readonly guest: Guest; readonly versions: Record<string, string> }>();
 
@@ -87,7 +84,7 @@ export class MemoryMechanics implements Mechanics {
     const { agent } = this.#world;
     const { op, move } = request;
     if (op !== "abort") await this.#step(op, move);
-    // An agent that started without the API server knows only the addresses in its marker file.
+    // An agent that started without the API server can reach the target only by addresses that it saved on disk.
     const peer = (addresses ?? this.#options.guest(move.guest)) && this.#peer(move);
     if (peer === undefined) {
       await agent.sleep(CONNECT_WITHIN_MS, signal);
@@ -250,7 +247,7 @@ export class MemoryMechanics implements Mechanics {
     }
   }
 
-  /** A volume's driver, with a fallback for an agent that has not read its Cluster: real QEMU has its disks open. */
+  /** A volume's storage driver. Works even before the agent has read its Cluster, as real QEMU has its disks open. */
   #storageOf(id: VolumeId): StorageDriver {
     const { storage } = this.#world.disks.at(this.#options.node).poolOf(id);
     return this.#options.storages.of(storage) ?? new MemoryStorage(this.#access.on(storage));
@@ -296,7 +293,7 @@ export class MemoryMechanics implements Mechanics {
     return (disks.writers.get(guest)?.volumes ?? []).flatMap((id) => disks.at(this.#options.node).find(id) ?? []);
   }
 
-  /** Injects the faults that wait for this step. Never resolves if one of them kills the agent. */
+  /** Injects the faults scheduled for this phase of the migration. Never resolves if one of them kills the agent. */
   async #step(step: Step, move: Move): Promise<void> {
     this.#world.disks.migrations.reached(step, move);
     await this.#world.agent.sleep(REQUEST_MS);

@@ -1,12 +1,12 @@
-/** State shared by simulated live migrations: each host's agent, and the faults that wait for a protocol step. */
+/** State shared by simulated live migrations: each host's agent, and the faults scheduled for a protocol phase. */
 import type { Move } from "../../agent/guests/migration/index.ts";
 import type { Process } from "../process.ts";
 import type { Op } from "../scenario.ts";
 
 /**
- * The fault points of a live migration, in order. `complete`: the guest is paused and fully sent. `flush`: the target
- * waits for the last bytes. `completed`: the target has confirmed them. `handOver`: the source has recorded the
- * handover. `resume`: the target has recorded it. `leave`: the guest runs on the target.
+ * The points of a live migration at which faults can be injected, in order. `complete`: the guest is paused and fully
+ * sent. `flush`: the target waits for the last bytes. `completed`: the target has confirmed them. `handOver`: the
+ * source has durably given up the guest. `resume`: the target has recorded that. `leave`: the guest runs there.
  */
 export const STEPS = [
   "check",
@@ -27,23 +27,27 @@ export type Step = (typeof STEPS)[number];
 export interface Peer {
   readonly agent: Process;
   readonly answer: (from: string, request: unknown) => Promise<void>;
-  /** Whether the agent accepts requests for a guest. Without API objects, it does only for a pending handover. */
+  /**
+   * Whether the agent accepts migration requests for a guest: it has read the Guest, or is completing its migration.
+   */
   readonly listens: (guest: string) => boolean;
   /** The guests whose migration streams the agent is receiving. */
   readonly receives: ReadonlySet<string>;
 }
 
 export class Migrations {
-  /** By node: its last agent. */
+  /** By node: its most recently started agent, as a migration target. */
   readonly peers = new Map<string, Peer>();
-  /** Carries out an operation of a scenario after so many milliseconds, unless `isOff` by then. */
+  /** Injects a scenario operation after `afterMs`, unless `isOff` reports by then that it is cancelled. */
   inject: (op: Op, afterMs?: number, isOff?: () => boolean) => void = () => undefined;
-  /** The API writes and storage calls since the last `change.at`. */
+  /**
+   * Counts API writes and storage changes, so that the scenario operation `change.at` can inject a fault at the nth.
+   */
   changes = 0;
   #waiting: Op[] = [];
   #repairs = 0;
 
-  /** @returns false when the operation waits for no step */
+  /** Queues a fault that triggers at a protocol phase, such as `migration.at`. @returns false for other operations */
   operate(op: Op): boolean {
     if (op.op === "repair") [this.#waiting, this.#repairs] = [[], this.#repairs + 1];
     if (op.op === "change.at") this.changes = 0;
@@ -56,7 +60,7 @@ export class Migrations {
     this.reached(++this.changes, { source: "", target: "" }, "change.at");
   }
 
-  /** Injects the faults that wait for this step. */
+  /** Injects the queued faults that trigger at this protocol phase, and schedules their ends. */
   reached(step: string | number, { source, target }: Pick<Move, "source" | "target">, name = "migration.at"): void {
     const due = this.#waiting.filter((op) => op.op === name && op.step === step);
     this.#waiting = this.#waiting.filter((op) => !due.includes(op));

@@ -1,4 +1,4 @@
-/** Which operations are in progress for each guest of a cluster. */
+/** Tracks which operations, such as backups and migrations, are in progress for each guest. */
 import {
   type Backup,
   bytesOf,
@@ -35,13 +35,13 @@ export type OperationKind =
   | "start"
   | "stop";
 
-/** An operation that an API object requests. */
+/** An operation on a guest that an API object, such as a Backup or a Migration, requests. */
 export interface Operation {
   readonly kind: OperationKind;
   readonly guest: string;
   /** The name of the requesting object. */
   readonly name: string;
-  /** Virtual milliseconds. */
+  /** When the operation was requested, in virtual milliseconds. */
   readonly since: number;
 }
 
@@ -70,11 +70,9 @@ const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
 
 export class Activity {
   readonly #world: Stage;
-  /** By the kind and the name of the object. */
+  /** The unfinished operations, by `<kind> <name>` of the requesting object, such as a Backup. */
   readonly #open = new Map<string, Operation & Pick<StoreWrite, "type">>();
-  /**
-   * Guests under HA whose requested state has changed, and has not been reached. The request lasts through a failover.
-   */
+  /** Guests whose HAResource requests a start or stop that has not happened yet, even across a failover. */
   readonly #requested = new Map<string, "start" | "stop">();
 
   constructor(world: Stage) {
@@ -97,7 +95,7 @@ export class Activity {
     else this.#open.set(key, { type, kind, guest, name, since: this.#world.time.now });
   }
 
-  /** A restore of etcd removes requests without a write. */
+  /** Forgets operations whose objects an etcd restore has removed or reverted, which no API write announces. */
   storeRestored(): void {
     for (const [key, { type, name }] of this.#open) {
       const object = this.#world.api.peek(type, { namespace: NAMESPACE, name });
@@ -141,7 +139,7 @@ export class Activity {
     else this.#requested.delete(name);
   }
 
-  /** A new volume gets its disk, and a removed one leaves the status, at the next start. */
+  /** Whether a change to `spec.volumes` is pending: an addition, a removal or a larger size. */
   #changesVolumes({ spec: { volumes = [] }, status }: Guest): boolean {
     const { vmid = 0, nodeName, volumes: used = [] } = status ?? {};
     if (nodeName === undefined || used.length === 0) return false;

@@ -1,4 +1,4 @@
-/** Ways in which a status could promise more than the disks hold, or an operation could leave something behind. */
+/** Deliberate bugs, for testing the simulator: a status claims data that the disks lack, or temporary disks remain. */
 import { DISK_INVENTORIES, DRILL_LABEL, GUEST_SNAPSHOTS, GUESTS } from "../../crds/index.ts";
 import { changed } from "../defect-objects.ts";
 import { through } from "../seams.ts";

@@ -43,10 +43,7 @@ export function leaksOf(world: Stage, lacksData: (guest: string) => boolean): Le
   return [...onHosts, ...ofGuests, ...(world.scenario.cluster.movesVolumes ? leftOfMoves(world, lacksData) : [])];
 }
 
-/**
- * Snapshots of users and backups on the guest's own disks that no object names. A copy may keep them, and so may a
- * clone.
- */
+/** Leaked snapshots on the guest's active disks: taken for a GuestSnapshot or Backup that no longer needs them. */
 function unusedSnapshots({ metadata, status }: Guest, world: Stage): string[] {
   const { api, disks } = world;
   if (status?.nodeName === undefined || !world.isPrimary(metadata.name)) return [];
@@ -57,7 +54,7 @@ function unusedSnapshots({ metadata, status }: Guest, world: Stage): string[] {
     const { replicaOf, snapshots = [] } = placed.find(id) ?? {};
     const origins = new Set(placed.poolOf(id).clones.values());
     const left = snapshots.filter((each) => /-(user|backup)-/.test(each.name) && !used.has(each.name));
-    // The newest one that a node has is the base of the next run to it.
+    // A snapshot is still needed as a clone's origin, or as the base of the next incremental replication to some node.
     const isNeeded = (each: (typeof left)[number]) => origins.has(each.id) || each.newestOn.length > 0;
     return replicaOf === undefined ? left.flatMap((each) => (isNeeded(each) ? [] : `${id.volume}@${each.name}`)) : [];
   });

@@ -1,6 +1,4 @@
-/**
- * Operations of a scenario on snapshots, clones, backups, drills and volumes, and the faults of a guest's own process.
- */
+/** Scenario operations on snapshots, clones, backups, FailoverTests and volumes, and faults of a guest's process. */
 import {
   BACKUP_STORES,
   BACKUPS,
@@ -50,7 +48,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   "backup.restore": (op, world) => {
     const backup = named(op, world, BACKUPS, ({ status }) => status?.phase === "Completed");
     const inPlace = op.as === undefined;
-    // A second guest cannot have the unit of a service.
+    // Restore only machines under a new name. A second service guest would share the original's systemd unit.
     if (backup === undefined || !(inPlace || world.scenario.services[guestOf(op)]?.machine)) return;
     create(world, RESTORES, {
       metadata: newName({ op: "restore" }, world),
@@ -61,7 +59,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
     const backup = named(op, world, BACKUPS);
     if (backup !== undefined) change(world, BACKUPS, backup.metadata.name, { spec: { state: "Discarded" } });
   },
-  /** Starts a drill from a copy or, with `from_backup`, from the newest backup. */
+  /** Creates a FailoverTest, which boots a clone of the guest's copy or, with `from_backup`, of its newest backup. */
   "drill.run": (op, world) =>
     create(world, FAILOVER_TESTS, {
       metadata: newName(op, world),
@@ -74,7 +72,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
         maxAgeDays: 35,
       },
     }),
-  /** Deletes an operation's object. With `seconds`, applies it again after that delay. */
+  /** Deletes a GuestSnapshot, Backup, Restore or FailoverTest. With `seconds`, recreates it after that delay. */
   "operation.delete": (op, world) => deleteObject(op, world, KINDS[String(op.kind)] ?? GUEST_SNAPSHOTS),
   /** Adds a new volume or, with `name`, one that was removed. */
   "volume.add": (op, world) =>
@@ -89,12 +87,12 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   /** Moves the volume `name`, or all volumes, to `storage`. */
   "volume.move": (op, world) =>
     editVolumes(op, world, (volumes, { status }) => {
-      // The API server refuses it for a volume that the guest has not run with.
+      // Skip volumes that the guest has not run with, because the real API server refuses to change their storage.
       const isChosen = (name: string) =>
         (op.name ?? name) === name && status?.volumes?.some((each) => each.name === name);
       return volumes.map((volume) => (isChosen(volume.name) ? { ...volume, storageName: String(op.storage) } : volume));
     }),
-  /** Cancels the moves that are not complete. */
+  /** Cancels unfinished storage moves, by resetting each volume's `storageName` to where its disk is. */
   "volume.revert": (op, world) => editVolumes(op, world, (_, guest) => [...placedVolumes(guest)]),
   /** The guest powers itself off. */
   "guest.shutdown": (op, { guests, disks, nodes }) => {
@@ -104,7 +102,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
       guests.setRunning(guestOf(op), node, false);
     }
   },
-  /** Makes the guest's process unresponsive until it is killed, or until `repair`. */
+  /** Makes the guest's process unresponsive until it is killed, or the scenario repairs all faults. */
   "guest.hang": (op, { guests }) => {
     for (const node of guests.nodesOf(guestOf(op))) guests.hang(guestOf(op), node);
   },
@@ -113,7 +111,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
     disks.repository.setLink(node as string, up !== false, typeof seconds === "number" ? seconds * 1000 : undefined),
 };
 
-/** @returns false when the operation is none of these */
+/** Performs a scenario operation if it is in this file's `OPERATIONS`. @returns whether it was */
 export function operateOnProtection(op: Op, world: Stage): boolean {
   if (op.op === "repair") {
     world.disks.repository.setLink(undefined, true);
@@ -132,7 +130,7 @@ export async function declareStore(admin: KubeApi): Promise<void> {
   await admin.create(BACKUP_STORES, { metadata, spec });
 }
 
-/** As `kubectl quorate clone`. Only machines have clones. */
+/** Creates a Guest from a GuestSnapshot, as `kubectl quorate clone` does. Does nothing for a service. */
 function clone(op: Op, world: Stage): void {
   const { metadata, status } = named(op, world, GUEST_SNAPSHOTS, (each) => each.status?.definition !== undefined) ?? {};
   if (metadata === undefined || status?.definition === undefined || status.nodeName === undefined) return;
@@ -163,7 +161,7 @@ function editVolumes(
   if (guest?.spec.volumes) change(world, GUESTS, guestOf(op), { spec: { volumes: edit(guest.spec.volumes, guest) } });
 }
 
-/** The object that the operation names, or else the guest's newest one that fits. */
+/** The object called `op.name`, or else the newest one of the guest `op.service` for which `fits` is true. */
 function named<T extends OfGuest>(op: Op, { api }: Stage, type: ResourceType<T>, fits = (_: T) => true): T | undefined {
   if (typeof op.name === "string") return api.peek(type, { namespace: NAMESPACE, name: op.name });
   const created = ({ metadata }: T) => Date.parse(metadata.creationTimestamp ?? "");
@@ -171,7 +169,7 @@ function named<T extends OfGuest>(op: Op, { api }: Stage, type: ResourceType<T>,
   return own.sort((a, b) => created(a) - created(b)).at(-1);
 }
 
-/** A name that both sites may use without a clash, as they share the store. */
+/** `op.name`, or a generated name that is unique across both sites, because they share one backup repository. */
 function newName(op: Op, { disks }: Stage): { namespace: string; name: string } {
   return { namespace: NAMESPACE, name: String(op.name ?? `${op.op.split(".")[0]}-${++disks.names}`) };
 }

@@ -1,10 +1,10 @@
-/** A simulated disk as a folder of pieces. The first piece holds all of its data, and the others are holes. */
+/** Simulates how a backup splits a disk into files ("pieces"). The first holds all data, and the others are empty. */
 import type { Host } from "../../agent/host/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disk } from "../host/disk.ts";
 import type { Process } from "../process.ts";
 
-/** The content of a file that restic must take from the parent. */
+/** The content of a dummy file for an unchanged part of a disk. restic takes its data from the previous backup. */
 export const PLACEHOLDER = "placeholder";
 const READ_MS = 100;
 

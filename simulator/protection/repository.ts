@@ -1,4 +1,4 @@
-/** The one restic repository of a world, and the network to it. */
+/** The simulated restic repository that all hosts share, and their network connections to it. */
 
 export interface StoredSnapshot {
   /** As `restic snapshots --json` prints it. */
@@ -9,7 +9,7 @@ export interface StoredSnapshot {
 
 /** The time to upload or download one volume. */
 const VOLUME_MS = 3_000;
-/** Stands for all hosts. */
+/** The key of a connection fault that affects all hosts. */
 const ALL = "";
 
 export class Repository {
@@ -25,7 +25,7 @@ export class Repository {
     return this.#links.size === 0;
   }
 
-  /** @param node undefined: all hosts */
+  /** Cuts, slows or repairs a host's connection to the backup repository. Without `node`, that of all hosts. */
   setLink(node: string | undefined, isUp: boolean, volumeMs?: number): void {
     if (node === undefined) this.#links.clear();
     if (isUp && volumeMs === undefined) this.#links.delete(node ?? ALL);

@@ -18,9 +18,9 @@ interface Parts {
 }
 
 interface Call extends Parts {
-  /** Its working directory. */
+  /** restic's working directory. */
   readonly folder: string;
-  /** The arguments after the command that are no options. */
+  /** The positional arguments after restic's subcommand. */
   readonly operands: readonly string[];
   readonly option: (name: string) => string | undefined;
   readonly signal: AbortSignal;
@@ -28,7 +28,7 @@ interface Call extends Parts {
 
 const COMMAND_MS = 200;
 const CONNECT_MS = 10_000;
-/** How long restic retries when the server becomes unreachable during a run. */
+/** How long restic retries when the repository becomes unreachable during a transfer. */
 const RETRY_MS = 900_000;
 const POLL_MS = 500;
 const TERMINATED = 130;

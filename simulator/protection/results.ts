@@ -1,12 +1,12 @@
 /**
- * Truthful status, first part: a result is compared with the disks and the store when it is written.
+ * Checks each success that a status reports against the simulated disks and backup repository.
  *
  * - status.snapshot-false: a new GuestSnapshot is Ready, but is incomplete or older than its request.
- * - status.backup-false: a Backup is Completed, but the store lacks it, or has other data than those of its `dataTime`.
+ * - status.backup-false: a Backup is Completed, but the repository lacks the data of its `dataTime`.
  * - status.restore-false: a restore has succeeded, but its data were not written to all volumes.
- * - status.restore-undone: the guest continues without a completed restore, although the node that did it had no fault.
- * - status.clone-false: a new guest is Filled, but not with the data of its `dataTime`.
- * - status.drill-false: a drill has Passed, but no clone with such data runs.
+ * - status.restore-undone: the guest runs without the restored data, although the restoring node had no fault.
+ * - status.clone-false: a cloned guest reports its disks complete, but they lack the data of its `dataTime`.
+ * - status.drill-false: a FailoverTest has Passed, but no clone with the reported data runs.
  */
 import {
   BACKUPS,
@@ -34,16 +34,16 @@ import type { Stage } from "../stage.ts";
 
 type Data = readonly Pick<Volume, "id" | "content">[];
 
-/** The longest delay of a status write. Results are not checked if their node had a fault within this time. */
+/** The longest delay of a status write. A status is not compared with the disks this soon after a node's fault. */
 const WRITTEN_WITHIN_MS = 10_000;
 
 export class Results {
   readonly #world: Stage;
   readonly #rules: DataRules;
   readonly #judge: Judge;
-  /** By the kind and the name of an object: its guest's newest record when it was first created. */
+  /** By object, such as a Backup: its guest's latest write when it was requested, which the result must include. */
   readonly #asked = new Map<string, Content>();
-  /** Completed restores, until the guest has written again. */
+  /** Restores that were reported as completed. The guest's next write must continue from the restored data. */
   readonly #promised = new Map<Writer, Restored & { readonly at: number }>();
 
   constructor(world: Stage, rules: DataRules, judge: Judge) {
@@ -87,14 +87,14 @@ export class Results {
     }
   }
 
-  /** Call it every second. */
+  /** Checks that guests continue from their restored data. Call it every simulated second. */
   check(): void {
     const { time } = this.#world;
     for (const [guest, { node, record, at }] of this.#promised) {
       if (guest.newest === record) continue;
       this.#promised.delete(guest);
       if (includes(guest.newest, record) || guest.restores.at(-1)?.record !== record) continue;
-      // The other site was promoted meanwhile, and runs the guest from its own copy.
+      // A restore at this site need not last if the other site was promoted, and runs the guest from its own copy.
       if (this.#world.isAtPeer(guest.name)) continue;
       const { health } = this.#rules;
       if (health.serves(node, time.now - at) && health.isOnline(node, time.now - at))
@@ -111,7 +111,7 @@ export class Results {
       const { snapshots = [] } = this.#world.disks.at(node).find({ vmid, volume }) ?? {};
       return snapshots.flatMap(({ name, content }) => (name === snapshotName ? { id: { vmid, volume }, content } : []));
     });
-    // The object of a snapshot that was found on the disks is newer than its data.
+    // A snapshot must have all writes from before its GuestSnapshot existed, unless an agent found it on disk.
     const isOld = numberOf(data[0]?.content) < asked && metadata.annotations?.[FOUND_ANNOTATION] === undefined;
     if (data.length < volumes.length || !isOneMoment(data) || isOld)
       this.#judge.check("status.snapshot-false", spec.guestName, { node, name: metadata.name, asked, ...shown(data) });
@@ -121,17 +121,14 @@ export class Results {
     const { metadata, spec, status } = backup;
     const asked = this.#survivor(spec.guestName, newest);
     const data = this.#stored(status?.id);
-    // Another site may have discarded one that was found in the store.
+    // This Backup only describes an existing repository entry, which the other site may have deleted since.
     if (data.length === 0 && spec.id !== undefined) return;
     const isOld = numberOf(data[0]?.content) < asked && findCondition(backup, "Ready")?.reason !== "Found";
     if (!this.#isOfTime(data, status?.dataTime) || isOld)
       this.#judge.check("status.backup-false", spec.guestName, { name: metadata.name, asked, ...shown(data) });
   }
 
-  /**
-   * A failover may lose records while a request waits.
-   * @returns the number of the last one up to `record` that the guest's node has
-   */
+  /** The number of the guest's latest write, up to `record`, that its node still has. A failover may have lost some. */
   #survivor(guest: string, record: Content): number {
     const { api, disks, nodes } = this.#world;
     const node = api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.nodeName ?? "";
@@ -147,7 +144,7 @@ export class Results {
     this.#restored(spec.guestName, status?.nodeName ?? "", sources);
   }
 
-  /** Checks an in-place Restore. A restore to a new guest is checked by `#filled`. */
+  /** Checks that a completed in-place Restore has put the backup's data on the guest's disks. */
   #backupRestored({ spec, status }: Restore): void {
     const backup = this.#world.api.peek(BACKUPS, { namespace: NAMESPACE, name: spec.backupName });
     const sources = this.#stored(backup?.status?.id).map(({ content }) => content);
@@ -179,7 +176,7 @@ export class Results {
     if (data.length === 0 || metadata.labels?.[DRILL_LABEL] !== undefined || this.#world.disks.writers.has(name))
       return;
     this.#world.disks.addWriter(name, data, [...this.#world.nodes.keys()]);
-    // As `kubectl quorate clone --start`.
+    // Start a guest that was cloned from a snapshot, as `kubectl quorate clone --start` does.
     if (spec.source?.snapshotName !== undefined)
       this.#world.time.after(1_000, () => change(this.#world, GUESTS, name, { spec: { runStrategy: "Always" } }));
   }
@@ -195,7 +192,7 @@ export class Results {
   }
 
   /**
-   * The volumes show one moment, and a snapshot of this time had their data. A volume that the source lacked is empty.
+   * Whether the volumes are consistent and match snapshots taken at `dataTime`. All but the first may also be empty.
    */
   #isOfTime(data: Data, dataTime = ""): boolean {
     const seconds = Date.parse(dataTime) / 1000;
@@ -208,7 +205,7 @@ export class Results {
   #volumesOf({ spec, status }: Guest): Volume[] {
     const pool = this.#world.disks.at(status?.nodeName ?? "");
     const source = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: spec.source?.copyOf ?? "" });
-    // A volume that was removed from the source before the clone was filled stays empty.
+    // Ignore a clone's empty volume if the original guest dropped that volume before it could be copied.
     const wasRemoved = ({ id, content }: Volume) =>
       content === undefined && source?.spec.volumes?.every(({ name }) => name !== id.volume) === true;
     return (spec.volumes ?? [])

@@ -39,10 +39,10 @@ interface Untruth {
 }
 
 const EVERY_MS = 10_000;
-/** The deadline for statuses that depend on disks, whose loss only the pool's next listing detects. */
+/** The time allowed for a status to reflect a lost disk, which the agent notices only when it next lists the pool. */
 const DISKS_KNOWN_MS = 160_000;
 const OBJECTS_KNOWN_MS = 30_000;
-/** Times in a status are whole seconds, and are taken before the snapshot. */
+/** Tolerance for a copy's age in a status, whose times are whole seconds and slightly precede the snapshot. */
 const SLACK_MS = 10_000;
 
 export class StandingStatus {
@@ -60,7 +60,7 @@ export class StandingStatus {
     this.#judge = judge;
   }
 
-  /** Call it every second. */
+  /** Reports statuses that have contradicted the disks for too long. Call it every simulated second. */
   check(): void {
     const { time, disks, names } = this.#world;
     if (time.now - this.#checkedAt < EVERY_MS) return;
@@ -136,7 +136,7 @@ export class StandingStatus {
     const { api, disks } = this.#world;
     return api.all(GUEST_SNAPSHOTS).flatMap(({ metadata: { name, deletionTimestamp }, spec, status }) => {
       const [first] = writers.find((guest) => guest.name === spec.guestName)?.volumes ?? [];
-      // The agent of the guest's node writes this status.
+      // Skip a GuestSnapshot whose node is unhealthy, because only that node's agent can correct its status.
       if (first === undefined || deletionTimestamp !== undefined || !this.#health.serves(status?.nodeName ?? "", 0))
         return [];
       const lacks = (node: string) =>

@@ -1,4 +1,4 @@
-/** Faults and changes that every cluster can have. */
+/** Generators of random faults and administrator actions that need neither local disks nor a second site. */
 import {
   between,
   down,
@@ -106,7 +106,7 @@ export const NETWORK = [
   drawn((scene) => lasting(partition(scene))),
   drawn((scene) => lasting(pair(another(scene)))),
   drawn((scene) => flapping(way(scene.node, another(scene)), 30, 2)),
-  // A host only sends, or only receives.
+  // One-way packet loss: toward some peers, a host can only send or only receive.
   drawn(({ random, nodes, node }) => {
     const sends = random.chance(0.5);
     const others = random.some(nodes, 0.7).filter((other) => other !== node);
@@ -114,7 +114,7 @@ export const NETWORK = [
   }),
 ];
 
-/** After a reset, corosync's links come up late, and the agent's watches lag. */
+/** A fault sequence: a host is power-cycled, its corosync links come up late, and its agent's watches lag. */
 const slowBoot: Motif = ({ random, node }) => {
   const boots = random.between(10, 30);
   const joins = boots + random.between(1, 40);
@@ -149,12 +149,13 @@ export const FENCING: readonly Motif[] = [
     [0, ...random.some([{ op: "fence.device", node, works: random.chance(0.8), only: true }], 0.9)],
     [0.1, { op: "watchdog.break", node }],
   ],
-  // A host that should have been reset returns.
+  // A host with a broken watchdog is cut off for long enough to be fenced, and reconnects without a reboot.
   ({ random, node }) => [
     [0, { op: "watchdog.break", node }, network(node, false)],
     [random.between(45, 70), { op: "agent.restart", node }, network(node, true)],
   ],
-  // The watchdog cannot be armed after a disarm, a move away fails, and the host is cut off.
+  // A guest ends up without a watchdog: the device vanishes while HA is disarmed. A move fails, and its host is cut
+  // off.
   () => [
     [0, { op: "disarm", mode: "ignore" }],
     [15, { op: "watchdog.gone", node: "$host" }, { op: "arm" }],
@@ -179,7 +180,7 @@ export const COMMANDS: readonly Motif[] = [
     [0, { op: "disarm", mode: random.pick(["freeze", "ignore"]) }],
     [duration(random, 90), { op: "arm" }],
   ],
-  // A rolling update.
+  // A rolling update: each node in turn enters and leaves maintenance.
   ({ random, nodes }) => {
     const each = random.between(8, 25);
     return nodes.flatMap((node, i): Step[] => [
@@ -189,7 +190,7 @@ export const COMMANDS: readonly Motif[] = [
   },
 ];
 
-/** Objects of one of these kinds are deleted, applied again and adopted. Undefined stands for all kinds. */
+/** Deletes and recreates objects of one of these kinds (undefined: all), and lets them take over hosts and disks. */
 export function reapplied(...kinds: readonly (string | undefined)[]): Motif {
   return ({ random, service, node }) => {
     const [kind, seconds] = [random.pick(kinds), random.pick([0.1, 1, 5, 30])];
@@ -228,7 +229,7 @@ export const SETTINGS: readonly Motif[] = [
   newTimings,
   followed(newTimings, lost),
   once("votes.set", ({ random, node }) => ({ node, votes: random.int(0, 3) })),
-  // An override can do harm after its end, to a host that is still cut off.
+  // Lowers the quorum, then restores it. A host that was cut off meanwhile may still consider itself quorate.
   ({ random, nodes, node }) => [
     [0, { op: "quorum.override", expected_votes: random.chance(0.6) ? 1 : random.int(1, nodes.length) }],
     [random.between(0, 20), ...random.some([network(node, false)], 0.7)],
@@ -267,7 +268,7 @@ const failover: Motif = () => [
   [20, { op: "delay" }],
 ];
 
-/** The guest changes between a backup of etcd and its restore. Its former host has seen that, or has missed it. */
+/** Fault sequences: etcd is backed up, the guest changes its node, and etcd is restored to the outdated state. */
 export const RESTORES = [
   later(followed(once("store.backup"), change), restore(), restore(), restore(), once("store.restore")),
   later(followed(once("store.backup"), failover), restore("$host")),

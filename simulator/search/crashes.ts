@@ -1,6 +1,6 @@
 /**
- * Faults by enumeration. A short world with one operation on a guest is repeated with each kind of crash after each of
- * its API writes and storage calls.
+ * Exhaustive crash testing. Each operation on a guest, such as a migration, is simulated once for each kind of crash
+ * after each of its API writes and storage calls.
  */
 import { Random } from "../random.ts";
 import type { Op } from "../scenario.ts";
@@ -10,9 +10,9 @@ import type { Player } from "./play.ts";
 
 interface Operation {
   readonly request: Op;
-  /** Steps that run three seconds before the request. */
+  /** Preparations that run three seconds before the operation under test. */
   readonly before?: readonly Op[];
-  /** The guest is stopped before, and started afterwards. */
+  /** The guest is stopped before the operation under test, and started afterwards. */
   readonly isStopped?: true;
   readonly isSync?: true;
   readonly hasSites?: true;
@@ -20,7 +20,7 @@ interface Operation {
 
 const move = (target: string, mode: string): Op => ({ op: "service.move", target, mode });
 
-/** The guest runs on a1, and has a job to a2. */
+/** The operations to interrupt with crashes. Their guest runs on node a1, and is replicated to node a2. */
 const OPERATIONS: Readonly<Record<string, Operation>> = {
   start: { request: want("started"), isStopped: true },
   stop: { request: want("stopped") },
@@ -85,7 +85,9 @@ function planOf({ request, before = [], isStopped, isSync, hasSites }: Operation
   return withHistory({ ...setup, ...(hasSites && { hasSites }) }, steps);
 }
 
-/** The worlds by their names. The seed decides their order, so that a short search takes an even sample. */
+/**
+ * One named scenario per operation, crash point and crash kind, shuffled so that a short search samples them evenly.
+ */
 export async function crashPlans(play: Player, seed: number, only = /./): Promise<[string, Plan][]> {
   const plans: [string, Plan][] = [];
   const random = new Random(seed);

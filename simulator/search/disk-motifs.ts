@@ -1,4 +1,4 @@
-/** Faults and changes for guests with local disks. A loss of data needs a few of them in the right order. */
+/** Generators of random fault sequences for guests with local disks. Data loss takes several faults in order. */
 import { liveFaults } from "../live/faults.ts";
 import { STEPS } from "../live/migrations.ts";
 import { moveFaults } from "../storage-moves/faults.ts";
@@ -63,7 +63,7 @@ const poolLost = drawn(({ random }) =>
 const pointsEnd = oneOf(once("points.discard"), followed(once("points.age"), once("points.age")));
 const hostEnds = host(powerCycle, isolation, shutdown);
 
-/** The copies come to differ in age, and then one of them is needed. */
+/** Fault sequences that leave a guest's copies with different ages, and then make it depend on one of them. */
 export const COPIES = [
   hostEnds,
   within(host(deadLink), whileStopped(host(powerCycle))),
@@ -119,7 +119,7 @@ const change = oneOf(
   host(powerCycle, during(powerCycle, host(newDisks))),
 );
 
-/** The guest changes while its synchronous target is away. The target returns with the clones of the ended session. */
+/** A fault sequence: the guest is changed while its synchronous target is down, which returns with an outdated copy. */
 const interrupted: Motif = (scene) => {
   const faults = [
     power,
@@ -129,7 +129,7 @@ const interrupted: Motif = (scene) => {
   ];
   const fault = scene.random.pick(faults);
   const away = followed(() => [[0, fault("$copy", false)]], change, followed(change, change))(scene);
-  // The next session would replace the clones within seconds.
+  // Inject further faults just as the target returns, because its outdated synchronous copy is replaced within seconds.
   const back = together(...scene.random.some([syncFault, copy(move), change], 0.5))(scene);
   return [...away, ...shifted([[0, fault("$copy", true)], ...back], endOf(away) + scene.random.int(3, 12))];
 };

@@ -1,15 +1,15 @@
-/** A history is made of motifs: a few operations that belong together. These functions build and combine them. */
+/** Builds and combines motifs: generators of short random sequences of faults and commands, which form scenarios. */
 import type { LiveFault } from "../live/faults.ts";
 import type { Random } from "../random.ts";
 import type { Op } from "../scenario.ts";
 
-/** Operations on the scene's guest, `at` seconds after their motif begins. */
+/** Faults or commands to inject together, `at` seconds after their sequence begins. */
 export type Step = readonly [at: number, ...ops: Op[]];
 
 export interface Scene {
   readonly random: Random;
   readonly service: string;
-  /** The hosts of one cluster, by their roles (roles.ts). */
+  /** The hosts of one cluster, as placeholders such as `$host` (the guest's) and `$copy`. */
   readonly nodes: readonly string[];
   /** The host that the fault affects. */
   readonly node: string;
@@ -22,7 +22,7 @@ export type Fault = (node: string, isOver: boolean) => Op;
 export const want = (state: string): Op => ({ op: "service.want", state });
 export const power: Fault = (node, on) => ({ op: "node.power", node, on });
 
-/** A fault whose operation has the field `up`. */
+/** A fault that the operation `op` begins with `up: false`, and ends with `up: true`. */
 export function down(op: string): Fault {
   return (node, up) => ({ op, node, up });
 }
@@ -48,7 +48,7 @@ export function once(op: string, fields?: (scene: Scene) => object): Motif {
   return (scene) => [[0, { op, ...fields?.(scene) }]];
 }
 
-/** A fault of any length. Sometimes only the repair ends it. */
+/** Injects a fault for up to `longest` seconds. One in five instead lasts until the scenario's final repair. */
 export function lasting(fault: Fault, longest = 90): Motif {
   return ({ random, node }) => [
     [0, fault(node, false)],
@@ -75,7 +75,7 @@ export function flapping(fault: Fault, times: number, longest: number): Motif {
   };
 }
 
-/** A fault that waits for a step of a protocol. */
+/** Picks a random fault, to be triggered at a random phase (`steps`) of a protocol such as live migration. */
 export function atStep(op: string, steps: readonly string[], faults: (service: string) => Record<string, LiveFault>) {
   return once(op, ({ random, service }) => {
     const { ops, soon = [], ends = [], seconds = 0 } = random.pick(Object.values(faults(service)));
@@ -84,7 +84,7 @@ export function atStep(op: string, steps: readonly string[], faults: (service: s
   });
 }
 
-/** A motif whose parameters are drawn first. */
+/** Defers building a fault sequence until it is used, so that its parameters can be random each time. */
 export function drawn(make: (scene: Scene) => Motif): Motif {
   return (scene) => make(scene)(scene);
 }
@@ -101,7 +101,10 @@ export function together(...motifs: readonly Motif[]): Motif {
   return (scene) => motifs.flatMap((motif) => motif(scene));
 }
 
-/** Joins a motif and one of several others, which often strikes another host. */
+/**
+ * Makes a combinator that follows one fault sequence with a random other one, often on another host.
+ * @param begins when the second begins, in seconds, given when the first ends
+ */
 function joined(begins: (random: Random, end: number) => number) {
   return (first: Motif, ...others: readonly Motif[]): Motif =>
     (scene) => {
@@ -112,11 +115,11 @@ function joined(begins: (random: Random, end: number) => number) {
     };
 }
 
-/** The second motif begins right after the first has begun. */
+/** Combines two fault sequences: the second begins within 5 seconds of the first one's start. */
 export const within = joined((random) => random.between(0, 5));
 export const during = joined((random, end) => random.between(0, end));
 export const followed = joined((random, end) => end + duration(random, 25));
-/** The second motif begins when the cluster has noticed the end of the first. */
+/** Combines two fault sequences: the second begins 15 to 35 seconds after the first ends, once that is noticed. */
 export const later = joined((random, end) => end + random.between(15, 35));
 
 export function whileStopped(...motifs: readonly Motif[]): Motif {

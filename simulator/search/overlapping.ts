@@ -5,18 +5,18 @@ import type { Op } from "../scenario.ts";
 import { OPERATIONS, type Operation, PAIRS } from "../sites/overlaps.ts";
 import { type Motif, type Step, want } from "./motif.ts";
 
-/** The scenario steps that trigger a guest operation. */
+/** How a scenario triggers an operation on a guest, such as a backup or a migration. */
 interface Recipe {
   /** Preparations that slow the operation down, or stop the guest for it. */
   readonly before?: readonly Op[];
   readonly request: readonly Op[];
-  /** Steps that undo `before` and `request`. */
+  /** Cleanup after the operation, such as restoring a link's speed or starting the guest again. */
   readonly ends?: readonly Op[];
   /** Seconds from the request until the operation is in progress. Defaults to 0. */
   readonly latency?: number;
 }
 
-/** Seconds from `before` to the first request. */
+/** Seconds from the preparations, such as slowing a link, to the first requested operation. */
 const LEAD = 6;
 
 /** Long-running operations, which others are most likely to overlap. */
@@ -37,12 +37,12 @@ export function storageMove(random: Random): Op {
   return { op: "volume.move", storage, ...(random.chance(0.4) && { name: random.pick(["disk1", "disk1", "disk2"]) }) };
 }
 
-/** The name of a new guest. Its vmid is above all others. */
+/** A random name for a cloned or restored guest. Its number, the vmid, is above those of the initial guests. */
 function newGuest(random: Random): string {
   return `c${random.int(1000, 999_999)}`;
 }
 
-/** @param seconds how long a slow transfer takes */
+/** How to trigger each kind of operation on a guest. `seconds` is how long a slowed transfer takes. */
 const RECIPES: Readonly<Record<Operation, (random: Random, seconds: number) => Recipe>> = {
   Start: () => ({ before: [want("stopped")], request: [want("started")] }),
   Stop: (random) => ({
@@ -98,17 +98,17 @@ const RECIPES: Readonly<Record<Operation, (random: Random, seconds: number) => R
   },
 };
 
-/** A pair of operations, and up to two more. */
+/** Generates two to four random operations on one guest, such as a backup and a migration, timed to overlap. */
 export function overlapping(hasSites: boolean): Motif {
   const isPossible = (name: string) => hasSites || !/Mirror|Promotion/.test(name);
   return ({ random }) => {
-    // The longest duration exceeds both the bound on data loss and the timeouts of operations.
+    // The duration of a slowed transfer. 80 s exceeds both the allowed replication lag and the operations' timeouts.
     const seconds = random.pick([15, 25, 80]);
     const operations = random.pick(PAIRS.filter(isPossible)).split("+") as Operation[];
     const more = [...random.some([random.pick(TRANSFERS)], 0.6), ...random.some([random.pick(OPERATIONS)], 0.5)];
     const all = new Set([...(random.chance(0.5) ? operations : operations.toReversed()), ...more]);
     const recipes = [...all].filter(isPossible).map((name) => RECIPES[name](random, seconds));
-    // A guest that was stopped for a restore has no stop left to overlap with it.
+    // If a Stop is one of the operations, do not stop the guest in advance, or that Stop would have nothing to do.
     const isKept = (op: Op) => !(operations.includes("Stop") && op.state === "stopped");
     const gap = random.pick([0, 0, random.between(0, 1), random.between(0, 3), random.between(0, seconds / 3)]);
     const latency = Math.max(...recipes.map(({ latency = 0 }) => latency));

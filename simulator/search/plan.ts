@@ -1,4 +1,4 @@
-/** A world of the search as plain data, so that it can be shrunk, sent to a worker and written as a scenario file. */
+/** A generated scenario as plain data, so that it can be minimized, sent to a worker and saved as a file. */
 import { type Op, parseScenario, type Scenario } from "../scenario.ts";
 import { type Step, want } from "./motif.ts";
 
@@ -13,7 +13,7 @@ export interface Plan {
   readonly nodes: readonly string[];
   /** There are two clusters. The first letter of a node's name is its site. */
   readonly hasSites?: true;
-  /** Node -> its rack, which is a label. */
+  /** Node -> the value of its `rack` label. */
   readonly racks: Readonly<Record<string, string>>;
   /** Additional ClusterNodes whose hosts never joined. */
   readonly neverJoined: readonly string[];
@@ -27,7 +27,7 @@ export interface Plan {
     readonly [field: string]: unknown;
   }[];
   readonly policy: Readonly<Record<string, unknown>>;
-  /** The operations, sorted by time. */
+  /** The faults and commands to inject, sorted by time. */
   readonly history: readonly Timed[];
   /** If set, the simulation ends at this second, without repairing the faults. */
   readonly until?: number;
@@ -38,16 +38,16 @@ export interface Plan {
 export const BACKED_UP = 12;
 export const FIRST_FAULT = 20;
 /**
- * Seconds after the last fault at which everything is repaired: when the guests have recovered or should have, when
- * doomed hosts are down, and when the slowest shutdown is over.
+ * Seconds after the last fault at which all faults are repaired. This is repeated, because a pending watchdog reset or
+ * a slow shutdown can take a host down after the first repair.
  */
 const REPAIRS = [90, 130, 210];
 /**
- * Seconds after the last repair by which every guest that is wanted must run: boots, failing and hanging starts, moves.
+ * Seconds after the last repair by which guests must run. It allows for boots, failing or hanging starts, and moves.
  */
 const SETTLES = 150;
 
-/** Adds the steps, after the starts, snapshots and backups that they need. */
+/** Builds a scenario from a cluster and timed faults, adding the initial starts, snapshots and backups they need. */
 export function withHistory(setup: Omit<Plan, "history">, steps: readonly Step[]): Plan {
   const text = JSON.stringify(steps);
   const ifUsed = (use: RegExp, ...ops: Op[]) => (use.test(text) ? ops : []);

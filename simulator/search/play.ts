@@ -1,4 +1,4 @@
-/** Plays one world until its first violation. */
+/** Simulates one generated scenario until it first violates an invariant. */
 import type { Verdicts } from "../judge.ts";
 import { makeWorld } from "../make-world.ts";
 import { addCounts, type PairCounts } from "../sites/overlaps.ts";
@@ -8,7 +8,7 @@ export interface Violation {
   readonly kind: string;
   /** Virtual seconds. */
   readonly t: number;
-  /** The time in the plan's history, in seconds. It exceeds `t` by the time that `early` steps have skipped. */
+  /** The violation's time on the scenario's schedule, in seconds. It exceeds `t` if the simulation skipped waits. */
   readonly at: number;
   readonly text: string;
 }
@@ -20,14 +20,14 @@ export interface Counts {
 }
 
 export interface Outcome extends Counts {
-  /** The API writes and storage calls since `change.at`. */
+  /** How many API writes and storage changes followed the request under test. Each is a possible crash point. */
   changes: number;
   violation?: Violation;
 }
 
 export type Player = (plan: Plan) => Promise<Outcome>;
 
-/** Simulates a plan until its first violation. An exception counts as one. */
+/** Simulates a generated scenario until its first invariant violation. An exception counts as one. */
 export async function play(plan: Plan): Promise<Outcome> {
   // Requests fail all the time, and their stack traces are expensive.
   Error.stackTraceLimit = 0;

@@ -1,4 +1,4 @@
-/** The fault search. It plays worlds until its limit, and shrinks the first world that breaks each rule. */
+/** Simulates generated fault scenarios up to a limit, and minimizes the first one that violates each invariant. */
 import { systemClock } from "../../lib/clock.ts";
 import { DEFECTS } from "../defects.ts";
 import { DATA_DEFECTS } from "../disks/data-defects.ts";
@@ -13,7 +13,7 @@ import { type Counts, type Player, play, type Violation } from "./play.ts";
 import { shrink } from "./shrink.ts";
 import { type Kind, randomPlan } from "./swarm.ts";
 
-/** The most replays for shrinking one world. */
+/** The maximum number of simulations spent on minimizing one failing scenario. */
 const REPLAYS = 60;
 
 export interface SearchOptions {
@@ -21,16 +21,16 @@ export interface SearchOptions {
   /** The search starts no new simulation after this many faults, or after `seconds`. */
   readonly faults: number;
   readonly seconds?: number;
-  /** A name of DEFECTS. The search then ends with its first finding. */
+  /** The name of a deliberate bug to inject. The search then ends at its first violation. */
   readonly defect?: string | undefined;
-  /** The kinds of world to alternate between. Defaults to the simplest that exposes the defect. */
+  /** The kinds of scenario to alternate between, such as "sites". Default: the simplest that shows the injected bug. */
   readonly kinds?: readonly Kind[] | undefined;
-  /** Enumerates the crashes of the operations with such names, instead of random worlds. */
+  /** Instead of random faults, tries every crash point of the operations whose names match, such as "migration". */
   readonly crashes?: RegExp | undefined;
   /** The workers, each of which runs one simulation at a time. Defaults to this thread. */
   readonly players?: readonly Player[];
   readonly onProgress?: (counts: Counts) => void;
-  /** Called with the whole world, and again if it has been shrunk. */
+  /** Called with each scenario that violates an invariant, and again if it has been minimized. */
   readonly onFound?: (found: Found) => void;
 }
 
@@ -90,7 +90,7 @@ async function smallest(found: Found, player: Player, isLate: () => boolean): Pr
     if (violation?.kind === found.violation.kind) best = { ...found, plan, violation };
     return best.plan === plan;
   };
-  // First drop the steps after the violation, which rarely matter.
+  // Begin minimizing by dropping the operations after the violation, which rarely matter.
   const until = Math.ceil(found.violation.at) + 1;
   await fails({ ...found.plan, until, history: found.plan.history.filter(({ at }) => at <= until) });
   await shrink(best.plan, fails, REPLAYS);

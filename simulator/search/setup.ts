@@ -1,10 +1,10 @@
-/** The hosts, guests and settings of a random world. */
+/** Generates the hosts, guests and settings of a random scenario. */
 import { FAST_FAILOVER } from "../../crds/index.ts";
 import type { Random } from "../random.ts";
 import type { ScenarioJob } from "../scenario.ts";
 import { BACKED_UP, type Plan } from "./plan.ts";
 
-/** The share of worlds that have each feature. All are drawn independently. */
+/** The probability that a random scenario has each feature. All are drawn independently. */
 export const FEATURES = {
   disks: 1,
   sites: 0,
@@ -32,7 +32,7 @@ export function randomSetup(random: Random, has: Features): Omit<Plan, "history"
   });
   const [nodes, [first = []]] = [sites.flat(), sites];
   const count = random.int(has.sites ? 2 : 1, has.disks ? 3 : 6);
-  // Guests on one host share its faults, so each failover has several starts.
+  // Put most guests on one host, so that a single host failure tests several failovers.
   const homes = [random.pick(first)];
   const guests = Array.from({ length: count }, (_, i) => {
     const node = random.pick(i === 0 || random.chance(0.6) ? homes : nodes);
@@ -47,7 +47,7 @@ export function randomSetup(random: Random, has: Features): Omit<Plan, "history"
         mirror: { ...random.pick(SCHEDULES.slice(0, 3)), from: has.lateMirrors ? BACKED_UP + 1 : 0 },
       }),
     };
-    // A standby numbers its guests from 100, and the simulated pools need the same vmid at both sites.
+    // Mirrored guests get vmids from 100, as the standby will assign: simulated pools need equal vmids at both sites.
     return [`${isMachine ? "m" : "s"}${has.sites && !isMirrored ? 500 : 100 + i}`, guest] as const;
   });
   const group = { restricted: random.chance(0.3), nofailback: random.chance(0.3), by_label: random.chance(0.4) };
@@ -105,7 +105,7 @@ function randomGuest(random: Random, has: Features) {
 }
 
 function randomDisks(random: Random, has: Features, others: readonly string[], isMachine: boolean) {
-  // A failover takes the newest copy, so it meets an old one only if all jobs are rare.
+  // Sometimes make all jobs daily. A failover takes the newest copy, so only then does it test starting from old data.
   const schedules = random.chance(0.4) ? SCHEDULES.slice(-1) : SCHEDULES;
   const job = () => randomJob(random, has.sync && isMachine, schedules);
   const jobs = random.some(others, 0.85).slice(0, 3);

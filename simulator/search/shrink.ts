@@ -1,7 +1,7 @@
-/** Reduces a failing plan to a smaller one with the same violation. */
+/** Reduces a failing scenario to a smaller one that violates the same invariant. */
 import type { Plan, Timed } from "./plan.ts";
 
-/** @param fails whether a plan still has the violation. Called at most `budget` times. */
+/** Minimizes a scenario. @param fails whether a candidate still has the violation; called at most `budget` times */
 export async function shrink(world: Plan, fails: (world: Plan) => Promise<boolean>, budget: number): Promise<Plan> {
   let best = world;
   let left = budget;
@@ -27,7 +27,7 @@ async function anyOf(worlds: Iterable<Plan>, accept: Accept): Promise<boolean> {
   return false;
 }
 
-/** Leaves out ever smaller pieces of the history. */
+/** Removes ever smaller chunks of a scenario's operations, keeping each removal after which it still fails. */
 async function shrinkHistory(world: Plan, accept: Accept): Promise<void> {
   let history = world.history;
   for (let size = Math.ceil(history.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
@@ -39,10 +39,10 @@ async function shrinkHistory(world: Plan, accept: Accept): Promise<void> {
   }
 }
 
-/** Generators of simpler plans. The first plan that still fails is kept, and simplified again. */
+/** Generators of simpler variants of a failing scenario. The first that still fails is kept, and simplified again. */
 const SIMPLER: readonly ((world: Plan) => Generator<Plan>)[] = [
   function* fewerServices(world) {
-    // Mirrored guests must keep their consecutive vmids.
+    // With two sites, remove only the last guest: a gap in the vmids would make the standby assign different ones.
     for (const id of Object.keys(world.services).slice(world.hasSites ? -1 : 0)) {
       if (world.history.some(({ op }) => op.service === id)) continue;
       const { [id]: _gone, ...services } = world.services;

@@ -1,4 +1,4 @@
-/** Faults and changes for two sites. `$primary` and `$standby` are the sites as they were when the motif began. */
+/** Generators of fault sequences for two sites. `$primary` and `$standby` are the sites' roles as a sequence begins. */
 import { WITHOUT_AGENT_MS } from "../sites/progress.ts";
 import {
   between,
@@ -21,7 +21,7 @@ const siteApi: Fault = (site, up) => ({ op: "api.reach", site, up, alone: true }
 const link = (up: boolean) => ({ op: "sites.link", up });
 const promote = once("promote", ({ random }) => ({ site: "$standby", all: random.chance(0.7) }));
 
-/** The primary is lost, and returns after the standby has taken over. Sometimes the confirmation is false. */
+/** The primary site fails, and returns after an unplanned promotion. Sometimes it only lost its API server. */
 function disaster(restoresEtcd: boolean): Motif {
   return ({ random, nodes }) => {
     const seconds = random.between(35, 70);
@@ -41,7 +41,9 @@ function disaster(restoresEtcd: boolean): Motif {
   };
 }
 
-/** An administrator works at the site that the guest has left. A restore asks for a stopped guest there too. */
+/**
+ * Takes or restores a snapshot or backup at the former primary site. A restore is preceded by the stop that it needs.
+ */
 const atFormerPrimary: Motif = ({ random }) => {
   const op = random.pick(["backup.restore", "snapshot.restore", "backup.take", "snapshot.take"]);
   const ops = op.endsWith("restore") ? [want("stopped"), { op }] : [{ op }];

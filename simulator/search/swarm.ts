@@ -1,6 +1,6 @@
 /**
- * The generator of random worlds. Each draws a few features and a few kinds of faults from all (swarm testing): kinds
- * that recur in one world meet in more ways than many that occur once.
+ * Generates random scenarios. Each uses only a few features and kinds of fault (swarm testing), because a few kinds
+ * that recur interact in more ways than many that occur once.
  */
 import { Random } from "../random.ts";
 import { HOST_ROLES, STANDBY_ROLES } from "../roles.ts";
@@ -33,7 +33,7 @@ const FAULTS = {
   sites: [PROMOTIONS, SITE_FAULTS, SITE_OVERLAPS, SITE_RESTORES],
 };
 
-/** A kind of world fixes some features, and opens with a fault that is typical of them. */
+/** For each kind of scenario: the features that are not random, and the faults from which its first one is drawn. */
 const FOCUS = {
   cluster: { fixed: { disks: false, sync: false }, openings: [...FAULTS.any, RESTORES, RESTORES] },
   disks: { fixed: {}, openings: [COPIES, COPIES, COPIES, RESTORES, RESTORES, RESTORES, ...FAULTS.disks] },
@@ -43,7 +43,7 @@ const FOCUS = {
 export type Kind = keyof typeof FOCUS;
 export const KINDS = Object.keys(FOCUS) as Kind[];
 
-/** World `index` of a kind and a seed is always the same. */
+/** Generates a random scenario. The same arguments always give the same one. */
 export function randomPlan(kind: Kind, seed: number, index: number): Plan {
   const random = new Random(seed, index, KINDS.indexOf(kind));
   const { fixed, openings } = FOCUS[kind];
@@ -62,18 +62,18 @@ export function randomPlan(kind: Kind, seed: number, index: number): Plan {
     const atStandby = has.sites && FAULTS.any.includes(motifs) && random.chance(0.3);
     const own = episodeOf(random.pick(motifs), { random, setup, episode, atStandby });
     steps.push(...shifted(own, at));
-    // Overlapping restores replace each other's backups, and end each other's outages.
+    // Usually let an etcd restore finish undisturbed: a second one would replace its backup and end its outage early.
     const isAlone = episode === 0 && (motifs === RESTORES || motifs === SITE_RESTORES) && random.chance(0.8);
     if (isAlone) at += endOf(own) + 20;
     else if (isCrowded) at += duration(random, random.chance(0.08) ? 45 : 3);
     else at += random.chance(0.5) ? endOf(own) + random.between(0, 25) : random.between(0, endOf(own) + 3);
   }
-  // A wrong report shows only after a long time without a change.
+  // Sometimes end with a quiet period, because a wrong DiskInventory is a violation only after a long time unchanged.
   if (has.disks && random.chance(0.1)) steps.push([endOf(steps) + 80, { op: "delay" }]);
   return withHistory(setup, steps);
 }
 
-/** These operations go to the site that has their guest at that time. */
+/** The operations that need no explicit site, because they go to their guest's current primary. */
 const FOLLOWS_GUEST = /^(service|guest|job|policy|snapshot|backup|drill|volume|operation|mirror)\./;
 
 interface Episode {
@@ -83,7 +83,7 @@ interface Episode {
   readonly atStandby: boolean;
 }
 
-/** Plays a motif for one guest. Most strike the first guest, and many its host. */
+/** Generates one fault sequence for a random guest and host, biased toward the first guest and the host it is on. */
 function episodeOf(motif: Motif, { random, setup, episode, atStandby }: Episode): Step[] {
   const guests = Object.keys(setup.services);
   const service = random.pick(random.chance(0.6) ? guests.slice(0, 1) : guests);

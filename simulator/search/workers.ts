@@ -1,17 +1,14 @@
-/**
- * Plays worlds in child processes. Each is this command started again, which works in a checkout, an npm installation
- * and a bundle alike.
- */
+/** Runs simulations in child processes. Each reruns this command, which works in a checkout, npm package or bundle. */
 import { type ChildProcess, fork } from "node:child_process";
 import { countFaults, type Plan } from "./plan.ts";
 import { exception, type Outcome, play } from "./play.ts";
 
 const AS_WORKER = "as-worker";
 
-/** @returns false if this process is no worker */
+/** If this process was forked as a worker, simulates the scenarios that its parent sends. @returns whether it was */
 export function serveAsWorker(args: readonly string[]): boolean {
   if (args[0] !== AS_WORKER || process.send === undefined) return false;
-  // The callback ignores the error of a parent that has ended.
+  // The empty callback swallows the send error if the parent process has exited.
   process.on("message", async (plan: Plan) => process.send?.(await play(plan), () => undefined));
   return true;
 }
@@ -19,9 +16,9 @@ export function serveAsWorker(args: readonly string[]): boolean {
 export class Worker {
   #child: ChildProcess | undefined;
 
-  /** Simulates a plan in the child process. A crash counts as a violation, and the next plan gets a new process. */
+  /** Simulates a scenario in the child process. A crash counts as a violation, and the next call forks a new one. */
   readonly play = (plan: Plan): Promise<Outcome> => {
-    // A world allocates much and keeps little, so a large young generation saves collections.
+    // A simulation makes mostly short-lived objects, so a large young generation saves garbage collections.
     const execArgv = [...process.execArgv, "--max-semi-space-size=64"];
     const child = this.#child ?? fork(process.argv[1] ?? "", ["search", AS_WORKER], { execArgv });
     this.#child = child;

@@ -40,7 +40,7 @@ export function manifestsOf(site: Site, types: readonly ResourceType[], from: "G
   );
 }
 
-/** Deletes the namespace, applies the manifests, and adopts the hosts. */
+/** Deletes the namespace, applies the manifests, and confirms that the new Cluster may take over the running hosts. */
 export async function reapply(sites: TwoSites, site: Site, manifests: readonly Manifest[]): Promise<void> {
   const { admin, api } = site;
   const namespace = { name: NAMESPACE };

@@ -1,10 +1,8 @@
 /**
- * Bounded loss: no operation delays a job or a mirror by more than its interval plus `GRACE_MS`. The delay is the age
- * of the oldest record that the copy lacks, read from the disks. Only jobs and mirrors with an interval are checked,
- * and only while their guest runs.
+ * Checks that no operation, such as a backup, makes a running guest's copy lag by more than the `intervalSeconds` of
+ * its ReplicationJob or Mirror, plus `GRACE_MS`. The lag is read from the simulated disks.
  *
- * A fault or a slow link on a copy's own path suspends the check until that copy has advanced again, because retries
- * back off.
+ * A fault or slow link between guest and copy suspends the check until the copy advances, because retries back off.
  */
 import { HA_RESOURCES, MIGRATIONS, MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
@@ -14,15 +12,15 @@ import type { World } from "../world.ts";
 import { homeOf } from "./objects.ts";
 import { boundNode, hasControllers, isHealthy, type Sites } from "./sites.ts";
 
-/** Allowed delay beyond a job's interval: one run, a move's final sync, and reversing the job afterwards. */
+/** The replication lag allowed beyond a job's interval. It covers one transfer, and the pause for a guest's move. */
 const GRACE_MS = 30_000;
 
-/** A copy that is kept up to date. */
+/** A guest's replication by one ReplicationJob or Mirror, whose lag is checked. */
 interface Path {
   readonly name: string;
   readonly kind: "job" | "mirror" | "promoted";
   readonly intervalSeconds: number;
-  /** The best copy on these nodes counts. */
+  /** The nodes that may hold the guest's copy. The lag is that of the newest copy among them. */
   readonly nodes: readonly string[];
   /** The nodes that receive the copy's streams. */
   readonly receivers: readonly string[];
@@ -31,11 +29,11 @@ interface Path {
 }
 
 interface PathState {
-  /** Virtual milliseconds. */
+  /** When a fault last affected replication to this copy, in virtual milliseconds. */
   faultAt: number;
   idleAt: number;
   copyAt: number;
-  /** The copy has advanced since the last fault. */
+  /** Whether the copy's lag is being checked. After a fault, that resumes only once the copy has advanced. */
   isChecked: boolean;
 }
 
@@ -47,7 +45,7 @@ export class BoundedLoss {
     this.#sites = sites;
   }
 
-  /** Call it after each operation, and every second. */
+  /** Checks the lag of every copy. Call it after each scenario operation, and every simulated second. */
   check(): void {
     const { disks, guests, time } = this.#sites;
     const states = new Map<string, PathState>();
@@ -60,7 +58,7 @@ export class BoundedLoss {
         const copyAt = Math.max(...this.#copies(guest, path).map((content) => content?.at ?? 0));
         if (!this.#works(cluster, source ?? "", path)) Object.assign(state, { faultAt: time.now, isChecked: false });
         else state.isChecked ||= copyAt > state.faultAt;
-        // After a live migration a copy is rolled back for one run. The rules on data require another holder meanwhile.
+        // After a live migration, the source's disks revert to their last snapshot. That restarts the lag measurement.
         const isRolledBack = copyAt < state.copyAt;
         state.copyAt = copyAt;
         if (
@@ -118,7 +116,7 @@ export class BoundedLoss {
         isRenumbered,
       });
     }
-    // A promoted guest is as protected as it was, if the standby kept a second copy.
+    // After a promotion, expect local replication at the original interval, if the standby kept a second copy.
     const intervalSeconds = Math.max(...Object.values(jobs).map(({ interval = Infinity }) => interval));
     if (cluster !== home && Number.isFinite(intervalSeconds) && sites.scenario.cluster.standbyCopies > 1) {
       const nodes = cluster.names.filter((node) => node !== source);
@@ -147,7 +145,7 @@ export class BoundedLoss {
     );
   }
 
-  /** Whether the guest is moving over a slow link. Its final sync then blocks replication for an unbounded time. */
+  /** Whether the guest is moving over a slow link. Sending its last writes then blocks replication indefinitely. */
   #hasSlowFinalSync({ api }: World, { name }: Writer): boolean {
     const { slow, slowWhenFull } = this.#sites.disks.transfers;
     const isSlow = (node = "") => slow.has(node) && !slowWhenFull.has(node);

@@ -1,4 +1,4 @@
-/** Defects that only a world with two sites shows. */
+/** Deliberate bugs, to test that the two-site simulation detects them. */
 import { MIGRATIONS, PROMOTIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { changed } from "../defect-objects.ts";
 import { through } from "../seams.ts";

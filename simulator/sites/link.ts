@@ -16,14 +16,14 @@ interface End {
 
 /** The one-way latency between the sites. */
 const DELAY_MS = 50;
-/** After this, a link that is cut counts as closed. */
+/** How long an agent takes to notice that its connection to the other site is cut. */
 const NOTICED_MS = 5_000;
 
 /** The simulated network between two sites. Each site's ClusterPeer is named after the other site. */
 export class SiteLink {
   isUp = true;
   readonly #transfers: Transfers;
-  /** By node. */
+  /** By node: its agent's endpoint for requests from the other site. */
   readonly #ends = new Map<string, End>();
   readonly #isCut: (node: string) => boolean;
 
@@ -33,7 +33,7 @@ export class SiteLink {
     this.#transfers = transfers;
   }
 
-  /** The network of one agent. */
+  /** Creates one agent's simulated connections to the other site. */
   of(site: string, access: PoolAccess): PeerNetwork {
     const { agent, pool } = access;
     return (ends) => {

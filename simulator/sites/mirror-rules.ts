@@ -1,9 +1,9 @@
 /**
- * The safety rules that span two sites. A failure becomes an event of class `violation`:
+ * The safety invariants that span two sites. A failure becomes an event of class `violation`:
  *
- * - guest.runs-twice: at both sites.
- * - data.promotion-loses: a planned promotion made a site active whose disks lack records.
- * - status.restored-at-standby: a restore in place is Completed at a standby, where the next mirror run undoes it.
+ * - guest.runs-twice: a guest runs at both sites.
+ * - data.promotion-loses: after a planned promotion, the new primary lacks some of the guest's writes.
+ * - status.restored-at-standby: an in-place Restore is Completed at a standby, where the mirror will overwrite it.
  */
 import { findCondition, GUEST_MIRRORS, type GuestMirror, RESTORES, type Restore } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
@@ -11,16 +11,18 @@ import { numberOf } from "../disks/records.ts";
 import type { World } from "../world.ts";
 import { boundNode, openPromotions, type Sites } from "./sites.ts";
 
-/** Agents that can reach each other have done so within this time. */
+/** The time allowed for the two sites' agents to reconnect once the network permits it. */
 const CONNECTED_MS = 15_000;
 
 export class MirrorRules {
   readonly #sites: Sites;
-  /** Guests promoted unplanned while their peer was unreachable but not off. Cleared once a site is Following. */
+  /** Guests promoted on a user's false claim that the peer was off. Cleared once one site is a standby again. */
   readonly #falselyConfirmed = new Set<string>();
-  /** Guests whose epoch was raised without a handover, until that site is active. */
+  /** Guests being promoted without the old primary's cooperation, so that losing their last writes is expected. */
   readonly #seized = new Set<string>();
-  /** By guest: the restarted primary that an unplanned promotion has released from its wait for the peer. */
+  /**
+   * By guest: a restarted primary site that a user's unplanned Promotion allowed to start it without asking the peer.
+   */
   readonly #released = new Map<string, World>();
   /** By host: when its agent last could not reach the other site. */
   readonly #disconnectedAt = new Map<string, number>();
@@ -29,17 +31,17 @@ export class MirrorRules {
     this.#sites = sites;
   }
 
-  /** After a restart of all its hosts, a primary starts nothing until the peer has answered. */
+  /** Whether a primary rightly keeps the guest stopped: it must ask the peer about promotions, but cannot reach it. */
   awaitsPeer(cluster: World, guest: string): boolean {
     return waitsForPeer(this.#sites.record(cluster, guest)) && !this.#areConnected([...this.#disconnectedAt.keys()]);
   }
 
-  /** The administrator has accepted that the guest starts here without what it wrote at the peer. */
+  /** Whether a user forced this former primary to start the guest, without its writes at the promoted peer. */
   isReleased(cluster: World, guest: string): boolean {
     return this.#released.get(guest) === cluster && cluster.isAtPeer(guest);
   }
 
-  /** Call it after each operation, and every second. */
+  /** Detects unplanned promotions whose peer is only unreachable. Call it after each operation, and every second. */
   check(): void {
     const sites = this.#sites;
     const { clusters, link, time } = sites;
@@ -55,7 +57,8 @@ export class MirrorRules {
           const record = sites.record(cluster, guest);
           const ends = [record?.status?.nodeNames?.[0], boundNode(sites.peerOf(cluster), guest)];
           if (this.#areConnected(ends)) continue;
-          // The confirmation also releases a former primary that has restarted.
+          // Falsely confirming the peer as off can start a second instance at a standby, or at a waiting former
+          // primary.
           if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
             this.#falselyConfirmed.add(guest);
         }
@@ -108,7 +111,7 @@ export class MirrorRules {
     const holder = before.status.nodeNames?.[0] ?? node;
     if (holder === undefined) return;
     const { content } = sites.disks.at(holder).startable(guest.volumes) ?? {};
-    // The administrator has accepted the loss.
+    // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
     cluster.judge.check("data.promotion-loses", name, content !== guest.newest && shown);

@@ -1,4 +1,4 @@
-/** The objects that join two sites. */
+/** Creates the ClusterPeers and Mirrors of a two-site scenario. */
 import { CLUSTER_PEERS, MIRRORS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { create } from "../administration.ts";
@@ -23,8 +23,8 @@ export async function pair(sites: Sites): Promise<void> {
 }
 
 /**
- * Creates each Mirror when the standby has numbered the previous guest. A standby takes its lowest free vmid, so guests
- * that are numbered from 100 have the same vmid at both sites, as the simulated pools require.
+ * Creates the Mirrors one at a time, each after the standby has given the previous guest its lowest free vmid. Guests
+ * numbered from 100 then have the same vmid at both sites, as the simulated pools require.
  */
 export function createMirrors(sites: Sites, [guest, ...rest] = mirroredGuests(sites)): void {
   if (guest === undefined) return;

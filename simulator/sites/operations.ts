@@ -1,7 +1,4 @@
-/**
- * The operations of a scenario with two sites. Those of one cluster go to the site of their node, or to the primary of
- * their guest.
- */
+/** Performs two-site scenario operations, and routes all others to the site of their node or their guest's primary. */
 import { findCondition, GUESTS, MIRROR_ANNOTATION, MIRRORS, PROMOTIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { change, create, remove } from "../administration.ts";
@@ -17,9 +14,7 @@ type Operation = (op: Op, cluster: World, sites: Sites) => void;
 const ACCEPTED_AGE_SECONDS = 3600;
 
 const OPERATIONS: Readonly<Record<string, Operation>> = {
-  /**
-   * Injects `ops` at once and `ends` after `seconds`. Their roles are resolved together, so both hit the same hosts.
-   */
+  /** Injects `ops` now and `ends` after `seconds`. Placeholders such as `$host` mean the same host in both. */
   during: ({ ops = [], ends = [], seconds }, _, sites) => {
     for (const op of ops as Op[]) sites.inject(op);
     for (const op of ends as Op[]) sites.time.after(Number(seconds) * 1000, () => sites.inject(op));
@@ -134,7 +129,7 @@ function hasLostMirror(sites: Sites, name: string): boolean {
   );
 }
 
-/** A Manual guest stays off after a failure or a reboot of its host. Without either, a promotion must start it. */
+/** Whether a user must restart a guest with `runStrategy: Manual`, because it crashed or a host rebooted. */
 function needsStart({ scenario, guests, nodes, judge }: World, guest: string): boolean {
   if (scenario.services[guest]?.run_strategy !== "Manual" || guests.nodesOf(guest).length > 0) return false;
   const hasFailed = judge.ops.some(({ op, service }) => service === guest && /^guest\.(kill|panic)/.test(op));

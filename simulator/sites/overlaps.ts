@@ -1,7 +1,4 @@
-/**
- * Counts how often two operations were in progress for the same guest, at either site. One that waits for the other is
- * in progress too.
- */
+/** Measures test coverage: how often two operations, such as a backup and a migration, were pending for one guest. */
 import { HA_RESOURCES } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
@@ -38,7 +35,7 @@ const EXCLUDED: Partial<Record<Pair, string>> = {
   "Promotion+VolumeMove": "a mirrored guest is refused",
 };
 
-/** The pairs that can overlap. */
+/** The pairs of operations, such as "Migration+Backup", that can be in progress for one guest at once. */
 export const PAIRS = pairsOf(OPERATIONS).filter((pair) => !(pair in EXCLUDED));
 
 const ACTIVITIES: Readonly<Record<OperationKind, Operation>> = {
@@ -57,7 +54,7 @@ const ACTIVITIES: Readonly<Record<OperationKind, Operation>> = {
   "volume-move": "VolumeMove",
 };
 
-/** The sampling interval for transfers, which write no object. Shorter overlaps may be missed. */
+/** How often overlapping operations are sampled between API writes. Shorter disk transfers may be missed. */
 const SAMPLE_MS = 200;
 
 export class Overlaps {
@@ -75,7 +72,7 @@ export class Overlaps {
     if (this.#sites.time.now - this.#sampledAt >= SAMPLE_MS) this.#sample();
   }
 
-  /** Samples after each API write, because snapshots, stops and refused requests last only milliseconds. */
+  /** Counts overlapping operations after an API write, because some, such as snapshots, last only milliseconds. */
   written({ type }: StoreWrite): void {
     if (type.kind !== "Lease") this.#sample();
   }
@@ -108,7 +105,7 @@ export function addCounts(sum: Record<string, number>, counts: Readonly<Record<s
   for (const [key, count] of Object.entries(counts)) sum[key] = (sum[key] ?? 0) + count;
 }
 
-/** The counts as a triangular table, followed by the pairs that have none. */
+/** Renders how often each pair of operations overlapped, and lists the pairs that never did. */
 export function overlapTable(counts: PairCounts): string {
   const cell = (text: string | number) => `${text}`.padStart(6);
   const count = (pair: Pair) => counts[pair] ?? (pair in EXCLUDED ? "-" : 0);

@@ -36,11 +36,11 @@ import {
   type Sites,
 } from "./sites.ts";
 
-/** A rebooted host gets almost four minutes for its agent before it is fenced. */
+/** The failover deadline if a host reboots without its agent. The CRM waits almost four minutes before fencing it. */
 export const WITHOUT_AGENT_MS = 270_000;
-/** How long a state may last before it is a violation. */
+/** By invariant: how long a guest may stay down for that cause before it is a violation. */
 const LIMITS_MS = { "progress.host-without-agent": WITHOUT_AGENT_MS, "progress.promotion-downtime": 45_000 };
-/** A timeout so soon after a fault may be due to it. */
+/** A restore that times out within this time after an injected fault is excused. */
 const AFTERMATH_MS = 75_000;
 
 interface Finding {
@@ -59,11 +59,11 @@ export class Progress {
   readonly #copies: BoundedLoss;
   /** Guests that were stopped on purpose. After a promotion they may be either running or stopped. */
   readonly #stopped = new Set<string>();
-  /** Ids of the boots in which an agent has run. */
+  /** The IDs of the host boots during which an agent has run. */
   readonly #bootsWithAgent = new Set<string>();
-  /** Uids of the HAResources that have been on a node with an agent since their site became the primary. */
+  /** UIDs of HAResources whose node has had an agent, to arm its watchdog, since their site became the primary. */
   readonly #guardable = new Set<string | undefined>();
-  /** When each stall began, in virtual milliseconds, by rule and guest. */
+  /** By `<invariant> <guest>`: since when the guest has been down for that cause, in virtual milliseconds. */
   #stalledSince = new Map<string, number>();
   #faultAt = 0;
 
@@ -81,7 +81,7 @@ export class Progress {
       this.#stopped.add(String(service));
   }
 
-  /** Call it every second. */
+  /** Reports guests that stay down for too long. Call it every simulated second. */
   check(): void {
     const { clusters, time } = this.#sites;
     if (!isFaultless(this.#sites)) this.#faultAt = time.now;
@@ -164,7 +164,7 @@ export class Progress {
     const sites = this.#sites;
     const { guests, time } = sites;
     if (this.#faultAt === time.now) return [];
-    // The stop of a guest that hangs lasts until its timeout.
+    // Excuse a hung guest that the old primary is stopping, because that takes the whole stop timeout.
     const isTimingOut = (guest: string, node: string) =>
       guests.hangs(guest, node) && sites.record(sites.peerOf(cluster), guest)?.status?.phase === "Stopping";
     const runsAtPeer = (guest: string) =>
@@ -180,7 +180,7 @@ export class Progress {
   }
 }
 
-/** By the plural of a kind: why the restore of such an object failed. */
+/** For GuestSnapshots and Restores, by resource name: reads the message of a failed restore from the status. */
 const FAILURES: Readonly<Record<string, (object: never) => string | undefined>> = {
   [GUEST_SNAPSHOTS.plural]: ({ status }: GuestSnapshot) =>
     status?.restore?.state === "Failed" ? status.restore.message : undefined,

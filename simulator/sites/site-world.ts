@@ -1,6 +1,6 @@
 /**
- * Two clusters with all features, joined by a link. Each is a `World` and checks its own invariants. This class routes
- * the operations of a scenario, and checks the rules that span both sites.
+ * Simulates two linked clusters, each of which checks its own invariants. This class routes a scenario's operations to
+ * them, and checks the invariants that span both sites.
  */
 import { GUEST_MIRRORS, GUESTS, type GuestMirror } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -201,7 +201,7 @@ export class SiteWorld implements Sites {
   }
 }
 
-/** The events of one site. They also go to the history of both. */
+/** Records one site's events, and copies them to the combined log of both sites. */
 class SiteRecorder extends Recorder {
   readonly #site: string;
   readonly #both: Recorder;

@@ -40,7 +40,7 @@ export class Site {
   readonly name: string;
   readonly api: MemoryApi;
   readonly admin: KubeApi;
-  /** The error of the API server's clock. */
+  /** The offset of this site's API server clock from the true time, in milliseconds. */
   wallOffset = 0;
   readonly network = new Network();
   readonly nodes: SimulatedNode[];
@@ -90,7 +90,7 @@ export class Site {
     ];
   }
 
-  /** Makes its objects, and pairs it with the other site. */
+  /** Creates this site's API objects, including the ClusterPeer for `peer`, and configures corosync on its hosts. */
   async begin(peer: string): Promise<void> {
     const conf = await beginCluster(this.admin, this.#scenario);
     await this.admin.mergePatch(

@@ -1,4 +1,4 @@
-/** The interface of a world with two sites, for its operations and rules. */
+/** The interface of a two-site simulation, as its scenario operations and invariant checks use it. */
 import { GUESTS, type GuestMirror, PROMOTIONS, type Promotion } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Disks } from "../disks/disks.ts";
@@ -60,7 +60,7 @@ export function isFaultless({ link, clusters }: Sites): boolean {
   return link.isUp && [...clusters.values()].every(isWhole);
 }
 
-/** A failover to a copy that is older than the peer's by more than this waits for consent. */
+/** A failover needs a user's consent if its local copy is older than the peer site's by more than this. */
 export const BEHIND_PEER_MS = 300_000;
 
 /** The time of the guest's newest data on these hosts, of either site. */

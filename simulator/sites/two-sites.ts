@@ -1,4 +1,4 @@
-/** Two clusters in virtual time, with one mirrored guest. Controllers, agents and keepers are the shipped ones. */
+/** A test fixture: two simulated clusters with a mirrored guest, running the real controllers, agents and keepers. */
 import {
   CLUSTER_PEERS,
   GUEST_MIRRORS,
@@ -25,13 +25,13 @@ import { Site } from "./site.ts";
 export const GUEST = "m100";
 
 export interface TwoSitesOptions {
-  /** The site whose API server is five minutes ahead. */
+  /** The site whose API server's clock is five minutes ahead. */
   readonly clockAhead?: "a" | "b";
-  /** Fields of the guest, as in a scenario. */
+  /** Overrides for the mirrored guest's settings, in the format of a scenario file. */
   readonly service?: object;
   /** The number of hosts at each site. Defaults to 1. */
   readonly hosts?: number;
-  /** `accept.copies` of site b. Defaults to 2. */
+  /** On how many hosts the standby site, b, keeps a copy of the guest. Defaults to 2. */
   readonly copies?: number;
   /** Additional guests that are mirrored and promoted together with `GUEST`. */
   readonly others?: readonly string[];
@@ -49,7 +49,7 @@ export class TwoSites {
   readonly history: string[] = [];
   /** Descriptions of the violated invariants. */
   readonly violations: string[] = [];
-  /** Each start, and whether it had all that the guest had written. */
+  /** Each start of a guest, and whether its disks had all its earlier writes. */
   readonly starts: { readonly node: string; readonly hasAll: boolean }[] = [];
   /** Called when a GuestMirror's phase is written, before any simulated process reacts. */
   onPhase: (site: Site, phase: string) => void = () => undefined;
@@ -97,7 +97,7 @@ export class TwoSites {
     this.b = new Site("b", second, shared);
   }
 
-  /** The guest runs at site a, and site b has a copy. */
+  /** Creates both sites, and simulates until the guest runs at site a and site b has a copy. */
   static async mirrored(options: TwoSitesOptions = {}): Promise<TwoSites> {
     const sites = new TwoSites(options);
     const { a, b } = sites;
@@ -155,7 +155,7 @@ export class TwoSites {
     return node.startsWith("a") ? this.a : this.b;
   }
 
-  /** Whether a disk, a snapshot or a recovery point on any host has this record. */
+  /** Whether these writes of the guest survive in a disk, snapshot or recovery point on any host. */
   isKept(content: Content): boolean {
     return this.writer.volumes.every((id) =>
       this.disks.pools.some((pool) => pool.contents(id).some((held) => includes(held, content))),
@@ -182,7 +182,7 @@ export class TwoSites {
     });
   }
 
-  /** @throws Error with the state of both sites, if it does not come true in time */
+  /** Simulates until `isTrue()`. @throws Error with the state of both sites, after `seconds` */
   async until(what: string, isTrue: () => boolean, seconds = 120): Promise<void> {
     for (const end = this.time.now + seconds * 1000; !isTrue(); await this.run(0.5)) {
       if (this.time.now < end) continue;

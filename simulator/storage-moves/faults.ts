@@ -1,8 +1,8 @@
-/** What can happen during a storage move. `$source` is the guest's host, and `$target` has a copy. */
+/** The faults to inject during a storage move. `$source` stands for the guest's host, `$target` for one with a copy. */
 import { type LiveFault, liveFaults } from "../live/faults.ts";
 import type { Op } from "../scenario.ts";
 
-/** @param other a node to migrate to */
+/** The faults that can interrupt the guest's storage move, by description. @param other a node to migrate it to */
 export function moveFaults(service: string, other: string): Record<string, LiveFault> {
   const migrate = (mode: string): Op => ({ op: "service.move", service, target: other, mode });
   const general = Object.entries(liveFaults(service)).filter(([name]) => !/Migration|disarmed|next record/.test(name));

@@ -1,6 +1,6 @@
 /**
- * The mirrors of simulated machines. As in QEMU, they and the pause of a switch belong to the machine's process, and
- * survive the agent.
+ * Simulates the QEMU block mirrors that move a running machine's disks to another storage. As in QEMU, they and the
+ * pause for switching disks belong to the machine's process, and survive an agent restart.
  */
 import type { DiskMirrors, DiskSwitcher } from "../../agent/guests/drivers/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -116,7 +116,7 @@ export class MemorySwitcher implements DiskSwitcher {
     if (guests.resume(name, node)) disks.resumed(name, node);
   }
 
-  /** A command to the machine's monitor. */
+  /** Simulates a QEMU monitor command. @returns the machine's open disks @throws if it hangs or is not running */
   async #ask(name: string): Promise<OpenDisks> {
     const open = await this.#askIfRunning(name);
     if (open === undefined) throw new QuorateError("GuestNotRunning", `${name} does not run on ${this.#parts.node}`);

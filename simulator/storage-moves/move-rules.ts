@@ -1,4 +1,4 @@
-/** The invariants of storage moves. See also `data-rules.ts`, which judges by the disks that count at each moment. */
+/** Checks that moves of volumes between storages finish, keep copies usable, and leave no disks behind. */
 import { volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   findCondition,
@@ -25,7 +25,7 @@ const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSuppor
 /** Finds a job's copy that a failover could use, and that a storage move has made unusable. */
 export class UsableCopies {
   readonly #world: Stage;
-  /** By job and target: the volumes with which it was usable at the last check. */
+  /** By ReplicationJob and target node: the guest's volume names, if its copy there was usable at the last check. */
   #usable = new Map<string, string>();
 
   constructor(world: Stage) {
@@ -76,8 +76,8 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
 }
 
 /**
- * A complete disk on a former storage may stay on a host that has no other, or only an older copy that no job updates.
- * A half-copied one may stay nowhere.
+ * Finds disks that a storage move left behind: any partly copied one, and any on a former storage. The latter is
+ * allowed if its host has no other disk for the volume, or only an older copy that no job updates.
  */
 function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));

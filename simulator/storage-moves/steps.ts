@@ -1,7 +1,7 @@
 /**
- * The fault points of a volume move, in order. `seed`: a new disk's first stream to a job's target. `drain`: the final
- * sync begins. `last`: a new disk's incremental stream. `switch`: the machine is about to be paused. `switched`: it
- * uses the new disks, which is not recorded yet. `recorded`: the status names the new storage. A stopped guest skips
+ * The points of a move between storages at which faults can be injected, in order. `seed` and `last`: the new disk's
+ * full and incremental replication. `drain`: QEMU copies the remaining writes. `switch`: the machine is about to be
+ * paused. `switched`: it uses the new disks. `recorded`: the status names the new storage. A stopped guest skips
  * `drain`, `switch`, `switched` and `resume`.
  */
 export const MOVE_STEPS = [

@@ -1,4 +1,4 @@
-/** Each disables one rule of synchronous replication. */
+/** Deliberate bugs in synchronous replication, to test that the simulator detects them. */
 import type { Defect } from "../stage.ts";
 import type { SyncLinks } from "./links.ts";
 

@@ -1,4 +1,4 @@
-/** What can happen to a synchronous session. */
+/** The faults to inject during synchronous replication. */
 import { type LiveFault, liveFaults } from "../live/faults.ts";
 
 export function syncFaults(service: string): Record<string, LiveFault> {

@@ -1,4 +1,4 @@
-/** The sessions of synchronous replication in a world: what QEMU, the relays and the exports do without any agent. */
+/** Simulates the data path of synchronous replication: QEMU also writes to clones on the target, without any agent. */
 
 import type { Session, SyncTarget, TargetStatus } from "../../agent/replication/sync/index.ts";
 import { type VolumeRef, volumeName } from "../../agent/storage/drivers/index.ts";
@@ -6,21 +6,26 @@ import type { Pool, Volume } from "../disks/pool.ts";
 import { type Content, numberOf, TORN } from "../disks/records.ts";
 import type { Process } from "../process.ts";
 
-/** Fault points of a session. InSync is recorded between `joined` and `synced`, and OutOfSync before `leave`. */
+/**
+ * The points at which faults can be injected while synchronous replication starts, ends or fails over. The Guest's
+ * status becomes InSync between `joined` and `synced`, and OutOfSync before `leave`.
+ */
 export const SYNC_STEPS = ["replicate", "prepare", "copy", "joined", "synced", "leave", "left", "promote"] as const;
 
 export interface Clones extends Session {
   readonly source: string;
   readonly node: string;
-  /** The host boot that exports the clones. */
+  /** The boot of the target host that serves this synchronous copy. A different one means that it has rebooted. */
   machine: Process;
   state: TargetStatus["state"];
-  /** The target has read that the clones were in sync, so discarding them is checked for data loss. */
+  /** The target's agent knows that this synchronous copy was in sync, so discarding it is checked for data loss. */
   isKnownInSync?: boolean;
-  /** Stands for the stamps in the journal of a promotion. */
+  /**
+   * Set once a failover begins turning this synchronous copy into disks: their stamps, kept to resume after a crash.
+   */
   stampOf?: Parameters<SyncTarget["promote"]>[1];
   readonly disks: { readonly ref: VolumeRef; content: Content; flushed: Content }[];
-  /** Volumes without clones, whose copies are promoted unchanged. */
+  /** The guest's volumes that are not replicated synchronously. A failover uses their ordinary copies. */
   readonly others: readonly VolumeRef[];
 }
 
@@ -29,7 +34,7 @@ export interface Link extends Session {
   readonly open: object | undefined;
   readonly machine: Process;
   readonly sizes: Record<string, number>;
-  /** The target's clones, set once the session has joined. */
+  /** The synchronous copy on the target node. Set once it has caught up and receives every write. */
   clones?: Clones;
   isBroken?: boolean;
   stalledAt?: number | undefined;
@@ -41,24 +46,24 @@ interface Disks {
   openOn(guest: string, node: string): object | undefined;
 }
 
-/** A synchronous clone's key in `Pool.clones`. As on btrfs, it depends on no snapshot, and outlives its copy. */
+/** The name of the clone that receives a volume's synchronous writes. As on btrfs, it depends on no snapshot. */
 export function cloneName(ref: VolumeRef): string {
   return `sync-${volumeName(ref)}`;
 }
 
-/** A guest flushes after every second record. */
+/** Whether the guest flushed its disks after this write. Simulated guests flush after every second one. */
 export function isFlushed(content: Content): boolean {
   return numberOf(content) % 2 === 0;
 }
 
 export class SyncLinks {
-  /** The source side of each session. Keyed, like `clones`, by `guest@node`. */
+  /** The source side of each synchronous replication connection, by `guest@node`. */
   readonly links = new Map<string, Link>();
   readonly clones = new Map<string, Clones>();
   readonly held = new WeakSet<object>();
-  /** Nodes whose pools are not full, but lack the space for a promotion. */
+  /** Nodes whose pools are not full, but lack the space to turn a synchronous copy into a guest's disks. */
   readonly nearlyFull = new Set<string>();
-  /** By node: its last agent. */
+  /** By node: its most recently started agent, as a target of synchronous replication. */
   readonly peers = new Map<string, { agent: Process; prepare: (from: string, session: Session) => Promise<unknown> }>();
   defect: "resumes" | "reconnects" | "unflushed" | undefined;
   readonly #disks: Disks;
@@ -67,7 +72,7 @@ export class SyncLinks {
     this.#disks = disks;
   }
 
-  /** A host that has rebooted has lost its links, its exports, and what was not flushed. */
+  /** If the host has rebooted, closes its synchronous replication connections, and drops its unflushed writes. */
   booted(node: string, machine: Process): void {
     for (const [key, link] of this.links)
       if (key.endsWith(`@${node}`) && link.machine !== machine) this.links.delete(key);
@@ -83,7 +88,7 @@ export class SyncLinks {
     return disks.every(({ ref }) => this.#disks.pool(node, ref.storage).clones.has(cloneName(ref)));
   }
 
-  /** Whether a write would reach the clones. */
+  /** Whether a guest's write would reach its synchronous copy on the target node. */
   carries(link: Link, clones = link.clones): boolean {
     if (clones === undefined || !clones.machine.runs || !this.#disks.transfers.reaches(clones.source, clones.node))
       return false;
@@ -98,7 +103,7 @@ export class SyncLinks {
     return link !== undefined && !this.carries(link) && this.defect !== "resumes";
   }
 
-  /** The guest has written a record to these volumes. */
+  /** Applies the guest's latest write to its synchronous copy, if the connection works. */
   wrote(guest: string, node: string, volumes: readonly Volume[]): void {
     const link = this.#joined(guest, node);
     for (const disk of link?.clones && this.carries(link) ? link.clones.disks : []) {
@@ -111,7 +116,7 @@ export class SyncLinks {
 
   #joined(guest: string, node: string): Link | undefined {
     const link = this.links.get(`${guest}@${node}`);
-    // Keep the link without a process: a guest's shutdown write comes after it has stopped counting as running.
+    // Accept a guest without a process too: its last write at shutdown is simulated after it has stopped running.
     return link?.clones && link.open === (this.#disks.openOn(guest, node) ?? link.open) ? link : undefined;
   }
 }

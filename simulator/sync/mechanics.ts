@@ -1,4 +1,6 @@
-/** The mechanics of synchronous replication on a simulated host. The protocol and the runs are the shipped ones. */
+/**
+ * Simulates the QEMU and storage operations of synchronous replication, which the agent's real protocol code drives.
+ */
 
 import type {
   JoinOptions,
@@ -55,7 +57,7 @@ export function memorySync(here: Here): SyncMechanics {
   };
 }
 
-/** Injects the faults that wait for this step. Never resolves if one of them kills the agent. */
+/** Injects the faults scheduled for this protocol phase. Never resolves if one of them kills the agent. */
 async function reached({ agent, caches, disks }: Here, step: (typeof SYNC_STEPS)[number], guest: string) {
   await agent.sleep(20);
   const { sourceNodeName: source, targetNodeName: target } = caches.guest(guest)?.status?.synchronous ?? {};

@@ -1,8 +1,8 @@
 /**
- * The invariants of synchronous replication, judged by the records on the disks:
+ * The invariants of synchronous replication, checked against the simulated disks:
  *
- * - sync.write-missing: the record says InSync, and the guest has completed a write or flush that its clones lack.
- * - sync.false-claim: it was ordered to start without loss, or `lastFailover` says that it has, and it lacks records.
+ * - sync.write-missing: the Guest's status says InSync, but its synchronous copy lacks a completed write or flush.
+ * - sync.false-claim: the start command or `lastFailover` claims a lossless failover, but writes were lost.
  */
 import {
   GUESTS,
@@ -25,9 +25,9 @@ const SHOWN_WITHIN_MS = 5_000;
 export class SyncRules {
   readonly #world: Stage;
   readonly #judge: Judge;
-  /** By guest: the session that was last written as InSync. One that a restore brings back does not count. */
+  /** By guest: the ID of the synchronous copy last declared InSync. A status revived by an etcd restore is ignored. */
   readonly #recorded = new Map<string, string | undefined>();
-  /** By guest: the session that was in sync when its last start was recorded. */
+  /** By guest: the ID of the synchronous copy that was in sync just before its last start. */
   readonly #atStart = new Map<string, string | undefined>();
   #hasSessions = false;
 
@@ -81,7 +81,7 @@ export class SyncRules {
     this.#judge.check("sync.write-missing", name, has !== newest && shown);
   }
 
-  /** What the guest could have started from on a target that was in sync, and has not rebooted. */
+  /** The content of the node's synchronous copy, if it was in sync at the guest's last start and is still served. */
   clonedOn({ name }: Writer, node: string): Content {
     const { sync } = this.#world.disks;
     const clones = sync.clones.get(`${name}@${node}`);
@@ -89,7 +89,7 @@ export class SyncRules {
     return counts ? clones.disks[0]?.content : undefined;
   }
 
-  /** Called when a guest starts without its newest records. Checks that no status claims a lossless failover. */
+  /** Called when a guest starts without its latest writes. Checks that no status claims a lossless failover. */
   loses({ name, newest }: Writer, node: string, content: Content): void {
     const { api, time } = this.#world;
     const key = { namespace: NAMESPACE, name };

@@ -1,4 +1,4 @@
-/** Plays steps on one machine with a synchronous job from node1 to node2. */
+/** Test helpers that simulate faults in a cluster whose one guest is replicated synchronously from node1 to node2. */
 import assert from "node:assert/strict";
 import type { SimEvent } from "../recorder.ts";
 import { type Op, parseScenario } from "../scenario.ts";
