@@ -5,7 +5,7 @@ import { type KubeObject, patch, type ResourceType, type Write } from "../lib/ku
 
 export type { Finding };
 
-/** Builds conditions from findings. `now` (RFC 3339) is the transition time of those whose status changed. */
+/** Adds the generation and transition time to conditions. `now` (RFC 3339) is used where the status changed. */
 export function conditionsOf(
   findings: readonly Finding[],
   existing: readonly Condition[] | undefined,
@@ -16,11 +16,10 @@ export function conditionsOf(
 }
 
 /**
- * Whether a writer's own part of a status differs from what the writer wants there. A field that it no longer wants is
- * a difference too:
- * server-side apply removes it.
- * @param keys the fields that it owns as a whole, without `conditions`
- * @param types the conditions that it owns
+ * Whether a controller must write its part of a shared status. A field missing from `wanted` counts as a difference,
+ * because server-side apply removes it.
+ * @param keys the status fields that the controller owns, other than `conditions`
+ * @param types the condition types that it owns
  */
 export function ownStatusDiffers<S extends { conditions?: Condition[] }>(
   existing: S | undefined,

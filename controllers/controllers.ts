@@ -30,7 +30,7 @@ export interface ControllersOptions {
   readonly log: Logger;
   /** This replica's pod name, shown in Events and in the Cluster's status. */
   readonly identity: string;
-  /** Where Quorate is installed: keys are kept there. */
+  /** The namespace in which Quorate is installed, which holds the Secrets with the clusters' keys. */
   readonly releaseNamespace: string;
   /** The image of the pods that make `kubectl drain` wait for guests. If unset, cordons and drains are ignored. */
   readonly drainImage?: string | undefined;
@@ -123,7 +123,7 @@ export class Controllers {
     await this.#caches.relist();
     if (signal.aborted) return;
     const { client, clock } = parts;
-    // TLS checks a certificate against the host's clock.
+    // Date certificates by the host's clock, not the API server's, because TLS validates them against host clocks.
     const signing = { ...parts, clock: hostClock(clock) };
     const hideCopies = showCopies({
       clock,

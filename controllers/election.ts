@@ -21,7 +21,7 @@ export interface ElectionParts {
   readonly random?: () => number;
 }
 
-/** Elects one leader for the whole Kubernetes cluster. Each standby logs who leads. */
+/** Elects one leading controller replica for the whole Kubernetes cluster. The other replicas log who leads. */
 export function controllersElection({ releaseNamespace, electionNamespace, ...parts }: ElectionParts): LeaderElection {
   const { log, identity } = parts;
   return new LeaderElection({

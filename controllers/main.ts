@@ -18,8 +18,7 @@ for all that run in a Kubernetes cluster. With --drain-image, the image of this 
 
 /**
  * Runs until SIGTERM or SIGINT. A leader releases its Lease at the end, so that the other replica takes over at once.
- * @param agents only for measurements that play the agents themselves. The program has no such option, because real
- * agents would not know of it.
+ * @param agents for benchmarks with simulated agents. It has no flag, because real agents renew at a fixed interval.
  */
 export async function main(args: string[], agents: { leaseRenewalMilliseconds?: number } = {}): Promise<void> {
   const { values } = parseArgs({
@@ -66,7 +65,7 @@ export async function main(args: string[], agents: { leaseRenewalMilliseconds?: 
         .finally(() => log.info({ epoch }, "leading no more"));
     });
   } catch (error) {
-    // The pod is started again and becomes a candidate again. Meanwhile the other replica leads.
+    // Exit, so that Kubernetes restarts the pod. Meanwhile the other replica leads.
     log.fatal({ err: error }, "a term ended with an error");
     process.exitCode = 1;
   }

@@ -43,7 +43,7 @@ interface Access extends Pick<AccessController, "name" | "reads"> {
 export function accessController(client: Pick<KubeApi, "get">, access: Access): AccessController {
   return {
     name: access.name,
-    // Admission rejects the Role until the policy sees the Cluster, which can take 30 s after installation.
+    // Retry quickly: for up to 30 s after installation, the admission policy cannot see Clusters and rejects the Role.
     retryWithinMs: 5_000,
     reads: access.reads,
     gather: {

@@ -8,9 +8,9 @@ interface ScheduledPolicy {
   readonly status?: { readonly lastScheduleTime?: string };
 }
 
-/** Where a policy is in its schedule. `dueMs` is set while a run is due; `times` are the fields of its status. Pure. */
+/** Evaluates a backup or snapshot policy's schedule. `dueMs` is set while it is due; `times` go into its status. */
 export function scheduleState({ metadata, spec, status }: ScheduledPolicy, wallMs: number) {
-  // A time from a clock that was ahead must not hold up the schedule.
+  // Cap `lastScheduleTime` at now: one written by a clock that was ahead would stall the schedule.
   const lastMs = Math.min(wallMs, Date.parse(status?.lastScheduleTime ?? metadata.creationTimestamp ?? ""));
   const due = dueAfter(spec, lastMs);
   const isActive = "dueMs" in due && !spec.suspend;
@@ -26,7 +26,7 @@ export function scheduleState({ metadata, spec, status }: ScheduledPolicy, wallM
   return { problem: "problem" in due ? due.problem : never, isActive, dueMs, nextMs, times };
 }
 
-/** A message if the schedule has had no run time since the policy's creation. A date that passed later is valid. */
+/** An error message if the schedule never fires after the policy's creation. A one-time date since then is valid. */
 function neverFires({ creationTimestamp = "" }: ObjectMeta, spec: ScheduledPolicy["spec"]): string | undefined {
   const first = dueAfter(spec, Date.parse(creationTimestamp));
   if ("problem" in first || first.dueMs < Infinity) return undefined;

@@ -6,17 +6,17 @@ export interface TimingsInput {
   readonly cluster: Cluster;
   /** All declared nodes, because the timings must also hold for a node that is about to join. */
   readonly nodes: readonly ClusterNode[];
-  /** Overrides the result of `slowestPublished` with a value that the Cluster's status may not show yet. */
+  /** The slowest corosync token plus consensus timeout that a host may use, if the Cluster's status lags behind. */
   readonly publishedMilliseconds?: number | undefined;
-  /** The timings are for a node that has not reported its watchdog, which can therefore be of any kind. */
+  /** The node has not reported its watchdog, so assume the slowest kind, which fires after twice its timeout. */
   readonly isWatchdogUnreported?: boolean;
   readonly leaseRenewalMilliseconds?: number | undefined;
 }
 
 /**
- * The timings of the settings or of the running hosts, whichever are slower. A host may have lost the API server before
- * it loaded the new configuration, or its watchdog may use another time-out than it was asked for. For a silent host,
- * its last report counts.
+ * Computes the fencing delays from the Cluster's settings or from what the hosts last reported, whichever is slower. A
+ * host may have lost the API server before it loaded new settings, or its watchdog may use another timeout than
+ * requested.
  */
 export function timingsInForce(input: TimingsInput): TimingsResult {
   const { cluster, nodes, leaseRenewalMilliseconds } = input;
@@ -61,20 +61,20 @@ function longestWatchdog({ spec, status }: Cluster, nodes: readonly ClusterNode[
 }
 
 /**
- * Intel's TCO timer resets some boards at its first expiry and others at its second, and software cannot detect which.
- * A device that may be armed and has no known identity could be one.
+ * Whether the node's watchdog may fire only after twice its timeout. Intel's TCO timer does on some boards, and
+ * software cannot tell which. An unidentified watchdog could be one.
  */
 function mayCountTwice(node: ClusterNode): boolean {
   const identity = node.status?.watchdog?.identity;
   return identity === undefined ? reportedWatchdog(node) > 0 : identity === "iTCO_wdt";
 }
 
-/** The token coefficient of corosync configurations that earlier releases published. */
+/** Corosync's `token_coefficient` (extra token timeout per node) in clusters that older Quorate releases created. */
 const FORMER_TOKEN_COEFFICIENT_MS = 650;
 
 /**
- * What corosync adds to the token for each node above two. A running cluster keeps its own, so that an update changes
- * no times.
+ * What corosync adds to its token timeout for each node above two. An existing cluster keeps its value, so that
+ * upgrading Quorate does not change its timeouts.
  */
 export function tokenCoefficientOf({ spec, status }: Cluster): number {
   const { version, tokenCoefficientMilliseconds } = status?.config ?? {};
@@ -88,14 +88,14 @@ export function reportedWatchdog({ status }: ClusterNode): number {
   return Math.max(timeoutSeconds, longestTimeoutSeconds);
 }
 
-/** The token plus consensus timeout that the node last reported, if any. */
+/** Corosync's token plus consensus timeout on the node, in ms: how long it needs to form a new membership. */
 export function runningDelay({ status }: ClusterNode): number | undefined {
   const { tokenMilliseconds, consensusMilliseconds } = status?.corosync ?? {};
   if (tokenMilliseconds === undefined || consensusMilliseconds === undefined) return undefined;
   return tokenMilliseconds + consensusMilliseconds;
 }
 
-/** The token plus consensus timeout of the slowest published configuration that a node may still run. */
+/** Corosync's token plus consensus timeout, in ms, in the slowest corosync.conf that any node may still run. */
 export function slowestPublished({ status }: Cluster, nodes: readonly ClusterNode[]): number | undefined {
   const { membershipChangeMilliseconds, tokenMilliseconds } = status?.config ?? {};
   if (membershipChangeMilliseconds !== undefined || tokenMilliseconds === undefined)

@@ -15,13 +15,13 @@ export function timingsOfNode(
 ): TimingsResult {
   return derive({
     ...input,
-    // A status can be lost while its host runs guests: the object is recreated, or etcd is restored.
+    // Without a watchdog status, assume the slowest kind: the status may have been lost while the host runs guests.
     isWatchdogUnreported: input.nodes.some(({ metadata, status }) => metadata.name === name && !status?.watchdog),
     nodes: input.nodes.map((node) => (node.metadata.name === name ? node : withoutReportedTimings(node))),
   });
 }
 
-/** Whether the node reports a watchdog or a corosync token, which can affect its timings. */
+/** Whether the node's status has a watchdog or a corosync token timeout, which can lengthen its fencing delay. */
 function reportsTimings({ status }: ClusterNode): boolean {
   return status?.watchdog !== undefined || status?.corosync?.tokenMilliseconds !== undefined;
 }

@@ -2,22 +2,22 @@
 import type { Cluster, ClusterNode } from "../crds/index.ts";
 
 export interface VotesInForce {
-  /** The votes of each declared node. A node that is in no configuration has none yet. */
+  /** Node -> its corosync votes; 0 if it has not joined yet. */
   readonly byNode: Readonly<Record<string, number>>;
   /** The votes of the QDevice in the published configuration; 0 without one. */
   readonly qdevice: number;
-  /** How many votes a QDevice may already have that is not in the status yet. */
+  /** An upper bound on the votes of the QDevice (an external vote), including one that the status does not show yet. */
   readonly qdeviceAtMost: number;
   /**
-   * The least total of votes of which a majority is needed: the largest total, with the QDevice, of any configuration
-   * that a host may still run.
+   * Fencing needs a majority of at least this many votes: the largest total, including the QDevice's, in any
+   * corosync.conf that a host may still run.
    */
   readonly leastTotal: number;
 }
 
 /**
- * Published votes count, not declared ones: no corosync counts a ClusterNode whose host never joined. While votes
- * change, a host may still run the previous configuration, so the larger total counts.
+ * The votes for computing a fencing majority. They come from corosync.conf, not the specs, because a node that never
+ * joined has none. While votes change, a host may still run the previous file, so the larger total counts.
  */
 export function votesInForce(cluster: Cluster, nodes: readonly ClusterNode[]): VotesInForce {
   const { config, qdevice } = cluster.status ?? {};
@@ -33,7 +33,7 @@ export function votesInForce(cluster: Cluster, nodes: readonly ClusterNode[]): V
   };
 }
 
-/** A node's published votes. Before anything is published, its declared votes count, since a higher total is safer. */
+/** A node's votes in corosync.conf. Before there is one, `spec.votes`: a higher total only makes fencing stricter. */
 function votesOf({ spec, status }: ClusterNode, published: boolean): number {
   if (status?.votes !== undefined) return status.votes;
   return published || status?.observedGeneration !== undefined ? 0 : spec.votes;
@@ -44,7 +44,7 @@ export function mostVotesPublished({ config, quorum }: NonNullable<Cluster["stat
   return config?.expectedVotes ?? quorum?.expectedVotes ?? 0;
 }
 
-/** The QDevice's votes under the spec: 1 with FFSplit, and the number of voting nodes minus 1 with LMS. */
+/** The votes that `spec.qdevice` gives the QDevice: 1 with algorithm FFSplit, else the voting nodes minus 1. */
 function wantedOfQDevice({ spec: { qdevice } }: Cluster, voters: number): number {
   if (qdevice === undefined) return 0;
   return qdevice.algorithm === "FFSplit" ? 1 : Math.max(1, voters - 1);

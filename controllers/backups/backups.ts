@@ -18,7 +18,7 @@ import { recordEvent, type Work } from "../runtime/index.ts";
 import { backupsOf, type Explanation, newest, nodesOf, storeNamed, timeOf, toPhase, type World } from "./world.ts";
 
 const COPY_WAIT_MS = 20 * 60_000;
-/** How long an unscheduled backup's snapshot is kept. It grows as the guest overwrites data. */
+/** How long the last manual backup's snapshot is kept as the base for the next. It grows as the guest writes. */
 const BASE_KEPT_MS = 7 * 86_400_000;
 const FAILURES_KEPT = 3;
 
@@ -33,7 +33,8 @@ export function planBackups(world: World): Work[] {
       if (spare.includes(backup) || storeIsGone(world, backup)) return [remove(BACKUPS, backup)];
       if (backup.spec.id !== undefined) return [];
       const label = backup.metadata.labels?.[BACKUP_IN_USE_LABEL];
-      // The object was restored without its status. It must not trigger a new backup, and its store recreates it.
+      // A finished Backup was reapplied without its status. Delete it, or it would run again; it is recreated from the
+      // BackupStore's listing.
       if (label === "false" && !hasEnded(backup)) return [remove(BACKUPS, backup)];
       const wanted = String(!hasEnded(backup) || isBase(world, backup, all, guest));
       if (label === wanted) return hasEnded(backup) ? [] : advance(world, backup, guest);
@@ -43,7 +44,7 @@ export function planBackups(world: World): Work[] {
   });
 }
 
-/** A completed Backup only reflects a store's content, and is recreated if the store returns. */
+/** Whether a completed Backup's BackupStore was deleted. The Backup object can then go: the store can recreate it. */
 function storeIsGone(world: World, { spec, status }: Backup): boolean {
   return status?.phase === "Completed" && storeNamed(world, spec.storeName) === undefined;
 }
@@ -86,7 +87,7 @@ function advance(world: World, backup: Backup, guest: Guest | undefined): Work[]
   if (store.status?.repositoryId !== undefined)
     return to("Snapshotting", { reason: "Snapshotting", message: `${home} takes its snapshot` }, home);
   const ready = findCondition(store, "Ready");
-  // Agents get access to a new store's Secret only after a short delay.
+  // Give a failing BackupStore a minute before failing the backup: agents get access to its Secret with a delay.
   const isHopeless = ready?.status === "False" && world.wallMs - timeOf(backup) > 60_000;
   return isHopeless
     ? to("Failed", ready)
@@ -98,8 +99,8 @@ export function hasData(guest: Guest): boolean {
 }
 
 /**
- * A scheduled backup waits for the next replication run and reads a copy, to spare the guest's host. A manual backup
- * does not wait.
+ * Chooses the node that uploads a backup. A scheduled backup waits for the next replication run and reads a copy, to
+ * spare the guest's host. A manual backup reads on the guest's node at once.
  */
 function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupStore): Work[] {
   const { nodeName: home = "", snapshotName } = backup.status ?? {};
@@ -108,7 +109,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
   const jobs = world.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
   const isCopied = snapshotName !== undefined && backedUpVolumes(guest).every(({ replicate }) => replicate);
   const others = isCopied ? nodesOf(world, store).filter((node) => node !== home) : [];
-  // A replication run also transfers all older snapshots.
+  // A copy made after the backup's snapshot contains it, because replication also transfers older snapshots.
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const current = others.filter((node) =>
     copies.some(({ nodeName, creationTime }) => nodeName === node && Date.parse(creationTime) > timeOf(backup)),
@@ -117,7 +118,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
     world.backups.filter(({ status }) => status?.phase === "Running" && status.nodeName === node).length;
   const canHome = reachesStore(home, store) && !world.isLost(home);
   const earlier = newest(backupsOf(world, guest).filter(hasEnded));
-  // A bad copy may have caused the previous backup to fail.
+  // Read on the guest's own node for a manual backup, and after a failure, which a bad copy may have caused.
   const isHurried = canHome && (backup.spec.policyName === undefined || earlier?.status?.phase === "Failed");
   const [copy] = isHurried ? [] : current.toSorted((a, b) => load(a) - load(b));
   if (copy !== undefined) return to("Running", "Uploading", `it is read from the copy on ${copy}`, copy);

@@ -7,7 +7,7 @@ import { listed } from "../counted.ts";
 import { hasData } from "./backups.ts";
 import { timeOf } from "./world.ts";
 
-/** As in the alert QuorateBackupOverdue. */
+/** How late a scheduled backup may be before it counts as overdue. Must match the alert QuorateBackupOverdue. */
 const OVERDUE_MS = 6 * 3_600_000;
 
 interface Age {

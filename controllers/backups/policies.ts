@@ -1,4 +1,4 @@
-/** Creates the Backups of policies, and asks for work on stores. Pure. */
+/** Creates the Backups that BackupPolicies schedule, and asks agents to maintain the BackupStores. Pure. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -53,7 +53,7 @@ export function planPolicy(world: World, policy: BackupPolicy): Work[] {
   };
   if (!isDeepStrictEqual(wanted, status))
     return [applyStatus(BACKUP_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.backups)];
-  // Names derive from the stored schedule time, so a stale cache cannot create a Backup twice.
+  // A Backup's name derives from the stored `lastScheduleTime`, so a stale cache cannot create it twice.
   if (problem !== undefined || spec.suspend || lastScheduleTime === undefined) return [];
   return guests.flatMap((guest) => backupIfDue(world, policy, guest, own(guest), lastScheduleTime));
 }
@@ -77,10 +77,10 @@ function backupIfDue(world: World, policy: BackupPolicy, guest: Guest, own: read
   const isOver = ({ status }: Backup) =>
     status?.phase === "Failed" && world.wallMs - Date.parse(status.completionTime ?? "") >= RETRY_MS;
   if (!own.every(hasEnded) || tries.length >= TRIES || !tries.every(isOver)) return [];
-  // A retry would fail at once, so a long reboot would exhaust the retries.
+  // Do not retry a failed backup while the guest's node is down, or a long reboot would use up the retries.
   if (tries.length > 0 && world.isLost(guest.status?.nodeName ?? "")) return [];
   const { storeName, bandwidth } = policy.spec;
-  // Another cluster with the same schedule gives its backups the same names.
+  // Find a free name: another cluster that shares the BackupStore and the schedule produces the same Backup names.
   const taken = new Set(world.backupsOf.get(guestName)?.map(({ metadata }) => metadata.name));
   let name = stem;
   for (let number = 2; taken.has(name); number++) name = `${stem}-${number}`;
@@ -136,7 +136,7 @@ export function planStore(world: World, store: BackupStore): Work[] {
   const wanted = { observedGeneration: metadata.generation, nodeName, request, nextVerificationTime };
   if (Object.entries(wanted).some(([key, value]) => (status[key as keyof typeof wanted] ?? null) !== value))
     return [statusPatch(BACKUP_STORES, store, wanted)];
-  // An invalid schedule must not hide a failed verification.
+  // Report an invalid schedule in the condition Verified only if that does not overwrite a failed verification.
   const invalid =
     "problem" in due && !isDamaged(store) && !isUnverified(store)
       ? conditionWrites({ type: "Verified", status: "Unknown", reason: "InvalidSchedule", message: due.problem })

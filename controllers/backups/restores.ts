@@ -1,4 +1,4 @@
-/** Leads each Restore through its phases, and creates the Guest of one that is not in place. Pure. */
+/** Advances each Restore through its phases, and creates a new Guest unless it overwrites an existing one. Pure. */
 import {
   type Backup,
   cloneSpec,
@@ -26,7 +26,7 @@ import { nodesOf, storeNamed, toPhase, type World } from "./world.ts";
 
 type PhaseTransition = (phase: string, reason: string, message: string, nodeName?: string) => Work[];
 
-/** How long a Restore may wait to begin, e.g. for a new store's first listing. It must not fire unexpectedly later. */
+/** A Restore that cannot begin within this time fails, so that it does not overwrite a guest unexpectedly later. */
 const WAIT_MS = 600_000;
 
 export function planRestore(world: World, restore: Restore): Work[] {
@@ -91,7 +91,7 @@ export function planRestore(world: World, restore: Restore): Work[] {
   return [ifRefused(create(GUESTS, made, MANAGERS.backups), refused)];
 }
 
-/** The agent resumes the restore after a reboot, unless the guest has left the node. */
+/** Tracks a Restore into an existing guest. If its node is down, it waits; it fails if the guest has moved too. */
 function followInPlace(world: World, restore: Restore, guest: Guest | undefined, to: PhaseTransition): Work[] {
   const { nodeName = "" } = restore.status ?? {};
   if (world.isLost(nodeName))
@@ -106,7 +106,7 @@ function followInPlace(world: World, restore: Restore, guest: Guest | undefined,
 }
 
 function whyNotInPlace({ metadata }: Restore, isLate: boolean): string | undefined {
-  // Objects that return from a backup of Kubernetes must not roll a guest back.
+  // The annotation marks a Restore that already ran. Reapplying it, as from a backup, must not roll the guest back.
   if (RESTORE_ANNOTATION in (metadata.annotations ?? {}))
     return "this Restore was carried out before; create a new one";
   return isLate ? "this Restore was not begun within ten minutes; create a new one" : undefined;
@@ -154,7 +154,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
   const was = definitionOf(restore);
   const name = restore.status?.guestName ?? "";
   const isSame = name === was.metadata.name;
-  // The Libvirt driver recognizes a clone by a `guestName` other than its own.
+  // Under a new name, put the original's name in `spec.source.backup`: the Libvirt driver detects a clone by that.
   const guestName = isSame ? was.spec.source?.backup?.guestName : was.metadata.name;
   const source = {
     backup: { storeName: backup.spec.storeName, id: backup.status?.id ?? "", ...(guestName && { guestName }) },
@@ -169,7 +169,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     template,
     ...rest
   } = (isSame ? undefined : cloneSpec(was.spec, source)) ?? was.spec;
-  // The vmid is in its hardware addresses, and in the instance id of cloud-init.
+  // Keep the original vmid if it is free, because MAC addresses and the cloud-init instance id derive from it.
   const vmid = was.status?.vmid;
   const isFree =
     !world.guests.some((each) => [each.spec.vmid, each.status?.vmid].includes(vmid)) &&
@@ -184,7 +184,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     })),
     ...(machine !== undefined && { machine: withoutReferences(machine) }),
     ...(container !== undefined && { container: withoutImage(container) }),
-    // Overrides are in the fields already, and would undo what is changed here.
+    // Drop `template.overrides`: the spec already includes them, and reapplying them would undo the changes above.
     ...(template?.takenSpec && { template: { name: template.name, takenSpec: template.takenSpec } }),
     ...(runStrategy !== undefined && { runStrategy: runStrategy === "Always" ? ("Halted" as const) : runStrategy }),
     ...(isSame && isFree && vmid !== undefined && { vmid }),
@@ -196,15 +196,18 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     [RESTORE_ANNOTATION]: restore.metadata.uid ?? "",
     ...(mirror !== undefined && { [MIRROR_ANNOTATION]: mirror }),
   };
-  // With the label of a drill, its disks would be temporary.
+  // Drop the label of a FailoverTest's clone, or the agent would treat the restored disks as temporary.
   const { [DRILL_LABEL]: _drill, ...labels } = isSame ? (was.metadata.labels ?? {}) : {};
   return { metadata: { namespace: world.namespace, name, labels, annotations }, spec };
 }
 
-/** A mirrored guest may run at the peer, and restored disks have no epoch. Only this id's annotation blocks a start. */
+/**
+ * The mirror annotation for a guest restored from a backup, if it was mirrored. The guest may be running at the peer
+ * site, and only this annotation keeps it from also starting here, since restored disks carry no epoch.
+ */
 function mirrorIdOf({ guestMirrors }: World, restore: Restore, { metadata }: Guest): string | undefined {
   const record = guestMirrors.find((each) => each.metadata.name === metadata.name);
-  // With the id of a standby's record, its disks would replace that copy.
+  // At a standby, use an unrelated id. With the GuestMirror's id, the restored disks would replace the mirror's copy.
   if (record?.status?.role === "Standby") return restore.metadata.uid;
   return record?.spec.id ?? metadata.annotations?.[MIRROR_ANNOTATION];
 }

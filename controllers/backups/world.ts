@@ -29,7 +29,7 @@ export interface World
   readonly backupsOf: ReadonlyMap<string, readonly Backup[]>;
   /** Nodes whose agent answers, sorted. */
   readonly alive: readonly string[];
-  /** Whether a node is fenced, removed, or silent for a minute. An agent restarts faster, and resumes its work. */
+  /** Whether a node is fenced, removed, or silent for a minute: longer than an agent restart, which backups survive. */
   readonly isLost: (node: string) => boolean;
   readonly wallMs: number;
 }
@@ -42,7 +42,7 @@ export function statusPatch(type: ResourceType, { metadata }: KubeObject, status
   return patch(type, metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.backups, "status");
 }
 
-/** Sets the phase. Returns no write if the status is up to date. */
+/** Sets the phase of a Backup or Restore. Returns no write if its status is up to date. */
 export function toPhase(
   world: World,
   type: ResourceType,

@@ -5,7 +5,7 @@ import * as x509 from "@peculiar/x509";
 /** The algorithm of all generated keys. */
 export const CURVE = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const DAY_MS = 86_400_000;
-/** A clock that is a little behind must not refuse a certificate that was just made. */
+/** Certificates are backdated by this much, so that a host whose clock is a little behind accepts a new one. */
 const BACKDATE_MS = 300_000;
 export const CERTIFICATE_DAYS = 90;
 export const AUTHORITY_DAYS = 3_650;
@@ -103,7 +103,6 @@ export interface Certified {
   readonly names?: x509.JsonGeneralNames;
 }
 
-/** Issues a certificate of the authority. */
 export async function certify(authority: Authority, wallMs: number, of: Certified): Promise<x509.X509Certificate> {
   const issuer = new x509.X509Certificate(authority.cert);
   const signingKey = await webcrypto.subtle.importKey(

@@ -29,11 +29,11 @@ import { refusalOf } from "./policy.ts";
 
 export interface CertificatesOptions {
   readonly client: Pick<KubeApi, "get">;
-  /** Where the agents' service account is, and the keys are kept. */
+  /** The namespace in which Quorate is installed, with the agents' service account and the CA keys. */
   readonly releaseNamespace: string;
 }
 
-/** Filled in by the API server for a token that is bound to a pod. */
+/** The entry of a CSR's `spec.extra` in which the API server records the node of the requesting pod. */
 const NODE_CLAIM = "authentication.kubernetes.io/node-name";
 
 type Request = CertificateSigningRequest & { spec: { extra?: Record<string, string[]> } };
@@ -66,9 +66,9 @@ export function authorityController(options: CertificatesOptions): Controller<ne
 
 export interface RequestFacts extends AuthorityFacts {
   readonly asked: ParsedRequest | MalformedRequest;
-  /** The node that the request names. */
+  /** The ClusterNode that the certificate signing request names as its subject. */
   readonly node: ClusterNode | undefined;
-  /** PEM. */
+  /** The newly signed certificate, as PEM. */
   readonly certificate: string;
 }
 
@@ -128,7 +128,7 @@ export function planRequest(
   if ("first" in decided) return { work: decided.first, requeueAfterMs: 0 };
   if (certificate === undefined) return { needs: ["certificate"] };
   const { name, uid, resourceVersion } = request.metadata;
-  // The cache may show the approval, but not yet the certificate that followed it.
+  // If the CSR is already approved, check its resourceVersion: a stale cache may hide that it was signed too.
   const isApproved = request.status?.conditions?.some(({ type }) => type === "Approved");
   const metadata = { uid, ...(isApproved && { resourceVersion }) };
   const signed = { metadata, status: { certificate: Buffer.from(certificate).toString("base64") } };

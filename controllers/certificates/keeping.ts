@@ -41,7 +41,7 @@ export async function readAuthority(
 
 export type AuthorityDecision =
   | { readonly needs: readonly ["newAuthority"] }
-  /** The write to make first. After it, the state is read again. */
+  /** A write that stores the CA's key and certificate. The caller executes it, rereads the Secret and decides again. */
   | { readonly first: Work }
   /** `work` publishes the certificate and deletes the legacy Secret, if necessary. */
   | { readonly authority: Authority; readonly work: Work };

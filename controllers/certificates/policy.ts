@@ -1,7 +1,7 @@
 /** Who may have which certificate. Pure. */
 import type { ParsedRequest } from "./authority.ts";
 
-/** Who made the request. The API server fills this in; the requester cannot. */
+/** Who created a CertificateSigningRequest. The API server fills this in, so it cannot be forged. */
 export interface Requester {
   readonly username: string;
   /** The node of the pod that the requester's token is bound to, if any. */

@@ -2,14 +2,14 @@ import { CONSOLE_SESSIONS, type ConsoleSession, SESSION_LIMIT_MS } from "../../c
 import { type KubeApi, remove } from "../../lib/kube/index.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, type Plan } from "../runtime/index.ts";
 
-/** Sessions are few and nothing waits for their deletion. So they are listed now and then, not watched. */
+/** How often ConsoleSessions are listed for cleanup. They are few and it is not urgent, so they are not watched. */
 const REQUEUE_MS = 120_000;
 
 interface Facts {
   readonly sessions: readonly ConsoleSession[];
 }
 
-/** When each session was first seen, by uid, on the monotonic clock. */
+/** When each ConsoleSession was first seen, by uid, on the monotonic clock. */
 type FirstSeenTimes = ReadonlyMap<string, number>;
 
 /**

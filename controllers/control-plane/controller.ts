@@ -9,13 +9,13 @@ interface Facts {
   readonly controlPlane: readonly ControlPlaneNode[];
 }
 
-/** Drains and reboots wait for the result. */
+/** How often to check a Kubernetes control plane that runs on the hosts. Short, as drains and reboots wait for it. */
 const ON_HOSTS_EVERY_MS = 5_000;
 const ELSEWHERE_EVERY_MS = 300_000;
 
 /** Reports in the Cluster how the control plane of Kubernetes depends on its hosts and guests. */
 export function controlPlaneController(client: Pick<KubeApi, "list" | "readText">): Controller<never, Facts> {
-  // One read serves all clusters.
+  // Cache the list of control plane Nodes, which is the same for all namespaces.
   let last: { readonly atMs: number; readonly nodes: Promise<ControlPlaneNode[]> } | undefined;
   return {
     name: "control-plane",

@@ -9,7 +9,7 @@ export interface ControlPlaneNode {
   readonly uuid: string | undefined;
 }
 
-/** kubeadm, k3s and RKE2 set it. */
+/** The label with which kubeadm, k3s and RKE2 mark control plane Nodes. */
 const LABEL = "node-role.kubernetes.io/control-plane";
 
 export async function readControlPlane(client: Pick<KubeApi, "list" | "readText">): Promise<ControlPlaneNode[]> {
@@ -20,8 +20,9 @@ export async function readControlPlane(client: Pick<KubeApi, "list" | "readText"
 }
 
 /**
- * An API server stays in the endpoints only while it can write to its etcd member, so that shows the health of both.
- * Where servers advertise addresses that are not their Nodes', the Node's own condition must do.
+ * Determines which control plane Nodes are healthy. A Node is if its API server is among the `kubernetes` Service's
+ * endpoints, which also needs a working etcd. If the endpoints do not match the Nodes' addresses, the Node's condition
+ * Ready is used instead.
  */
 export function controlPlaneOf(nodes: readonly Node[], endpoints: readonly string[]): ControlPlaneNode[] {
   const addressesOf = ({ status }: Node) => status?.addresses?.map(({ address }) => address) ?? [];

@@ -5,7 +5,7 @@ import type { ControlPlaneNode } from "./nodes.ts";
 
 export const REDUNDANT = "ControlPlaneRedundant";
 
-/** Undefined: the control plane runs neither on these hosts nor in these guests. */
+/** Whether Kubernetes survives the loss of any one host. Undefined if its control plane is outside this cluster. */
 export function redundancyOf(
   nodes: readonly ControlPlaneNode[],
   hosts: readonly string[],
@@ -37,7 +37,7 @@ export function redundancyOf(
   return { type: REDUNDANT, status: "True", reason: "Tolerated", message };
 }
 
-/** Addresses count only where a guest has no UUID: guests on separate networks may have those of the Nodes. */
+/** Whether a control plane Node is this guest. Compares UUIDs if possible, as separate networks may reuse addresses. */
 function isGuest({ uuid, addresses }: ControlPlaneNode, { spec, status }: Guest): boolean {
   const own = status?.hardware?.uuid ?? spec.machine?.uuid;
   if (own !== undefined) return own.toLowerCase() === uuid;

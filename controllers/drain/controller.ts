@@ -11,8 +11,8 @@ export type DrainParts = ControllerParts & DrainSettings & { readonly caches: Cl
 const SOON = { baseMs: 500, maxMs: 30_000 };
 
 /**
- * Runs `planDrain` for each host. Its unit of work is a host, not a namespace, so it has a runner of its own. It
- * returns before Nodes and pods are listed: HA must not wait for them.
+ * Starts the controller that makes `kubectl drain` wait for a host's guests. It reconciles hosts, not namespaces, so it
+ * has its own queue. It returns before Nodes and pods are listed, so that HA need not wait for them.
  */
 export function runDrain(parts: DrainParts): RunningController {
   const { client, clock, caches, releaseNamespace } = parts;
@@ -31,7 +31,7 @@ export function runDrain(parts: DrainParts): RunningController {
     await listed;
     const known = { nodes: nodesOf(host), pod: pods.get(`${releaseNamespace}/${POD_PREFIX}${host}`) };
     let kubeNode = kubeNodes.get(host);
-    // The watch of pods may report the eviction before that of Nodes reports the cordon.
+    // The drain pod's eviction may be seen before the Node's cordon, so read the Node uncached.
     if (kubeNode?.spec?.unschedulable !== true && appearsDrained(known))
       kubeNode = await client.get(NODES, { name: host }, { signal });
     const objectsOf = (namespace: string) => objectsIn(caches, namespace);
@@ -66,7 +66,7 @@ export function runDrain(parts: DrainParts): RunningController {
 function objectsIn(caches: ClusterCaches, namespace: string): DrainObjects {
   const clusters = caches.clusters.list(namespace);
   const followed = caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`)?.data?.[CLUSTER_UID];
-  // Guests keep running under a recreated Cluster that is not adopted yet.
+  // Fall back to a recreated Cluster that does not control its hosts yet, because guests still run on them.
   const cluster = theCluster(clusters, followed) ?? theCluster(clusters, undefined);
   return {
     cluster,

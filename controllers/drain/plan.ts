@@ -34,14 +34,14 @@ export interface DrainView {
   readonly nodes: readonly ClusterNode[];
   readonly pod: Pod | undefined;
   readonly objectsOf: (namespace: string) => DrainObjects;
-  /** Hosts whose drain has completed. Caches lag, and two concurrent drains must not each count on the other host. */
+  /** Hosts already drained, which the cache may not show yet. Two drains must not each rely on the other's vote. */
   readonly drained: ReadonlySet<string>;
   readonly wallMs: number;
 }
 
 export interface DrainSettings {
   readonly releaseNamespace: string;
-  /** The image of the drain pods. Without it, drains are ignored, and their pods and conditions are removed. */
+  /** The image of the placeholder pods that make `kubectl drain` wait. If unset, drains are ignored. */
   readonly drainImage?: string | undefined;
 }
 
@@ -54,14 +54,14 @@ export interface DrainPlan {
 const WHILE_WAITING_MS = 1_000;
 const WHILE_DRAINED_MS = 10_000;
 
-/** Whether the drain pod is being evicted, or was evicted earlier. Meaningful only while the Node is cordoned. */
+/** Whether `kubectl drain` has evicted the host's placeholder pod. Meaningful only while the Node is cordoned. */
 export function appearsDrained({ pod, nodes }: Pick<DrainView, "pod" | "nodes">): boolean {
   return pod?.metadata.deletionTimestamp !== undefined || nodes.some((node) => findCondition(node, DRAINED));
 }
 
 export function planDrain(view: DrainView, { releaseNamespace, drainImage }: DrainSettings): DrainPlan {
   const { kubeNode, nodes, pod, wallMs } = view;
-  // Only the label counts: whoever may write a ClusterNode in some namespace must not hold up the drains of any Node.
+  // Take the cluster from the Node's label. Otherwise anyone who can create a ClusterNode could block its drain.
   const namespace = kubeNode?.metadata.labels?.[CLUSTER_NAMESPACE_LABEL];
   const node = nodes.find(({ metadata }) => metadata.namespace === namespace);
   const clearOthers = (kept?: ClusterNode) => nodes.filter((one) => one !== kept).map((one) => show(one, [], wallMs));
@@ -74,14 +74,14 @@ export function planDrain(view: DrainView, { releaseNamespace, drainImage }: Dra
   const findings = [...(isCordoned ? [cordoned(node)] : []), ...(drained ? [drained] : [])];
   const holds = drained?.status === "False";
   const keepPod = (): Work => {
-    // A drained host needs no pod. It gets one again if a guest comes to run there, for the next drain.
+    // Create the placeholder pod that makes a drain wait, unless the host is already drained and has no guests.
     if (pod === undefined)
       return isDraining && !holds
         ? NOTHING
         : create(PODS, podFor(kubeNode, releaseNamespace, drainImage), MANAGERS.drain);
     if (pod.metadata.deletionTimestamp === undefined)
       return pod.metadata.finalizers?.includes(FINALIZER) === true || isCordoned ? NOTHING : discard(pod);
-    // Once the pod is gone, only the condition records the drain. So the cache must show it first.
+    // Let the evicted pod go only once the cache shows the condition Drained, which then alone records the drain.
     return !isDraining || (!holds && findCondition(node, DRAINED) !== undefined) ? release(pod) : NOTHING;
   };
   const work = apart(
@@ -113,7 +113,7 @@ function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "m
   const message = `the drain waits: ${remainingText(remaining)}`;
   if (remaining.some(({ isStuck }) => isStuck)) return { reason: "GuestsCannotLeave", message };
   if (remaining.length > 0) return { reason: "GuestsLeaving", message };
-  // A completed drain cannot be revoked, so the host still counts as unavailable.
+  // Skip the quorum checks once the drain has completed: kubectl has returned, so the host may go down at any time.
   if (objects.cluster === undefined || view.drained.has(name) || findCondition(node, DRAINED)?.status === "True")
     return undefined;
   const risk = quorumRisk(node, objects, view);
@@ -152,7 +152,7 @@ function show(node: ClusterNode, findings: readonly Finding[], wallMs: number): 
   return applyStatus(CLUSTER_NODES, { metadata: identityOf(node), status: { conditions } }, MANAGERS.drain);
 }
 
-/** Emits progress events, also on the pod, which is the only object that kubectl drain names. */
+/** Emits a drain's progress as events on the ClusterNode and on its placeholder pod, which kubectl drain names. */
 function drainEvents(node: ClusterNode, pod: Pod | undefined, drained: Finding | undefined): Work[] {
   if (drained === undefined || drained.message === findCondition(node, DRAINED)?.message) return [];
   const { reason, message } = drained;
@@ -169,7 +169,7 @@ function release({ metadata }: Pod): Work {
   return patch(PODS, metadata, change, MANAGERS.drain);
 }
 
-/** Removes the finalizer first, because a terminating pod would be mistaken for an evicted one. */
+/** Deletes a host's placeholder pod. The finalizer goes first, or the terminating pod would look like a drain. */
 function discard(pod: Pod | undefined): Work {
   if (pod === undefined) return NOTHING;
   return inOrder(release(pod), pod.metadata.deletionTimestamp === undefined ? remove(PODS, pod) : NOTHING);

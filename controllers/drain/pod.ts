@@ -10,14 +10,14 @@ export const FINALIZER = "quorate.dev/drain";
 export const POD_PREFIX = "quorate-drain-";
 export const POD_LABELS = { "app.kubernetes.io/name": "quorate", "app.kubernetes.io/component": "drain" };
 
-/** The policy quorate-drain-pods of the chart admits nothing else. */
+/** The placeholder pod that makes a drain wait for a host's guests. Must match admission policy quorate-drain-pods. */
 export function podFor({ metadata: { name, uid = "" } }: Node, namespace: string, image: string): Written<Pod> {
-  // Without a controller, kubectl drain demands --force until the pod has finished.
+  // Make the Node the pod's owner: kubectl drain demands --force for an unfinished pod that has no controller.
   const ownerReferences = [{ apiVersion: "v1", kind: "Node", name, uid, controller: true }];
   const container = {
     name: "drain",
     image,
-    // The agent has pulled it.
+    // The image is already on the host, because the agent uses it too.
     imagePullPolicy: "IfNotPresent",
     args: ["--help"],
     resources: { requests: { cpu: "1m", memory: "16Mi" }, limits: { memory: "128Mi" } },
@@ -35,7 +35,7 @@ export function podFor({ metadata: { name, uid = "" } }: Node, namespace: string
     securityContext: { runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: "RuntimeDefault" } },
     containers: [container],
   };
-  // On a cordoned Node, any removal of this pod counts as a drain.
+  // Keep the descheduler away: on a cordoned Node, any eviction of this pod would be taken for a drain.
   const annotations = { "descheduler.alpha.kubernetes.io/prefer-no-eviction": "true" };
   const metadata = {
     name: POD_PREFIX + name,

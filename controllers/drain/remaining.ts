@@ -14,12 +14,12 @@ import {
 } from "../../crds/index.ts";
 import { type ClusterObjects, onRecord, place, type World, worldOf } from "../ha/index.ts";
 
-/** Guests outlive their Cluster object. */
+/** The objects that a drain reads. The Cluster may be missing, since guests keep running after it is deleted. */
 export type DrainObjects = Omit<ClusterObjects, "cluster"> & { readonly cluster: Cluster | undefined };
 
 export interface Remaining {
   readonly guest: string;
-  /** The rest of a sentence that begins with the guest's name. */
+  /** Why the guest is still on the drained host, as a phrase that follows its name, such as "moves to node2". */
   readonly why: string;
   /** The guest cannot leave without an administrator's action. */
   readonly isStuck: boolean;
@@ -52,7 +52,7 @@ export function remainingOn(host: string, { cluster, ...others }: DrainObjects, 
   return [...strays, ...known];
 }
 
-/** One line, with the guests that need a person first. */
+/** Lists the guests that a drain waits for in one line, beginning with those that need an administrator. */
 export function remainingText(remaining: readonly Remaining[]): string {
   const sorted = remaining.toSorted((a, b) => Number(b.isStuck) - Number(a.isStuck) || (a.guest < b.guest ? -1 : 1));
   const more = sorted.length > NAMED_GUESTS ? [`and ${sorted.length - NAMED_GUESTS} more`] : [];

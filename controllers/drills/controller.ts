@@ -49,14 +49,16 @@ export function drillsController(): Controller<never, Record<never, never>> {
   };
 }
 
-/** A drill's whole state is in its status, so a new leader can resume it. Orphaned clones are removed. */
+/**
+ * Advances all FailoverTests, and deletes leftover test clones. All state is in the status, so a new leader resumes.
+ */
 export function planDrills(
   snapshot: CacheSnapshot,
   wallMs: number,
 ): { work: Work; requeueAfterMs: number | undefined } {
   const tests = snapshot.failoverTests;
   const running = tests.flatMap(({ status }) => status?.current?.cloneName ?? []);
-  // Run one drill at a time, to use the resources of at most one guest.
+  // Run one FailoverTest at a time, so that at most one test clone uses resources.
   const next = running.length > 0 ? undefined : tests.find((test) => dueMs(test) <= wallMs);
   const left = snapshot.guests.filter((guest) => isClone(guest) && !running.includes(guest.metadata.name));
   const times = tests.map((test) => (test.status?.current ? deadline(test, test.status.current) : dueMs(test)));
@@ -98,7 +100,7 @@ function step(test: FailoverTest, snapshot: CacheSnapshot, begins: boolean, wall
   if (verdict !== undefined) return end(test, status, drill, verdict, clone, wallMs);
   if (guest === undefined) return show(test, status, wallMs);
   if (clone !== undefined) return apart(copyHardware(guest, clone), show(test, status, wallMs));
-  // Reuse the last clone's vmid once its disks are gone. The allocator never reuses one, and would run out.
+  // Reuse the previous test clone's vmid once its disks are gone. The allocator never reuses one, and would run out.
   const isUsed =
     status.lastRun?.reason === "NameTaken" ||
     snapshot.guests.some((each) => each.status?.vmid === status.cloneVmid) ||
@@ -109,7 +111,7 @@ function step(test: FailoverTest, snapshot: CacheSnapshot, begins: boolean, wall
   );
 }
 
-/** The clone boots as the guest would after a failover: with its machine type, its firmware's size and its devices. */
+/** Copies the guest's `status.hardware` to its test clone, so that it boots as the guest would after a failover. */
 function copyHardware({ status: original }: Guest, { metadata, status }: Guest): Work {
   if (original?.hardware === undefined || status?.hardware !== undefined) return NOTHING;
   const change = {
@@ -154,7 +156,7 @@ function end(
   );
 }
 
-/** Writes the status with a resourceVersion check, so that a stale cache cannot begin or end a drill twice. */
+/** Writes a FailoverTest's status, conditionally, so that a stale cache cannot begin or end a test twice. */
 function show(test: FailoverTest, { nextScheduleTime: _, ...status }: FailoverTestStatus, wallMs: number): Work {
   const { generation = 0, resourceVersion = "" } = test.metadata;
   const due = scheduled({ ...test, status });
@@ -214,7 +216,7 @@ function deadline({ spec }: FailoverTest, { startTime }: RunningDrill): number {
   return Date.parse(startTime) + spec.timeoutSeconds * 1000;
 }
 
-/** Stops the clone, then deletes its Guest. The agent then destroys the disks. */
+/** Stops a FailoverTest's clone, then deletes its Guest. The agent then destroys the disks. */
 function removal(clone: Guest): Work {
   const { metadata, spec, status } = clone;
   if (metadata.deletionTimestamp !== undefined) return NOTHING;
@@ -225,14 +227,14 @@ function removal(clone: Guest): Work {
       { metadata: { uid: metadata.uid }, spec: { runStrategy: "Halted" } },
       MANAGERS.drills,
     );
-  // The host is lost. Its agent kills the clone if it returns.
+  // The test clone's host is lost, so do not wait for a stop. Its agent kills the clone if it returns.
   if (status?.state === "Unknown") return remove(GUESTS, clone);
-  // Deleting a Guest does not stop it, and a start may still be under way.
+  // Wait until the test clone is stopped and no start is pending, because deleting a Guest does not stop it.
   const isDown = ["Stopped", "Failed", undefined].includes(status?.state);
   return isDown && ["Stopped", "Error", undefined].includes(status?.lifecycle?.state) ? remove(GUESTS, clone) : NOTHING;
 }
 
-/** A label alone must not get a real guest deleted. */
+/** Whether a Guest is a FailoverTest's clone. Checks more than the label, so a mislabelled guest is not deleted. */
 function isClone({ metadata, spec }: Guest): boolean {
   const test = metadata.labels?.[DRILL_LABEL];
   return test !== undefined && metadata.name.startsWith(`${test}-`) && spec.source !== undefined;

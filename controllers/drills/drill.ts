@@ -1,4 +1,4 @@
-/** One drill: where it runs, its clone, and its verdict. Pure. */
+/** One run of a FailoverTest (a drill): chooses its node, builds the guest's clone, and judges the result. Pure. */
 import {
   CLUSTER_UID,
   CONSOLE_PRINTED,
@@ -44,8 +44,8 @@ export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict
 }
 
 /**
- * The node with the newest copy. For a backup, the placement of new guests chooses, unless only some nodes reach the
- * store.
+ * The node for a FailoverTest's clone: the one with the newest copy. A test of a backup leaves the choice to normal
+ * placement, unless only some nodes reach the BackupStore.
  */
 export function nodeFor(
   { spec }: FailoverTest,
@@ -101,7 +101,7 @@ export function cloneOf(
       namespace,
       name: drill.cloneName,
       labels: { [DRILL_LABEL]: name },
-      // It is started once, on demand. With a run strategy, maintenance would move it.
+      // Start the test clone by a one-time request. With a `runStrategy`, host maintenance would migrate it.
       annotations: {
         [REQUEST_ANNOTATION]: "Start/drill",
         ...(text !== undefined && { [CONSOLE_TEXT_ANNOTATION]: text }),
@@ -123,7 +123,7 @@ function cutOff({ networks = [], ...rest }: GuestContainer, bridge: string | und
   return { ...rest, networks: own };
 }
 
-/** The drill's result, or undefined while it is undecided. */
+/** Whether a FailoverTest passed or failed, judging by its clone's status; undefined while that is still open. */
 export function verdictOf(
   { spec }: FailoverTest,
   guest: Guest,
@@ -135,7 +135,7 @@ export function verdictOf(
   const ready = findCondition(clone, "Ready");
   if (source?.state === "Failed") return failed(source.reason ?? "SourceFailed", source.message ?? "");
   const isReady = readiness.type === "Console" ? !!findCondition(clone, CONSOLE_PRINTED) : ready?.status === "True";
-  // An agent that does not know spec.source would start the clone with empty disks.
+  // `Filled` confirms that the clone's disks got the guest's data. An older agent would start it with empty disks.
   if (isReady && state === "Running" && source?.state === "Filled") {
     const address = readiness.address ?? addresses[0] ?? "";
     if (readiness.type === "TCP" && guest.status?.addresses?.includes(address))

@@ -13,7 +13,7 @@ export function showDrills(tests: () => readonly FailoverTest[]): () => void {
 
 const LABELS = ["namespace", "failovertest"] as const;
 
-/** Sets the value of each test at a scrape. Undefined: it has none. */
+/** Builds a collector that sets a gauge for each FailoverTest, skipping those for which `read` returns undefined. */
 function ofTests(read: (test: FailoverTest) => number | undefined) {
   return (metric: ReturnType<typeof gauge<(typeof LABELS)[number]>>) => {
     metric.reset();

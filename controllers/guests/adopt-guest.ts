@@ -1,4 +1,4 @@
-/** Recovers a Guest's node and vmid from the processes, records and disks that hosts report. Pure. */
+/** Recovers the node and vmid of a Guest that was recreated or lost its status, from what the hosts report. Pure. */
 import {
   chosenNodeOf,
   exportedUidOf,
@@ -12,18 +12,19 @@ import type { AssignedStatus } from "../binding.ts";
 import { type FoundOnNode, type Home, homeOf } from "./adopt-home.ts";
 import { usedDisks, volumesOnDisks, whichStorage } from "./adopt-storages.ts";
 
-/** The node, vmid and disks that a Guest adopts. */
+/** The node, vmid and existing disks that were found on the hosts for a Guest without a binding. */
 export interface GuestAdoption extends Home {
   readonly guest: string;
   readonly vmid: number | undefined;
-  /** Earlier uids of this guest. Its disks may name them. */
+  /** The uids of earlier Guest objects for this guest, with which its disks may still be labelled. */
   readonly uids: readonly string[];
   /** Set when a disk is on another storage than the spec names. */
   readonly volumes?: AssignedStatus["volumes"];
 }
 
 /**
- * Matches a Guest with the records and disks found on hosts.
+ * Finds an unbound Guest's existing process and disks on the hosts.
+ * @param known the guests that each host's agent remembers
  * @param missing the storages that hosts cannot list
  * @returns undefined for a new guest, or a message if the match is ambiguous or unsafe
  */
@@ -36,7 +37,7 @@ export function adoptGuest(
   const { metadata, spec } = guest;
   const { name, namespace = "", uid } = metadata;
   const chosen = chosenNodeOf(guest);
-  // Disks created by other software carry no Guest UID. An imported guest gets them only after confirmation.
+  // Another hypervisor's disks carry no Guest UID. Ignore them here: importing them needs the user's confirmation.
   const isForeign = ({ what }: FoundOnNode<FoundDisk>) =>
     spec.source?.importedFrom !== undefined && what.uid === undefined;
   const disks = allDisks.filter((disk) => !isForeign(disk));
@@ -55,12 +56,13 @@ export function adoptGuest(
   const rememberedUids = new Set(
     records.filter(({ what }) => what.vmid === vmid).flatMap(({ what }) => what.uids ?? []),
   );
-  // The disks belong to the guest if a host's record lists their UIDs or, without a record, if they share one UID.
+  // Find disks with this vmid that may be another Guest's: no agent remembers their UID for this guest. If agents
+  // remember no UIDs at all, a single unknown one is accepted.
   const strangers = uids.filter((one) => one !== uid && one !== exportedUidOf(guest) && !rememberedUids.has(one));
   if (strangers.length > 0 && (rememberedUids.size > 0 || strangers.length > 1))
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;
   if (isStopped && own.length === 0) {
-    // The imported guest's disks were returned to their original software, so it counts as new.
+    // The disks have no Guest UID any more, as after a move back to the previous hypervisor. Import them afresh.
     if (allDisks.some((disk) => isForeign(disk) && disk.what.vmid === vmid)) return undefined;
     if (records.length === 0 || (spec.volumes ?? []).length === 0) return undefined;
     return `Guest "${name}" ran on ${records.map(({ node }) => node).join(" and ")} with vmid ${[...remembered].join(" and ") || "?"}, and no disks of vmid ${vmid ?? "?"} were found; a pool may not be imported there, or a storage be missing in the Cluster`;
@@ -78,7 +80,7 @@ export function adoptGuest(
   const doubt = isStopped && chosen !== home.node ? missingStorageOf(guest, missing) : undefined;
   if (doubt !== undefined)
     return `Guest "${name}" is stopped, and ${home.node} has disks of it, but ${doubt}, and may have newer ones; import or mount it, correct its nodeNames in the Cluster, or continue without it: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
-  // Refuse a partial import: a start would adopt the remaining disks without the import's checks.
+  // Refuse if an earlier import claimed only some of the disks: a start would take the rest without any checks.
   const isOwn = ({ what }: FoundOnNode<FoundDisk>) =>
     own.some((disk) => disk.node === home.node && disk.what.volume === what.volume);
   const isNamed = ({ what }: FoundOnNode<FoundDisk>) =>
@@ -87,12 +89,12 @@ export function adoptGuest(
   if (left !== undefined && isStopped)
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/how-to/back-to-proxmox.md)`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
-  // A guest may run with disks that no host has listed yet.
+  // If no host has listed the running guest's disks yet, take the earlier Guest UIDs that its agent remembers.
   const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;
   return { guest: name, ...home, vmid, uids: withOlderUids(earlier, records, uid), ...(volumes && { volumes }) };
 }
 
-/** Whether a host's record belongs to the guest's last run. If so, that agent reports the volumes' storages. */
+/** Whether what an agent remembers of a guest matches the disks on its host: same UID, and none is a mere copy. */
 function isOfLastRun(
   record: FoundGuest,
   disks: readonly FoundOnNode<FoundDisk>[],
@@ -103,8 +105,8 @@ function isOfLastRun(
 }
 
 /**
- * Appends UIDs from earlier adoptions, which recovery points and an offline host's disks may still carry. They go last,
- * because a mirror uses the first UID as its ID.
+ * Adds the UIDs of still earlier Guest objects that agents remember, since recovery points and an offline host's disks
+ * may carry them. They go last, because a mirror uses the first UID as its ID.
  */
 function withOlderUids(uids: readonly string[], records: readonly FoundOnNode<FoundGuest>[], own?: string): string[] {
   const found = uids.filter((uid) => uid !== own).sort();
@@ -119,7 +121,7 @@ function missingStorageOf(guest: Guest, missing: readonly FoundOnNode<string>[])
   return used[0] && `storage "${used[0].what}" is missing on ${nodes.join(", ")}`;
 }
 
-/** The status that binds an adopted guest. */
+/** The Guest status that binds a guest to the node and disks that were found for it. */
 export function bindingOf({ node, vmid, uids, run, volumes }: GuestAdoption): AssignedStatus {
   return {
     nodeName: node,
@@ -142,7 +144,7 @@ function vmidOf(
     status,
   } = guest;
   const ofRunning = records.find(({ what }) => what.running)?.what.vmid;
-  // The disks carry this Guest's UID if only its status was lost, or the original's UID after an export.
+  // Look up the vmid by the UID on the disks: this Guest's own, or the original's if it was applied from an export.
   const vmidOfUid = (named?: string) => disks.find(({ what }) => named !== undefined && what.uid === named)?.what.vmid;
   const ofDisks = vmidOfUid(uid) ?? vmidOfUid(exportedUidOf(guest));
   const [first, ...others] = new Set(records.flatMap(({ what }) => what.vmid ?? []));

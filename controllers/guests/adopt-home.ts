@@ -1,7 +1,7 @@
-/** The node that a stopped guest is adopted on, chosen by the lineage that its disks record. Pure. */
+/** Chooses the node for a stopped guest that lost its binding, by comparing the stamps of its disks. Pure. */
 import { type FoundDisk, type FoundGuest, type Guest, rankOf, volumesOf } from "../../crds/index.ts";
 
-/** What was found on a node. */
+/** A guest, disk or storage from an agent's status, with the node that reported it. */
 export interface FoundOnNode<T> {
   readonly node: string;
   readonly what: T;
@@ -13,7 +13,7 @@ export interface Home {
   readonly run?: number;
 }
 
-/** Added to the run number of manually chosen data, so that it outranks unreplicated runs on an offline host. */
+/** Added to the run number of disks that a user chose, so that an offline host's later runs cannot outrank them. */
 const UNSEEN_RUNS = 1000;
 
 /** The local volumes of the guest on one node. */
@@ -25,7 +25,7 @@ interface Holding {
   readonly isStandby: boolean;
   /** The guest could start from these volumes. */
   readonly isComplete: boolean;
-  /** All volumes have a copy, but from different snapshots. If chosen, they are rolled back to a common one. */
+  /** The node has a copy of each volume, but from different snapshots. Using them needs a rollback to a common one. */
   readonly isUneven: boolean;
   /** The node's newest disk of the guest. Undefined if none records a run number. */
   readonly newest: FoundDisk | undefined;
@@ -88,7 +88,7 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
     return { node, disks, isOwn, isStandby, isComplete: hasAll && isOneMoment, isUneven, newest };
   });
   const rank = ({ newest }: Holding) => rankOf(newest ?? {});
-  // Among equal data, prefer the higher snapshot sequence, which is the base of further replication.
+  // Between nodes with equally new data, prefer the one with the later snapshot, from which replication continues.
   const sequence = ({ newest }: Holding) => newest?.sequence ?? 0;
   return holdings.sort((a, b) => rank(b) - rank(a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1));
 }
@@ -97,7 +97,8 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
   const owners = holdings.filter(({ isOwn }) => isOwn);
   const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;
-  // For a standby, the mirror chooses the data, so prefer the bound node, which the HAResource may have recorded.
+  // Among a mirror's standby copies, prefer the bound node, which the HAResource may name. A promotion later picks the
+  // newest copy itself.
   const standbys = holdings.filter(({ isStandby }) => isStandby);
   const standby = standbys.some(isOfLastRun)
     ? (standbys.find(({ node }) => node === bound) ?? standbys.find(isOfLastRun))
@@ -105,7 +106,7 @@ function newestOf(holdings: readonly Holding[], lastRun: number, bound: string |
   const [best] = owners.filter(isOfLastRun);
   if (best === undefined) return standby;
   if (owners.length > 1 && owners.some(({ newest }) => newest === undefined)) return undefined;
-  // A run is written on one node. After a restore of the objects, two nodes may have used the same number.
+  // After an etcd restore, two nodes may have written under the same run number. Neither is then provably newer.
   const writers = owners.filter((owner) => isOfLastRun(owner) && owner.newest?.sequence === undefined);
   return writers.length > 1 ? undefined : best;
 }

@@ -3,11 +3,11 @@ import { type FoundDisk, type Guest, hadDisks, isNewVolume, volumesOf } from "..
 import type { FoundOnNode } from "./adopt-home.ts";
 
 export interface UsedDisk extends FoundOnNode<FoundDisk> {
-  /** Another storage on the node that has an equally plausible disk of this volume. */
+  /** Another storage of the node that also has this volume, after an interrupted move. Either disk may be current. */
   readonly rival?: string;
 }
 
-/** One disk for each node and volume. */
+/** Picks one disk for each node and volume, where a move between storages has left several. */
 export function usedDisks(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): UsedDisk[] {
   const named = new Map(volumesOf(guest).map(({ name, storageName }) => [name, storageName]));
   return [...Map.groupBy(disks, ({ node, what }) => `${node}/${what.volume}`).values()].flatMap((found) => {
@@ -17,7 +17,10 @@ export function usedDisks(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]
   });
 }
 
-/** Keeps the disks that the last run may have written, not a move's partial target. Shared disks record no run. */
+/**
+ * Of one volume's disks, keeps those that the guest may have written last, not the partial target of a storage move.
+ * Disks on shared storage have no stamp, so they are always kept.
+ */
 function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundDisk>[] {
   const lastRun = Math.max(...disks.map(({ what }) => what.run ?? 0));
   const isWritten = ({ run, sequence, replicaOf }: FoundDisk) =>
@@ -28,13 +31,13 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
 }
 
 /**
- * Reconstructs a missing `status.volumes` from the disks, if one has moved storage or the guest has run on them.
- * Otherwise its replication jobs would wait for its next start.
+ * Rebuilds a Guest's lost `status.volumes` from the disks found, if a volume has changed storage or the guest has run
+ * on them. Without that field, its replication jobs would wait for its next start.
  */
 export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   if ((guest.status?.volumes ?? []).length > 0) return undefined;
   const storageOf = (volume: string) => disks.find(({ what }) => what.volume === volume)?.what.storageName;
-  // A volume that is left out would count as new, and get an empty disk.
+  // Also list used volumes whose disk was not found: one missing from `status.volumes` would get a new, empty disk.
   const had = volumesOf(guest).filter(({ name }) => storageOf(name) || !hadDisks(guest) || !isNewVolume(guest, name));
   const hasMoved = had.some(({ name, storageName }) => (storageOf(name) ?? storageName) !== storageName);
   const areOwn = disks.every(({ what }) => what.replicaOf === undefined) && disks.some(({ what }) => what.run);
@@ -45,7 +48,7 @@ export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   return [...storages].map(([name, storageName]) => ({ name, storageName }));
 }
 
-/** A message about a volume with disks on two storages. Undefined if none has, or the status or an export decides. */
+/** Asks the user which disk counts, if a volume is on two storages. Undefined if the Guest's status or export says. */
 export function whichStorage(guest: Guest, disks: readonly UsedDisk[], isExported: boolean): string | undefined {
   const disk = disks.find(({ what, rival }) => rival && volumesOf(guest).some(({ name }) => name === what.volume));
   if (disk === undefined || isExported || (guest.status?.volumes ?? []).length > 0) return undefined;

@@ -77,7 +77,7 @@ export function planGuests(
   { present }: Partial<GuestsFacts>,
 ): Plan<never, GuestsFacts> {
   const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
-  // A restored Cluster's guests are bound during its adoption, after the user confirms.
+  // Wait until the Cluster controls its hosts. Taking over running hosts also binds the guests found on them.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const now = { ...snapshot, ...present, cluster, wallMs, alive: new Set(alive) };
@@ -113,7 +113,7 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
   );
   const after = guests.map((guest) => withGiven(guest, placed.get(guest.metadata.name) ?? {}));
   const before = reservedBefore(now);
-  // Skip the vmids of disks created by other software, which uses the same naming scheme.
+  // Skip vmids that another hypervisor's disks use (they have no Guest UID), since the volume names would collide.
   const ofOthers = now.inventories.flatMap(({ status }) =>
     (status?.disks ?? []).flatMap(({ vmid, uid, role }) => (uid === undefined && role === "Own" ? vmid : [])),
   );
@@ -126,7 +126,7 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
   const held = new Set([...after.map(({ status }) => status?.vmid), ...vmids.values()]);
   const reserved = new Map(
     after.flatMap(({ metadata: { name, uid }, status }) => {
-      // Keep the reservation of a guest that is still waiting for a node.
+      // Keep the vmid that was reserved for a guest that is still waiting for a node.
       const waits = status?.vmid === undefined && !held.has(before.get(uid));
       const vmid = vmids.get(name) ?? (waits ? before.get(uid) : undefined);
       return vmid === undefined ? [] : [[uid, vmid] as const];
@@ -140,7 +140,7 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
     // If two Guests request one vmid, the older gets it. The next reconcile reports the conflict on the other.
     if (vmid === undefined)
       return guest.spec.vmid === undefined ? reportUnplaced(guest, noVmidLeft(cluster), wall) : [];
-    // Mark existing disks before binding, or the agent could create empty ones.
+    // Annotate the Guest as already having disks before binding it, or the agent could create empty ones.
     const hasDisks = place?.vmid !== undefined && (guest.spec.volumes ?? []).length > 0;
     if (hasDisks && !isMarked(guest)) return [markProvisioned(guest)];
     return [inOrder(bind(guest, { ...place, vmid }, MANAGERS.guests), ...placementEvent(guest, place))];
@@ -180,7 +180,7 @@ function reportUnplaced(guest: Guest, verdict: Verdict | undefined, wall: string
   return write === undefined ? [] : [write];
 }
 
-/** Removes the node from the adopt annotation. After another loss of the status, it could select outdated disks. */
+/** Forgets the node that a user chose with `adopt --node`, so that it cannot select outdated disks a second time. */
 function clearChoice({ metadata }: Guest): Work {
   const { uid, resourceVersion } = metadata;
   const consent = { metadata: { uid, resourceVersion, annotations: { [ADOPT_ANNOTATION]: uid } } };

@@ -23,7 +23,7 @@ export function importObstacle(guest: Guest, nodes: readonly ClusterNode[]): Imp
   return { reason: "NotAdopted", message };
 }
 
-/** Describes the disks that an import would adopt, and warns of hosts that could not be checked for newer ones. */
+/** Describes the disks that an import would take over, and warns of hosts that could not be checked for newer ones. */
 function describeImport(guest: Guest, volumes: readonly GuestVolume[], nodes: readonly ClusterNode[]): string {
   const { metadata, spec } = guest;
   const disks = nodes.find((node) => node.metadata.name === spec.initialNodeName)?.status?.sought?.disks ?? [];
@@ -63,7 +63,7 @@ function problemOf(guest: Guest, volume: GuestVolume, nodes: readonly ClusterNod
   const own = found.find(({ node }) => node === home);
   if (own === undefined)
     return `${home} has no ${name} in storage "${volume.storageName}"; import the pool or rename the dataset there, correct spec.initialNodeName, or give the volume an image`;
-  // A replica has no writes or snapshots beyond its source's, so a disk with either may be the original.
+  // Another node's disk with later snapshots or writes cannot be a mere replica, so the machine may have run there.
   const newer = found.find(
     ({ node, modified, snapshotTime = "" }) =>
       node !== home && (modified === true || snapshotTime > (own.snapshotTime ?? "")),

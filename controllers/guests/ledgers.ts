@@ -16,8 +16,8 @@ import { type Lease, patch, type Write } from "../../lib/kube/index.ts";
 import { apart, type Controller } from "../runtime/index.ts";
 
 /**
- * Repairs restored Guests from the hosts' ledgers, which record each guest's last run and mirror. Agents do not start
- * such a guest until then. The usual failover and mirror rules apply afterwards.
+ * After an etcd restore, corrects a Guest's run number, last node and mirror annotation from the ledger that each agent
+ * keeps on its host. Agents refuse to start the guest until then.
  */
 export function ledgersController(): Controller<never, Record<never, never>> {
   return {
@@ -45,7 +45,9 @@ function comparedFields(guest: Guest): string {
   return JSON.stringify([metadata.uid, status?.adoptedFrom, status?.run?.number, mirror]);
 }
 
-/** Writes a missing run or mirror to the Guest, as a compare-and-swap so that stale input cannot roll it back. */
+/**
+ * Writes a run number or mirror id that hosts know but the Guest lacks. Conditional, so it never undoes a newer one.
+ */
 function repair(guest: Guest, entries: readonly LedgerEntry[]): Write | undefined {
   const { uid, resourceVersion } = guest.metadata;
   const run = missingRun(guest, entries);

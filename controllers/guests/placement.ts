@@ -20,7 +20,7 @@ export interface Obstacle {
   readonly message: string;
 }
 
-/** The placement verdicts under which `spec.initialNodeName` is honoured. */
+/** The ratings of a node at which `spec.initialNodeName` still wins: it overrides preferences, affinity and cordons. */
 const OVERRIDABLE_VERDICTS: ReadonlySet<NodeVerdict | undefined> = new Set([
   "Possible",
   "LessPreferred",
@@ -39,7 +39,7 @@ export class Places {
   constructor(context: PlacementContext) {
     this.#context = context;
     const { state, view } = onRecord(context, context.wallMs);
-    // Creating a guest needs no watchdog.
+    // Ignore watchdog problems when choosing a new guest's node: creating a guest needs no watchdog.
     const nodes = Object.entries(view.nodes).map(([name, { watchdogProblem: _, ...node }]) => [name, node] as const);
     this.#world = worldOf(state, { ...view, nodes: Object.fromEntries(nodes) });
     for (const guest of context.guests) this.add(guest, guest.status?.nodeName);
@@ -71,7 +71,7 @@ export class Places {
     return { reason: "InitialNodeNotPossible", message };
   }
 
-  /** The `World` for placing a new guest. It has no measured load, so every scheduler compares configured sizes. */
+  /** The input of `place` for a new guest. The guest has no measured load yet, so configured sizes are compared. */
   #for(guest: Guest): World {
     const world = this.#world;
     const { loads, guests } = world;

@@ -35,7 +35,9 @@ export function withGiven(guest: Guest, given: AssignedStatus): Guest {
   return { ...guest, status: { ...guest.status, ...given } };
 }
 
-/** Refuses to adopt another Guest's disks, which a manifest copied from that guest's export would match. */
+/**
+ * Refuses disks that belong to another Guest. A manifest copied from that guest's export would otherwise match them.
+ */
 function takenBy(guest: Guest, { vmid, adoptedFrom }: AssignedStatus, guests: readonly Guest[]): Verdict | undefined {
   const holder = adoptedFrom && guests.find((other) => other !== guest && other.status?.vmid === vmid);
   if (holder === undefined) return undefined;

@@ -12,7 +12,8 @@ export function templateFields(spec: object): Fields {
 }
 
 /**
- * Objects are merged by field, and volumes, networks and CD drives by name. Other lists, and references, are replaced.
+ * Applies a Guest's overrides to its template's fields. Objects are merged by field, and volumes, networks and CD
+ * drives by name. Other lists, and references to Secrets or ConfigMaps, are replaced.
  */
 export function overridden(base: Fields, overrides: object = {}): Fields {
   const merged = Object.entries(overrides).map(([name, value]) => {
@@ -38,8 +39,8 @@ export function difference(before: Fields, after: Fields): Fields {
 }
 
 /**
- * The spec in a host's record of the named template. Keeps only cloud-init references that the current template also
- * has: agents may read referenced Secrets, so a host must not be able to add one.
+ * Parses the GuestTemplate spec that a host saved for a guest. Drops cloud-init Secret references that the current
+ * template lacks: agents may read referenced Secrets, so a host must not be able to add one.
  */
 export function rememberedSpec(record: string | undefined, name: string, present: object = {}): Fields | undefined {
   try {

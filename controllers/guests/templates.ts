@@ -40,7 +40,8 @@ export function templatesController(): Controller<never, Record<never, never>> {
       guests: (guest) => {
         if (!guest?.spec.template) return "none";
         const { uid, generation, annotations } = guest.metadata;
-        // An override of a volume's storage is refused until the status has that volume.
+        // Include `status.volumes`, to retry an override of a volume's storage, which is refused until it is listed
+        // there.
         return JSON.stringify([uid, generation, annotations, guest.status?.volumes?.map((each) => each.storageName)]);
       },
       nodes: (node) => JSON.stringify([node?.status?.sought?.guestUids, node?.status?.found?.guests?.length]),
@@ -59,7 +60,7 @@ export function templatesController(): Controller<never, Record<never, never>> {
   };
 }
 
-/** Fills in a Guest's spec. An existing guest gets the template as its host recorded it, a new one the current one. */
+/** Copies a GuestTemplate into a Guest's spec. A guest that already exists on a host gets the version saved there. */
 function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSnapshot, wall: string): Work {
   if (cluster === undefined) return NOTHING;
   const notReady = (reason: NotPlaced, message: string) => {

@@ -14,7 +14,7 @@ import {
 
 export interface Notes {
   readonly cluster: Cluster;
-  /** The ConfigMap that outlives the Cluster. */
+  /** The corosync ConfigMap, which keeps a second list of the used vmids in case the Cluster is deleted. */
   readonly config: ConfigMap | undefined;
 }
 
@@ -22,7 +22,7 @@ export function usedBefore({ cluster, config }: Notes): string {
   return [noteIn(cluster), config === undefined ? "" : noteIn(config)].filter((note) => note !== "").join(",");
 }
 
-/** Limits the size of the reservation annotation. Guests beyond the limit may skip a vmid after a failed write. */
+/** The most Guest-to-vmid reservations in the Cluster's annotation. Beyond it, a failed write wastes a vmid. */
 const MOST_RESERVED = 200;
 
 /** Guest UID -> its reserved vmid. A malformed entry is ignored, so its vmid is never assigned. */
@@ -49,7 +49,7 @@ export function noteUsed(
   const entries = [...reserved].slice(0, MOST_RESERVED).map(([uid, vmid]) => `${uid}=${vmid}`);
   const owners = entries.sort().join();
   const isNoted = noteIn(cluster) === used && reservedIn(cluster) === owners;
-  // Write the Cluster first: it is the most likely to conflict, and a vmid recorded anywhere is not allocated again.
+  // Write the Cluster first: it conflicts most often, and a vmid listed only in the ConfigMap would be wasted.
   return [
     ...(isNoted ? [] : [note(CLUSTERS, cluster, { [RESERVED_VMIDS_ANNOTATION]: owners })]),
     ...(config === undefined || noteIn(config) === used ? [] : [note(CONFIG_MAPS, config)]),

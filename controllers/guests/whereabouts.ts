@@ -56,7 +56,7 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
   const known = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.guests));
   const disks = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.disks));
   const places = placesOf(guest, witnesses);
-  // The annotation from `adopt --as-new` persists, so ignore it once this Guest has had disks.
+  // A user's request for fresh disks (`adopt --as-new`) stays annotated, so ignore it once the Guest has had disks.
   const hadDisks = annotations?.[PROVISIONED_ANNOTATION] !== undefined || disks.some(({ what }) => what.uid === uid);
   const mayBeNew = places.size === 0 && !hadDisks;
   if (mayBeNew && decidedOf(guest) === "StartAsNew") return { is: "New" };
@@ -86,7 +86,7 @@ function placesOf({ metadata: { name }, status }: Guest, { nodes, leases, resour
   if (last !== undefined) places.set(last, `it ran last on ${last}`);
   const owner = resources.find(({ metadata }) => metadata.name === name)?.status?.nodeName;
   if (owner !== undefined) places.set(owner, `its HAResource has it on ${owner}`);
-  // The names in a Lease count, however old they are, until a fence removes them.
+  // Even a stale Lease that lists the guest counts as evidence that it runs there, until a fence clears the list.
   const inLeases = leases.filter((lease) => isNamedIn(lease, name));
   const onHosts = nodes.filter(({ status }) => status?.sought?.guests?.some((one) => one.name === name && one.running));
   const running = [
@@ -105,7 +105,7 @@ function hasCopies({ metadata: { name } }: Guest, { jobs }: Witnesses): boolean 
   return jobs.some(({ spec, status }) => spec.guestName === name && (status?.copies ?? []).length > 0);
 }
 
-/** Whether other software may have created the disks: no host records the guest, and a disk has no Guest UID. */
+/** Whether another hypervisor may own the disks: no agent remembers the guest, and a disk has no Guest UID. */
 function isOfOthers(
   { guest, vmid }: GuestAdoption,
   known: readonly FoundOnNode<FoundGuest>[],
@@ -138,7 +138,7 @@ function onHost(
       `${node} has disks of it, and ${others} does not answer and may have newer ones; bring ${others} back, or continue without it: ${confirm}`,
     );
   }
-  // Adopting an earlier Guest's disks requires the user's confirmation.
+  // Using disks that were created for an earlier Guest object requires the user's confirmation.
   if (uids.length > 0 && decidedOf(guest) !== "Adopt") {
     const message = `${node} has disks of vmid ${vmid} that were made for an earlier Guest. To use them: ${adoptCommand(guest)}`;
     return { is: "NotAdopted", message };
@@ -159,7 +159,7 @@ function notOnHosts(
 ): Whereabouts {
   const [place, ...others] = places;
   if (others.length > 0) return unclear([...places.values()].join(", but "));
-  // Only a guest with volumes but no vmid could lose track of its disks.
+  // A guest that had disks but lost its vmid must wait until they are found, or it would get a new vmid without them.
   const needsNumber = (spec.volumes ?? []).length > 0 && status?.vmid === undefined;
   if (needsNumber && (hadDisks || (place !== undefined && silent.includes(place[0])))) {
     const where = place === undefined ? "it had disks" : place[1];

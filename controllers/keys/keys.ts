@@ -1,6 +1,5 @@
 import { create, type KubeApi, type ObjectKey, patch, SECRETS, type Secret, type Write } from "../../lib/kube/index.ts";
 
-/** What a Secret holds. */
 export interface Keys {
   /** Base64, by entry. */
   readonly data: Readonly<Record<string, string>>;

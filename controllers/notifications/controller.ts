@@ -29,14 +29,16 @@ import { viewOf } from "./view.ts";
 const CONDITION = "NotificationsDelivered";
 /** The caches are polled, so that a cluster without notifications costs nothing when its objects change. */
 const POLL_MS = 2_000;
-/** A new leader repeats a message that was not recorded, so results are collected soon. */
+/** The polling interval while webhooks are in flight. Short, as a new leader resends what is not recorded as sent. */
 const COLLECT_MS = 250;
 const LIST_POINTS_MS = 60_000;
-/** The retry delay after a failed list. A new leader resolves a problem that it has not seen for 10 s. */
+/**
+ * The retry delay after listing RecoveryPoints fails. Under 10 s, or a new leader would report their alerts resolved.
+ */
 const RELIST_POINTS_MS = 5_000;
 
 interface Facts {
-  /** The state after collecting finished requests and starting due ones. */
+  /** The notification state after collecting finished webhook requests and starting those that are due. */
   readonly next: State | undefined;
 }
 
@@ -47,7 +49,7 @@ interface Parts {
   readonly signal: AbortSignal;
 }
 
-/** Requests run in the background, so that a slow receiver delays no other. */
+/** Sends a cluster's problems to its webhooks. Requests run in the background, so a slow receiver delays no other. */
 export function notificationsController(parts: Parts): Controller<State, Facts> {
   const deliver = async (namespace: string, { secretName, payload }: Delivery) => {
     try {
@@ -92,8 +94,8 @@ export function notificationsController(parts: Parts): Controller<State, Facts> 
 }
 
 /**
- * RecoveryPoints are listed, not cached: a new leader waits for every cache before it recovers guests. After a failure,
- * the last list holds.
+ * Returns a function that polls a namespace's RecoveryPoints, and keeps the last list on failure. They have no watch
+ * cache, because a new leader waits for every cache before it fails guests over.
  */
 function pointReader({ client, log, signal }: Parts) {
   const known = new Map<string, { dueMs: number; points: readonly RecoveryPoint[] }>();
@@ -128,13 +130,13 @@ export function notificationAccessController(parts: {
   });
 }
 
-/** Empty without notifications. The status counts, so that a new leader cleans up after their removal. */
+/** The Cluster's notification settings, to detect changes. Non-empty while a leftover status needs cleaning up. */
 function fingerprint(cluster: Cluster | undefined): string {
   const { metadata, spec, status } = cluster ?? {};
   return spec?.notifications || status?.notifications ? JSON.stringify([metadata?.uid, spec?.notifications]) : "";
 }
 
-/** Falls back to an unadopted Cluster, so that its problems are reported too. */
+/** The namespace's Cluster, even if it does not control its hosts yet, so that its problems are reported too. */
 function clusterOf({ clusters, config }: CacheSnapshot): Cluster | undefined {
   return theCluster(clusters, config?.data?.[CLUSTER_UID]) ?? theCluster(clusters, undefined);
 }

@@ -1,4 +1,4 @@
-/** The request that each format has for a group of changes. Pure. */
+/** Formats new and resolved problems as a webhook request for Slack, ntfy or an Alertmanager receiver. Pure. */
 import { createHash } from "node:crypto";
 import type { Cluster, NotificationReceiver, NotifiedProblem } from "../../crds/index.ts";
 import type { Change } from "./record.ts";
@@ -13,7 +13,7 @@ const TEXT_BYTES = 3_800;
 const JSON_TYPE = { "content-type": "application/json" };
 const NTFY_PRIORITY = { Info: 2, Warning: 3, Critical: 5 };
 
-/** The first changes that fit into one message. */
+/** As many of the new and resolved problems as fit into one message, and at least one. */
 export function fitting(changes: readonly Change[]): readonly Change[] {
   const tooMany = changes.findIndex(
     (_, index) => Buffer.byteLength(escaped(textOf(changes.slice(0, index + 1)))) > TEXT_BYTES,
@@ -31,7 +31,7 @@ export function payloadOf(
   const { name: cluster, namespace = "" } = metadata;
   const firing = changes.filter(({ status }) => status === "firing");
   const counts = Object.entries({ new: firing.length, resolved: changes.length - firing.length });
-  // Only names of objects and numbers, which are safe in a header.
+  // The title goes into an HTTP header, so it contains only object names and counts.
   const title = `Quorate ${namespace}/${cluster}: ${counts.flatMap(([what, count]) => (count > 0 ? `${count} ${what}` : [])).join(", ")}`;
   switch (receiver.format) {
     case "Slack": {
@@ -93,7 +93,7 @@ function common(maps: readonly Readonly<Record<string, string>>[]): Record<strin
   );
 }
 
-/** Escapes text for Slack. No other format makes it longer. */
+/** Escapes text for Slack. Also used to measure messages, since no other format expands text more. */
 function escaped(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }

@@ -10,16 +10,16 @@ import { rfc3339 } from "../../lib/kube/index.ts";
 import type { Moment } from "../runtime/index.ts";
 import type { View } from "./view.ts";
 
-/** A problem that returns within this time was not resolved. */
+/** A problem is reported as resolved only after it has been absent for this long. */
 const SETTLE_MS = 10_000;
 const MOST_OF_A_TYPE = 10;
-/** As in the schema. */
+/** The CRD's limits on the problems in `Cluster.status.notifications`, and on those merged into one summary. */
 const [MOST_RECORDED, MOST_SUMMARIZED] = [100, 200];
 const CAUSE_LENGTH = 400;
 
 export interface Tracked {
   readonly problems: readonly NotifiedProblem[];
-  /** By key: since when an unrecorded problem has been present, or an open one absent. */
+  /** Debounce timers by problem key: since when a new problem has been present, or a firing one absent. */
   readonly since: ReadonlyMap<string, number>;
 }
 
@@ -28,7 +28,7 @@ export interface Change {
   readonly status: "firing" | "resolved";
 }
 
-/** Opens the problems that have lasted for their delay, and resolves those that are gone. */
+/** Marks problems as firing once they have lasted for their `delaySeconds`, and as resolved once they are gone. */
 export function track(
   before: Tracked,
   { cluster, problems }: View,
@@ -67,11 +67,11 @@ export function track(
     const isOver = rest.every((each) => each.isOver);
     const entry = begin({ ...rest[0], key, name: "(others)", cause, isOver, command: "quorate status" });
     const previous = open.has(key) ? summary : undefined;
-    // A summary that gains a problem is announced again to every receiver.
+    // An "N more" entry, which stands for many problems of one type, is sent again whenever it gains a problem.
     const isKnown = previous !== undefined && summarizes.length === kept.length;
     record.set(key, { ...(isKnown ? previous : entry), startTime: (previous ?? entry).startTime, summarizes });
   }
-  // Once a problem is recorded, `since` measures its absence.
+  // Reset the timers of firing problems that are still present: from now on, they measure how long one is absent.
   for (const key of [...record.values()].flatMap(keysOf)) if (present.has(key)) since.delete(key);
   const existing = (names: readonly string[] = []) =>
     names.filter((name) => receivers.some((each) => each.name === name));
@@ -108,7 +108,7 @@ export function delivered(
   const others = (names: readonly string[] = []) => names.filter((name) => name !== receiver);
   return problems.map((problem) => {
     const { status, problem: sent } = changes.find((change) => change.problem.key === problem.key) ?? {};
-    // A summary can grow during delivery. If its cause has changed, it must be sent again.
+    // An "N more" entry can gain problems while it is being sent. If its text has changed, leave it undelivered.
     if (status === undefined || (status === "firing" && sent?.cause !== problem.cause)) return problem;
     const announcedTo = [...others(problem.announcedTo), ...(status === "firing" ? [receiver] : [])];
     return { ...problem, announcedTo, missedBy: others(problem.missedBy) };
@@ -134,8 +134,9 @@ function entryOf(problem: Problem, { metadata }: Cluster, startMs: number): Noti
 }
 
 /**
- * Many problems of one type become a few and a summary of the rest, so that they do not push others out of the record.
- * A problem stays in the summary, so that it is announced once. The newest come first there, as its cause is shortened.
+ * Splits problems of one type into a few that are reported singly and a rest for one "N more" entry, so that they do
+ * not crowd others out of the status. A problem never leaves that entry, so it is announced once. New ones come first
+ * in it, because its text is truncated.
  */
 function split(all: readonly Problem[], summarized: readonly string[], open: ReadonlySet<string>) {
   const others = all

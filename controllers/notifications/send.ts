@@ -1,4 +1,4 @@
-/** One request to a receiver. Errors are built from codes alone: those of Node and of servers may quote the URL. */
+/** Sends one webhook request. Errors contain only codes, because Node's and servers' messages may leak the URL. */
 import { request as http } from "node:http";
 import { request as https } from "node:https";
 import type { Payload } from "./formats.ts";
@@ -6,9 +6,9 @@ import type { Payload } from "./formats.ts";
 const TIMEOUT_MS = 10_000;
 
 /**
- * Does not follow redirects, which would take the headers to another server.
- * @param data of the Secret, in base64
- * @returns why it failed
+ * Sends a webhook request. Does not follow redirects, which would leak its headers to another server.
+ * @param data the entries of the receiver's Secret, in base64
+ * @returns an error message, or undefined on success
  */
 export async function send(
   data: Readonly<Record<string, string>>,

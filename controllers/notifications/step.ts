@@ -1,4 +1,4 @@
-/** Decides which requests are due, and takes in their results. Pure. */
+/** Decides which webhook requests are due, and processes their results. Pure. */
 import {
   type Cluster,
   NOTIFICATION_TEST_ANNOTATION,
@@ -13,7 +13,7 @@ import { type Change, delivered, pendingFor, type Tracked, track } from "./recor
 import type { View } from "./view.ts";
 
 const HEARTBEAT = "heartbeat";
-/** Changes within this time share a message. ntfy's default limit is one request in five seconds. */
+/** Problems within this time are batched into one message. ntfy's default limit is one request in five seconds. */
 const GROUP_MS = 5_000;
 const RETRY = { baseMs: 5_000, maxMs: 300_000 };
 
@@ -22,9 +22,9 @@ type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 export interface State extends Tracked {
   readonly uid: string | undefined;
   readonly failures: readonly NotificationFailure[];
-  /** The last request for a test whose samples all have a result. */
+  /** The id of the last `kubectl quorate notify test` whose messages have all been sent or have failed. */
   readonly lastTest: string;
-  /** The newest request for a test, and the receivers whose sample has no result yet. */
+  /** The id of the latest `kubectl quorate notify test`, and the receivers whose test message is still pending. */
   readonly test: { readonly request: string; readonly waiting: readonly string[] };
   /** Deliveries in flight. At most one per receiver, which keeps its messages in order. */
   readonly sending: readonly Delivery[];
@@ -35,14 +35,14 @@ export interface State extends Tracked {
 export interface Delivery {
   readonly name: string;
   readonly secretName: string;
-  /** Absent for a heartbeat. */
+  /** The message to POST. Absent for a heartbeat, which is a plain GET. */
   readonly payload?: Payload;
   readonly changes: readonly Change[];
-  /** The test request that triggered this delivery, if any. */
+  /** The id of the `kubectl quorate notify test` that triggered this delivery, if any. */
   readonly test: string | undefined;
 }
 
-/** @param memory without it, a new leader resumes from the Cluster's status */
+/** Updates the tracked problems, and returns the messages due. Without `memory`, resumes from the Cluster's status. */
 export function step(memory: State | undefined, view: View, now: Now): { state: State; deliveries: Delivery[] } {
   const { cluster } = view;
   const before = memory !== undefined && memory.uid === cluster.metadata.uid ? memory : stateOf(cluster);

@@ -43,7 +43,7 @@ const KINDS = [
 
 export function viewOf(cluster: Cluster, snapshot: CacheSnapshot, { points, ages }: Extras, wallMs: number): View {
   const incidents = findIncidents(snapshot.nodes, snapshot.resources, wallMs);
-  // The absence of these hosts is reported already, or planned.
+  // Hosts that are fenced or in maintenance need no extra alert for having left the membership.
   const absent = new Set([
     ...incidents.filter(({ type, isOver }) => type === "ClusterNode Fenced" && !isOver).map(({ name }) => name),
     ...snapshot.nodes.filter(wantsMaintenance).map(({ metadata }) => metadata.name),

@@ -18,7 +18,7 @@ import { statusWork } from "./status.ts";
 export function policyController(): Controller<never, Record<never, never>> {
   return {
     name: "policies",
-    // Agents write the status of nodes, guests and jobs often. Only what plans depend on counts.
+    // Agents update nodes, guests and jobs often, so only the fields that affect policies trigger a reconcile.
     reads: {
       replicationPolicies: true,
       haPolicies: true,

@@ -10,15 +10,15 @@ import {
 import { targetOf } from "../replication/index.ts";
 
 export interface Copying {
-  /** Not being deleted. */
+  /** A job of the guest that is not being deleted. */
   readonly job: ReplicationJob;
   /** The guest's node. */
   readonly source: string;
-  /** Where the job copies to now. Undefined: there is no such node. */
+  /** The node that the job currently copies to. Undefined if the guest runs on its target and no other is known. */
   readonly target: string | undefined;
 }
 
-/** @param jobs all jobs of the guest */
+/** The current source and target of each of a guest's replication jobs. `jobs` must be all jobs of that guest. */
 export function copyingOf(jobs: readonly ReplicationJob[], source: string, holders?: readonly string[]): Copying[] {
   return jobs.filter(keepsCopy).map((job) => ({ job, source, target: targetOf(job, source, jobs, holders) }));
 }
@@ -28,7 +28,7 @@ export function copyTimeOf({ job, target }: Copying): string | undefined {
   return job.status?.copies?.find(({ nodeName }) => nodeName === target)?.creationTime;
 }
 
-/** Its target has a complete copy, and the last run that was due succeeded. */
+/** Whether a job's target is online with a complete copy, and the last replication run that was due succeeded. */
 export function isUpToDate(each: Copying, nodes: ReadonlyMap<string, ClusterNode>, wallMs: number): boolean {
   const { job, source, target } = each;
   const { sourceNodeName, targetNodeName, nextSyncTime = "" } = job.status ?? {};

@@ -24,7 +24,7 @@ export interface JobContext {
   /** By name. */
   readonly nodes: ReadonlyMap<string, ClusterNode>;
   readonly inventories: readonly DiskInventory[];
-  /** Copies per node. Planning adds the targets that it chooses. */
+  /** The number of copies on each node. Updated as targets are chosen, so that later guests go elsewhere. */
   readonly load: Load;
   /** Milliseconds since the epoch. */
   readonly wallMs: number;
@@ -41,7 +41,7 @@ export interface GuestJobs {
   readonly copies: number;
   /** A copy is older than the policy allows, or missing for that long. */
   readonly isStale: boolean;
-  /** Jobs that are no longer wanted wait until the wanted ones have made their copies. */
+  /** The guest has surplus ReplicationJobs, which are kept until their replacements have complete copies. */
   readonly isReplacing: boolean;
 }
 
@@ -59,7 +59,8 @@ export function planGuestJobs(
   const { nodes, inventories, wallMs } = context;
   const { targets, maxDataAgeSeconds = Number.POSITIVE_INFINITY } = policy.spec;
   const copying = copyingOf(jobs, source, adoptedCopies(guest, inventories));
-  // Right after an adoption, a node that has not reported its disks may have the copy of a reversed job.
+  // A recreated job whose guest runs on its configured target does not know where its copy is. Wait until all nodes
+  // have reported their disks before choosing a new target.
   const isUnreported = (node: ClusterNode) =>
     isOnline(node) && !inventories.some(({ metadata, status }) => metadata.name === node.metadata.name && status);
   const lacksTarget = guest.status?.adoptedFrom !== undefined && copying.some(({ target }) => target === undefined);
@@ -71,7 +72,8 @@ export function planGuestJobs(
   const wanted = [...byHand, ...made.filter(isChosen)];
   const surplus = made.filter((each) => !isChosen(each));
   const upToDate = wanted.filter((each) => isUpToDate(each, nodes, wallMs)).length;
-  // Remove a copy only once it is replaced. For a leaving node, require only as many copies as are possible.
+  // Delete a surplus job only once enough other copies are current. If its target is leaving the cluster, settle for as
+  // many as the remaining nodes allow.
   const replaced = surplus.filter(({ target }) => {
     const enough = isLost(nodes, target) ? Math.min(targets.count, byHand.length + chosen.length) : targets.count;
     return upToDate >= Math.max(1, enough);

@@ -64,8 +64,8 @@ function reconcileResource(
 }
 
 /**
- * The HAResource of a deleted Guest is the record of where the guest may still run. Without it, a new Guest of the same
- * name could be started on another node while the old one runs.
+ * Whether a deleted Guest's HAResource can be deleted too. While the guest may still run, the HAResource is what keeps
+ * a new Guest of the same name from starting on another node.
  */
 function isStopped({ status }: HAResource): boolean {
   return status?.state === undefined || status.state === "Queued" || status.state === "Stopped";

@@ -33,9 +33,9 @@ export function createManaged<T extends ManagedObject>(
 }
 
 /**
- * Makes the object follow the policy, which may be another one than before. A setting that somebody has changed since a
- * policy last wrote it stays as it is, until it is set to the policy's value again.
- * @param annotations to be removed
+ * Updates a generated object to its policy's settings, and makes that policy its owner. A field that a user has edited
+ * is left alone until it is set back to the policy's value.
+ * @param annotations the annotations to remove
  * @returns undefined if there is nothing to change
  */
 export function follow<T extends ManagedObject>(

@@ -10,9 +10,9 @@ import { replicationStatus } from "./replication-status.ts";
 import { Load } from "./targets.ts";
 import { planUnselected, unselectedEvent } from "./unselected.ts";
 
-/** The polling interval while surplus jobs wait for their replacements' copies. */
+/** The polling interval while old ReplicationJobs are kept until the jobs that replace them have complete copies. */
 const REPLACING_MS = 10_000;
-/** The polling interval for the age of copies and the removal delay of unselected jobs. */
+/** How often to check the age of copies, and whether jobs of guests that no policy selects are due for deletion. */
 const TIMES_MS = 60_000;
 
 export interface ReplicationPlan {

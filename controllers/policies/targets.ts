@@ -17,13 +17,13 @@ export interface Choice {
   readonly taken: readonly string[];
   /** The current targets, and whether each has a complete copy. */
   readonly present: ReadonlyMap<string, boolean>;
-  /** Copies that a node has or will get: of guests on the same node as this one, and of all guests. */
+  /** How many copies a candidate node holds: of guests that share this guest's node, and of all guests. */
   readonly load: (node: string) => readonly [fromSameNode: number, all: number];
 }
 
 /**
- * A guest keeps its targets, unless others would spread the copies over more places. New targets are those with the
- * fewest copies from the guest's node, so that its guests can start on many others when it is lost.
+ * Chooses the nodes for a guest's copies. Current targets stay, unless others cover more failure domains. New targets
+ * are those with the fewest copies from the guest's node, so that its guests fail over to many different nodes.
  */
 export function chooseTargets({ count, candidates, taken, present, load }: Choice): string[] {
   const places = [...taken];
@@ -54,7 +54,7 @@ export class Load {
     this.#all.set(target, (this.#all.get(target) ?? 0) + 1);
   }
 
-  /** For guests on this node: see `Choice.load`. */
+  /** Returns a lookup of how many copies a node holds: of guests that run on `source`, and of all guests. */
   of(source: string): Choice["load"] {
     return (node) => [this.#fromSameNode.get(`${source} ${node}`) ?? 0, this.#all.get(node) ?? 0];
   }

@@ -22,17 +22,17 @@ export interface Unselected {
   readonly work: Work;
   /** When the job will be deleted, in milliseconds since the epoch. Absent: it is deleted now, or never. */
   readonly removalMs?: number;
-  /** The job has just become unselected, so an event is due. */
+  /** The policy has only just stopped selecting the job's guest, so a warning event is due. */
   readonly isNew?: boolean;
 }
 
-/** A run that failed for one of these reasons may have found data in the copy that the guest's node lacks. */
+/** Replication failures that suggest that the copy has data which the guest's node lacks, so it must not be deleted. */
 const SOURCE_LACKS_DATA = new Set(["StorageMissing", "DataMissing", "NoCommonBase", "Diverged", "TargetNewer"]);
 
 /**
- * A mistake in a selector or label must not destroy copies, so jobs keep running for `removalDelaySeconds`. Then they
- * are deleted with their copies, but only while the guest's node is online and has its disks: otherwise a copy may be
- * all that is left of the guest.
+ * Handles a generated ReplicationJob whose guest no policy selects any more. A mistyped label must not destroy copies,
+ * so the job keeps running for `removalDelaySeconds`. It is then deleted with its copies, but only while the guest's
+ * node is online and has its disks: otherwise a copy may be all that is left.
  */
 export function planUnselected(
   job: ReplicationJob,
@@ -43,7 +43,7 @@ export function planUnselected(
   const { metadata, spec, status } = job;
   const found = guests.find((each) => each.metadata.name === spec.guestName);
   const of = { guest: spec.guestName };
-  // The copies stay, as they do whenever a Guest is deleted.
+  // The Guest or the target node is gone. Delete the job at once, but keep its copies.
   if (found === undefined || isLost(nodes, status?.targetNodeName ?? spec.targetNodeName))
     return { ...of, work: remove(REPLICATION_JOBS, job) };
   const owner = ownerOf(job, policies);
@@ -63,14 +63,14 @@ export function planUnselected(
   return { ...of, owner, work: NOTHING, removalMs: sinceMs + delayMs };
 }
 
-/** @param waiting jobs that will be deleted, at least one */
+/** The warning that jobs and their copies will be deleted, as no policy selects their guests. Needs at least one. */
 export function removalNotice(waiting: readonly Unselected[]): string {
   const guests = listed([...new Set(waiting.map(({ guest }) => guest))]);
   const firstMs = Math.min(...waiting.flatMap(({ removalMs }) => removalMs ?? []));
   return `no policy selects the guests of ${counted(waiting.length, "job")} any more (${guests}): from ${rfc3339(firstMs)} on they are deleted with their copies; to keep them, have the guests selected again`;
 }
 
-/** Emits a warning event for newly unselected jobs. */
+/** Emits a warning event when a policy stops selecting guests, whose jobs and copies will then be deleted. */
 export function unselectedEvent(policy: ReplicationPolicy, unselected: readonly Unselected[]): Work {
   const news = unselected.filter(({ isNew }) => isNew);
   if (news.length === 0) return NOTHING;

@@ -49,10 +49,10 @@ export interface QDeviceFacts {
 
 const REQUEUE_MS = 5_000;
 
-/** Names that corosync-qdevice looks for. */
+/** The common name and NSS nicknames that corosync-qdevice and corosync-qnetd expect of their certificates. */
 const [SERVER_NAME, SERVER_NICKNAME, CLIENT_NICKNAME] = ["Qnetd Server", "QNetd Cert", "Cluster Cert"];
 
-/** Entries of AUTHORITIES. No namespace has such a name. */
+/** The QDevice CA's entries in the Secret of all CAs. Others are named after namespaces, which cannot contain `_`. */
 const [CERT, KEY] = ["_qdevice.crt", "_qdevice.key"];
 
 export function qdeviceController({
@@ -155,13 +155,13 @@ function clientWork(
   return { work: writeKeys(where, issued, data, MANAGERS.certificates) };
 }
 
-/** Undefined if either entry is missing. The authority and all its certificates are then regenerated. */
+/** The QDevice's CA from its Secret. Undefined if the certificate or key is missing, so that a new CA is created. */
 function authorityIn(keys: Keys | undefined): Authority | undefined {
   const [cert, key] = [keys?.data[CERT], keys?.data[KEY]];
   return cert === undefined || key === undefined ? undefined : { cert: text(cert), key: text(key) };
 }
 
-/** A new key with its certificate. It is good for as long as its authority. */
+/** Generates a key and a certificate that expires with its CA, packed as PKCS #12. */
 async function identity(
   authority: Authority | undefined,
   wallMs: number,

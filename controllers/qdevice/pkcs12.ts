@@ -15,7 +15,7 @@ export interface Packed {
   /** DER. */
   readonly certificate: ArrayBuffer;
   readonly privateKey: webcrypto.CryptoKey;
-  /** The name under which NSS keeps it. */
+  /** The name of the certificate in the NSS database. */
   readonly nickname: string;
 }
 

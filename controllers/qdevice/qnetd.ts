@@ -1,11 +1,11 @@
 import type { Clock } from "../../lib/clock.ts";
 import { type KubeApi, PODS, type Pod, remove, SERVICES, type Write } from "../../lib/kube/index.ts";
 
-/** Service of the chart. */
+/** The Helm chart's Service for corosync-qnetd, the server that provides a tie-breaking vote. */
 const SERVICE = "quorate-qnetd";
-/** The one pod of its StatefulSet. */
+/** The only pod of corosync-qnetd's StatefulSet. */
 const POD = "quorate-qnetd-0";
-/** How long an answer is used. The address of a Service does not change. */
+/** How long the state of corosync-qnetd's Service and pod is cached. */
 const TTL_MS = 5_000;
 
 /** The corosync-qnetd that the chart runs in Kubernetes. */
@@ -13,9 +13,9 @@ export interface Qnetd {
   /** The Service's cluster IP. Absent if qnetd is not installed. */
   readonly address?: string;
   readonly port?: number;
-  /** The Kubernetes node that it runs on. */
+  /** The Kubernetes node that runs the corosync-qnetd pod. */
   readonly nodeName?: string;
-  /** Why it gives no votes, and what to do. */
+  /** Why corosync-qnetd is unavailable, with the remedy. */
   readonly problem?: string;
   /** Deletes the pod gracefully, so that Kubernetes reschedules it. */
   readonly restart?: Write;

@@ -16,7 +16,7 @@ export function keepAlive(socket: WebSocket): void {
     if (!socket.isPaused && ++missed > MISSED_LIMIT) socket.terminate();
     else socket.ping();
   }, HEARTBEAT_MS);
-  // An error is followed by "close".
+  // Ignore errors: "close" always follows, and does the cleanup.
   socket.on("error", () => {});
   socket.on("ping", onActivity).on("message", onActivity);
   socket.once("close", () => clearInterval(timer));

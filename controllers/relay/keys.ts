@@ -3,7 +3,7 @@ import { QuorateError } from "../../lib/errors.ts";
 
 /** The values that the user and the agent derive from their key exchange. */
 export interface SessionSecret {
-  /** Identifies the session to the relay, which pairs connections by it. It cannot decrypt or authenticate. */
+  /** The relay pairs the user's and the agent's connections by this value. It cannot decrypt or authenticate. */
   readonly token: string;
   /** The TLS pre-shared key, known only to the two ends. */
   readonly psk: Buffer;
@@ -16,7 +16,7 @@ export interface SessionKey {
   secretWith(publicKey: string): SessionSecret;
 }
 
-/** Generates a key pair for one session. The private key never leaves the process. */
+/** Generates a key pair for one ConsoleSession. The private key never leaves the process. */
 export function sessionKey(): SessionKey {
   const { privateKey, publicKey } = generateKeyPairSync("x25519");
   return {

@@ -77,7 +77,7 @@ export async function readFrame(tunnel: Readable): Promise<{ kind: PieceKind; da
   return { kind, data: piece.subarray(1) };
 }
 
-/** The part of `log` after `before`, even if its beginning was dropped. Without an overlap, all of it is new. */
+/** The output added between two reads of a log, whose start may have been trimmed. All of `log` if none overlaps. */
 export function newInLog(before: Buffer, log: Buffer): Buffer {
   if (log.subarray(0, before.length).equals(before)) return log.subarray(before.length);
   const end = before.subarray(-OVERLAP_BYTES);

@@ -11,7 +11,7 @@ import { keepAlive } from "./heartbeat.ts";
 import type { SessionSecret } from "./keys.ts";
 
 const SERVICE = "quorate-relay:relay";
-/** Writes are split at this size: only a complete message counts as a heartbeat, and the relay refuses large ones. */
+/** The largest WebSocket message. The relay refuses large ones, and a slow one would look like a dead connection. */
 const MESSAGE_BYTES = 64 * 1024;
 const DIAL_MS = 10_000;
 const DIAL_AGAIN_MS = 250;
@@ -59,7 +59,7 @@ async function handshake(link: Duplex, secured: Promise<TLSSocket>): Promise<Dup
   const closed = once(link, "close").then(() => Promise.reject(new Error("closed")));
   try {
     const socket = await Promise.race([secured, closed]);
-    // A tunnel is never half open. Readers see an error as its end.
+    // Close both directions when one ends. Errors are ignored, because readers notice the closed stream.
     return socket.on("error", () => {}).once("end", () => socket.destroy());
   } catch (cause) {
     link.destroy();

@@ -1,8 +1,8 @@
-/** The messages of a Usage session: each `UsageRequest` gets one JSON answer. Both are framed by `sendFrame`. */
+/** The protocol for reading resource usage from an agent: each `UsageRequest` frame gets one JSON frame in reply. */
 
 /**
- * The `targetName` of each Usage session. No Guest can have this name, so an agent that does not know the type opens no
- * console.
+ * The `targetName` of a ConsoleSession that reads resource usage. No Guest can have this name, so an older agent that
+ * does not know such sessions cannot open a guest's console by mistake.
  */
 export const USAGE_TARGET = "node.usage";
 
@@ -14,7 +14,7 @@ export type UsageRequest =
   /** Answered with a list of `PoolUsage`. */
   | { readonly ask: "Pools" };
 
-/** The averages over one sampling step. The last four are in bytes per second. Null means not measured. */
+/** Resource usage averaged over one sampling interval. I/O is in bytes per second. Null means not measured. */
 export type UsageValues = readonly [
   cpuMillicores: number | null,
   memoryBytes: number | null,
@@ -34,7 +34,7 @@ export interface UsageHistory {
 export interface PoolSpace {
   readonly used: number;
   readonly free: number;
-  /** The current data of each volume. A volume that cannot be measured cheaply is left out. */
+  /** The size of each volume without its snapshots. A volume that cannot be measured cheaply is left out. */
   readonly volumes: readonly { readonly vmid: number; readonly isCopy: boolean; readonly bytes: number }[];
   /** The bytes used only by snapshots; absent if the storage cannot report them. */
   readonly snapshots?: number;

@@ -39,7 +39,7 @@ import {
 } from "./removal.ts";
 
 export interface ReplicationFacts {
-  /** Objects that may have been deleted together with a deleted job, read from the API server, by the job's name. */
+  /** Deleted job -> its namespace, Cluster and Guest, read uncached. If one is deleted too, the job's copies stay. */
   readonly removalContexts: ReadonlyMap<string, RemovalContext>;
 }
 
@@ -107,7 +107,7 @@ export function planReplication(
   };
 }
 
-/** A job depends only on its guest, that guest's jobs, and guests with the same vmid. Searching all is quadratic. */
+/** Narrows the objects to those that one job depends on, so that reconciling all jobs is not quadratic. */
 function viewsByGuest(view: JobsView): (job: ReplicationJob) => JobsView {
   const jobs = Map.groupBy(view.jobs, ({ spec }) => spec.guestName);
   const vmids = new Map(view.guests.map(({ metadata, status }) => [metadata.name, status?.vmid]));
@@ -144,7 +144,7 @@ function reconcileJob(
   return { work: inOrder(status, released, recordEvent(note, event, { namespace, job: name })) };
 }
 
-/** Keeps a deleted job's copies if a duplicate job will take them over, unless their removal was already allowed. */
+/** Why a deleted job's copies stay, if another job has the same guest and target, and removal is not yet allowed. */
 function keptForTwin(job: ReplicationJob, { jobs }: JobsView): string | undefined {
   const twin = twinOf(job, jobs)?.metadata;
   if (twin === undefined || twin.deletionTimestamp !== undefined || copiesUnwanted(job)) return undefined;
@@ -155,7 +155,7 @@ function guestOf({ spec }: ReplicationJob, { guests }: Pick<JobsView, "guests">)
   return guests.find(({ metadata }) => metadata.name === spec.guestName);
 }
 
-/** Whether the caches show a job deleted without its Cluster or Guest, long enough ago to confirm that uncached. */
+/** Whether a job was deleted a while ago and its Cluster and Guest seem to remain, so its copies may be removed. */
 function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guests" | "wallMs">): boolean {
   const { deletionTimestamp, finalizers } = job.metadata;
   if (deletionTimestamp === undefined || !finalizers?.includes(FINALIZER) || copiesUnwanted(job)) return false;
@@ -163,7 +163,7 @@ function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guest
   return !isEarly && view.cluster !== undefined && guestOf(job, view) !== undefined;
 }
 
-/** Reads the namespace, Cluster and Guests uncached. Kubernetes marks a namespace deleted before its contents. */
+/** Reads uncached whether deleted jobs' namespace, Cluster or Guests are being deleted too, which keeps the copies. */
 async function readRemovalContext(
   client: Pick<KubeApi, "get">,
   snapshot: CacheSnapshot,

@@ -47,7 +47,7 @@ export interface JobDecision {
   readonly state?: ReplicationState;
 }
 
-/** The fields of ReplicationJob.status that the controller owns as a whole. */
+/** The fields of ReplicationJob.status that only the controller writes. */
 export const JOB_STATUS_KEYS = [
   "observedGeneration",
   "jobId",
@@ -95,7 +95,7 @@ export function decideJob(job: ReplicationJob, view: JobsView, unwanted = copies
   };
 }
 
-/** The job that this one duplicates, if any. The job that already has an ID wins, or else the older one. */
+/** The job with the same guest and target that takes precedence: the one with a `jobId`, or else the older one. */
 function originalOf(job: ReplicationJob, jobs: readonly ReplicationJob[]): ReplicationJob | undefined {
   const twin = twinOf(job, jobs);
   if (twin === undefined) return undefined;
@@ -115,7 +115,7 @@ function decideDuplicate(
   return {
     status: {
       ...(generation === undefined ? {} : { observedGeneration: generation }),
-      // If the original has reversed and is deleted, this is the only record of the node with the copy.
+      // Copy the other job's actual target, which can differ from the spec, so it is known if that job is deleted.
       targetNodeName: original.status?.targetNodeName ?? spec.targetNodeName,
       conditions: conditionsOf([ready], status?.conditions, generation, rfc3339(wallMs)),
     },
@@ -155,8 +155,8 @@ export function targetOf(
 }
 
 /**
- * The nodes with disks of an adopted guest, the newest first. Its jobs have lost the status that named their target
- * after a move.
+ * The nodes that have disks of a recreated Guest, newest first. A job whose guest runs on its configured target copies
+ * to one of them, since the status that named its actual target was lost.
  */
 export function adoptedCopies(guest: Guest | undefined, inventories: readonly DiskInventory[] = []): string[] {
   if (guest?.status?.adoptedFrom === undefined) return [];
@@ -169,8 +169,9 @@ export function adoptedCopies(guest: Guest | undefined, inventories: readonly Di
 }
 
 /**
- * Whether a reversed job must keep its status after the guest moved again. That status may be the only record of the
- * node with the copy, until another job of the guest takes that node over.
+ * Whether to delay a job's status update. A job whose guest ran on its target has copied to another node instead, and
+ * only its status says which. After the guest moves to a second job's target, that job must read the node from there
+ * first.
  */
 export function awaitsSibling(job: ReplicationJob, { guests, jobs }: JobsView): boolean {
   if (isDuplicateJob(job)) return false;
@@ -246,8 +247,8 @@ interface ValidJob {
 }
 
 /**
- * The reconcile interval for a job whose last attempt is dated in the future. That attempt is treated as this long ago,
- * so that no scheduled run is missed.
+ * The reconcile interval for a job whose `lastAttemptTime` is in the future, because of clock skew. The attempt is then
+ * assumed to be this long ago, so that no scheduled replication run is missed.
  */
 export const AHEAD_REQUEUE_MS = 20_000;
 
@@ -291,7 +292,7 @@ function scheduled(
     };
     return refuse(plan.skip, messages[plan.skip]);
   }
-  // A new job is due at once. Its next run is shown as the time when it was made.
+  // Only regular scheduled runs are staggered. A new job is due at once, shown as its creation time.
   const isScheduled =
     failCount === 0 && spec.intervalSeconds === undefined && !isAhead && status?.lastAttemptTime !== undefined;
   const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;

@@ -2,7 +2,7 @@
 import { isActiveJob, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { nextRun, parseSchedule } from "../../lib/schedule/index.ts";
 
-/** A run may take this long, or three times as long as the last one, before its copy counts as missing. */
+/** A replication run may take this long, or three times as long as the last one, before the copy counts as overdue. */
 const RUN_SECONDS = 3_600;
 const RUN_FACTOR = 3;
 

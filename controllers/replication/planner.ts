@@ -18,15 +18,15 @@ export interface Job {
   intervalSeconds?: number | undefined;
   isSynchronous?: boolean;
   suspended: boolean;
-  /** The job is being removed: it runs once more at once, wherever its target is. */
+  /** The job is being deleted, so it is due at once, even if it is suspended or its target is offline. */
   removing: boolean;
-  /** Start of the last run, good or bad; 0 for none. */
+  /** When the last replication run began, whether or not it succeeded; 0 if there was none. */
   lastAttemptTime: number;
   /** Failed runs since the last good one. */
   failCount: number;
   /** Why the last run failed. */
   failure?: string | undefined;
-  /** The source of that run. */
+  /** The source node of the last failed replication run. */
   failedOn?: string | undefined;
   /** When the target's agent last became ready. */
   targetSince?: number;
@@ -50,7 +50,7 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
   if (job.target === job.guest.node) return { skip: "TargetIsSource" };
   if (job.failCount > 0) {
     const latest = job.lastAttemptTime + Math.max(SHOWN_EVERY_SECONDS, job.intervalSeconds ?? Infinity);
-    // A failure on the previous source says nothing about this one, whose data may have no copy yet.
+    // If the guest has moved since the failure, retry soon: the cause may be gone, and its new writes have no copy.
     const hasMoved = (job.failedOn ?? job.guest.node) !== job.guest.node;
     const runAt = hasMoved ? job.lastAttemptTime + QUICK_SECONDS : Math.min(retryAt(job), latest);
     return online(job.target) ? { runAt } : { skip: "TargetOffline" };
@@ -75,7 +75,7 @@ const TRANSIENT = new Set([
 ]);
 /** Failure reasons that need polling, because no event signals the return of a link, a pool or a restarted agent. */
 const ABSENT = new Set(["NetworkUnreachable", "ConnectionLost", "StorageMissing"]);
-/** The longest retry delay of a synchronous job. It needs a successful run to sync, and its guest may be paused. */
+/** The longest retry delay of a synchronous job. Short, because its guest may be paused until replication succeeds. */
 const SYNCHRONOUS_SECONDS = 15;
 const QUICK_TRIES = 6;
 const QUICK_SECONDS = 5;
@@ -93,7 +93,7 @@ function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infi
   if (!isPassing && !ABSENT.has(failure) && !isSynchronous) return lastAttemptTime + longest;
   const doubled = backoffMs(failCount, { baseMs: QUICK_SECONDS * 1000, maxMs: Infinity }) / 1000;
   const grown = isPassing && failCount <= QUICK_TRIES ? QUICK_SECONDS * failCount : doubled;
-  // Cap the delay at the time since the target returned, because earlier failures are irrelevant.
+  // Cap the backoff at the time since the target came back online: failures during its outage must not prolong it.
   const backFor = lastAttemptTime - targetSince;
   const sinceReturn = backFor < SETTLES_SECONDS ? QUICK_SECONDS : backFor;
   return lastAttemptTime + Math.min(grown, sinceReturn, longest);

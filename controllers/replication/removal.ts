@@ -16,7 +16,7 @@ export const COPIES_REMOVED = "CopiesRemoved";
  */
 export const COPIES_UNWANTED = "CopiesUnwanted";
 
-/** How long to wait before asking whether only the job was deleted: other objects may be deleted a moment later. */
+/** The wait before removing a deleted job's copies. They must stay if its Guest or Cluster is deleted right after. */
 export const ALONE_AFTER_MS = 5_000;
 
 /** If the agent has not begun to remove the copies after this time, the job is deleted and the copies stay. */
@@ -24,10 +24,10 @@ export const REMOVAL_PATIENCE_MS = 30_000;
 
 export type Release =
   | { readonly release: false; readonly requeueAfterMs: number }
-  /** `left`: copies stay on the target, and why. */
+  /** The deleted job's finalizer can be removed. If its copies remain on the target, `left` says why. */
   | { readonly release: true; readonly left?: string };
 
-/** The objects that may have been deleted together with a job. */
+/** A deleted job's Cluster, Guest and namespace. If any of them is being deleted too, the job's copies are kept. */
 export interface RemovalContext {
   readonly cluster: Cluster | undefined;
   readonly guest: Guest | undefined;

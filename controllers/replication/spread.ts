@@ -17,9 +17,9 @@ export interface SpreadJob {
 }
 
 /**
- * For how many seconds the job waits at this time of its schedule: less than half of the time until the next one, and
- * less than five minutes.
- * @param runAt a time at which the schedule fires, in seconds since the epoch
+ * The seconds by which a job's scheduled run is delayed, so that jobs do not all start at once. Less than half the time
+ * to the next run, and less than five minutes.
+ * @param runAt the scheduled time, in seconds since the epoch
  */
 export function delayOf({ name, schedule, timeZone }: SpreadJob, runAt: number): number {
   const next = nextRun(schedule, runAt, timeZone) ?? Number.POSITIVE_INFINITY;

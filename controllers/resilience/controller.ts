@@ -5,7 +5,7 @@ import { type ClusterObjects, onRecord, whatIf } from "../ha/index.ts";
 import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 
 const TYPE = "ToleratesHostLoss";
-/** Simulating the loss of each host takes many CRM steps, so changes are batched. */
+/** Simulating the loss of each host is expensive, so it is repeated at most this often. */
 const AT_MOST_EVERY_MS = 30_000;
 const NAMED_GUESTS = 5;
 

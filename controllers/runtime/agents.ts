@@ -12,7 +12,7 @@ import {
 import type { Clock } from "../../lib/clock.ts";
 import { type Lease, leaseHolder, type WatchCache } from "../../lib/kube/index.ts";
 
-/** An agent renews every 2 s; after this long it is lost. */
+/** An agent counts as lost if it has not renewed its Lease for this long. It normally renews every 2 s. */
 export const AGENT_LOST_MS = 10_000;
 /** A watch that is silent for longer than this may have missed renewals. */
 const STREAM_TRUSTED_MS = 8_000;
@@ -28,7 +28,7 @@ export interface AgentReport {
   readonly liveness: AgentLiveness;
   /** The CRM holds the Lease: the node was fenced. */
   readonly fenced: boolean;
-  /** The membership report. Present only if the agent is alive and not fenced. */
+  /** The corosync membership that the agent sees. Present only if the agent is alive and not fenced. */
   readonly membership?: NodeMembership;
 }
 
@@ -41,8 +41,8 @@ export class LeaseAges {
   readonly #clock: Clock;
   readonly #lostMs: number;
   /**
-   * Leases that the CRM took: since when, and the revision with which it gave them back. Only a later revision comes
-   * from an agent.
+   * The Leases of fenced nodes: when the CRM took each, and its spec after the CRM released it. This keeps the release
+   * from being mistaken for an agent's heartbeat.
    */
   readonly #taken = new Map<string, { readonly sinceMs: number; readonly givenBack?: string }>();
   #listeningSinceMs: number;

@@ -131,7 +131,7 @@ export class ClusterCaches {
     await Promise.all(this.#every.map((each) => each.stop()));
   }
 
-  /** Resolves when each holds a list that began after this call. */
+  /** Reloads all caches from the API server, and resolves once they are at least as recent as this call. */
   async relist(): Promise<void> {
     await Promise.all(this.#every.map((each) => each.relist()));
   }

@@ -6,16 +6,15 @@ import { type CacheSnapshot, snapshotOf } from "./snapshot.ts";
 import { carryOut, type Work, type WorkParts } from "./work.ts";
 
 /**
- * A controller plans the writes for one namespace at a time, from what is known. It does no I/O itself. `Memory` is
- * what it remembers of a namespace from plan to plan; it is lost with the leadership. `Facts` are what it needs to know
- * and no cache holds, by name.
+ * A controller computes the writes for one namespace at a time, in a pure `plan` function. `Memory` is its state
+ * between reconciles, lost when the leader changes. `Facts` are inputs that no cache holds, fetched on request.
  */
 export interface Controller<Memory, Facts extends object> {
-  /** In metrics and logs. */
+  /** The controller's name in metrics and logs. */
   readonly name: string;
-  /** The kinds whose changes trigger a plan for their namespace. */
+  /** The kinds whose changes trigger a reconcile of their namespace. */
   readonly reads: Reads;
-  /** How to find out each fact. All I/O and randomness of a controller is here. */
+  /** One function for each uncached input that `plan` can request. All of a controller's I/O and randomness is here. */
   readonly gather: {
     readonly [Name in keyof Facts]: (
       snapshot: CacheSnapshot,
@@ -28,14 +27,13 @@ export interface Controller<Memory, Facts extends object> {
    * Caps the retry backoff, for controllers whose writes can be rejected temporarily although the objects are valid.
    */
   readonly retryWithinMs?: number;
-  /** Pure. @param facts the facts that the last plan asked for, found out just now */
+  /** Computes a namespace's writes, or asks for uncached inputs and is called again with them in `facts`. Pure. */
   plan(snapshot: CacheSnapshot, memory: Memory | undefined, now: Moment, facts: Partial<Facts>): Plan<Memory, Facts>;
 }
 
 /**
- * An object without a namespace is planned as if its name were a namespace. `true`: every change leads to a new plan. A
- * function returns the relevant part of an object as a string: only a change of that string leads to a new plan. "": no
- * change does.
+ * Which changes of each kind trigger a reconcile. `true`: all. A function: only changes of the fingerprint that it
+ * returns, which starts as "". A cluster-scoped object is reconciled with its name in place of a namespace.
  */
 export type Reads = {
   readonly [Name in Kind]?: true | ((object: ObjectOf<Name> | undefined, snapshot: () => CacheSnapshot) => string);
@@ -56,13 +54,15 @@ export function wallAt(now: Pick<Moment, "elapsedMs" | "wallMs">, elapsedMs: num
 }
 
 export type Plan<Memory, Facts extends object> =
-  /** Facts that the plan still needs. It is made again when they are known. */
+  /** The uncached inputs to fetch with `gather`, after which `plan` is called again. */
   | { readonly needs: readonly (keyof Facts)[] }
   | {
       readonly work: Work;
-      /** Kept even if the work fails. Absent: the namespace is forgotten. */
+      /**
+       * State for the namespace's next reconcile, kept even if the writes fail. If absent, the old state is dropped.
+       */
       readonly memory?: Memory;
-      /** If absent, only a change triggers the next plan. */
+      /** If absent, only a change of an object triggers the next reconcile. */
       readonly requeueAfterMs?: number | undefined;
     };
 
@@ -108,7 +108,7 @@ class Runner<Memory, Facts extends object> {
   readonly #queue: WorkQueue;
   readonly #subscriptions: (() => void)[];
   readonly #memory = new Map<string, Memory>();
-  /** By namespace. */
+  /** Namespace -> a counter of its relevant object changes and failed writes. */
   readonly #changes = new Map<string, number>();
   /** Kind and key -> the relevant part of the object at its last change. */
   readonly #fingerprints = new Map<string, string>();

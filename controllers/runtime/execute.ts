@@ -3,8 +3,8 @@ import { QuorateError } from "../../lib/errors.ts";
 import { execute as executeAny, type KubeApi, type Write } from "../../lib/kube/index.ts";
 
 /**
- * Carries out a write of a controller. All writes of the controllers go through here. A write that is not in the table
- * of writers is a bug and is refused: it could take a field from its writer.
+ * Executes a controller's write; all of them go through here. A write that `crds/writers.ts` does not declare is
+ * refused as a bug, because it could overwrite a field that another component owns.
  * @throws ApiError, QuorateError WriteNotDeclared
  */
 export async function execute(

@@ -1,4 +1,4 @@
-/** The controller runtime: shared caches, pure plans, and one executor that rejects undeclared writes. */
+/** The controller runtime: shared caches, the reconcile loop, and an executor that checks field ownership. */
 export { type AgentLiveness, type AgentReport, leaseContent } from "./agents.ts";
 export { ClusterCaches } from "./caches.ts";
 export {

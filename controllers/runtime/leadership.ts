@@ -2,7 +2,7 @@
 export interface Leadership {
   /** The replica's display name. */
   readonly identity: string;
-  /** Unique to this term. */
+  /** An id that is unique to this term of leadership. */
   readonly incarnation: string;
   /** False from the moment another replica may lead. */
   readonly mayAct: () => boolean;

@@ -63,7 +63,7 @@ export interface CacheSnapshot {
   readonly agents: () => ReadonlyMap<string, AgentReport>;
   /** The published corosync configuration. */
   readonly config: ConfigMap | undefined;
-  /** The cluster-scoped request whose name is in `namespace`, if any. */
+  /** When a CertificateSigningRequest is reconciled: that request. `namespace` then holds its name. */
   readonly request: CertificateSigningRequest | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The work that a plan asks for, as data. */
+/** Describes a reconcile's writes and events, and their order, as plain data, and executes them. */
 
 import { classify, type QuorateError } from "../../lib/errors.ts";
 import {
@@ -24,14 +24,14 @@ export type Work = Write | EventWork | Failure | WorkGroup | Refusable;
 interface EventWork {
   readonly verb: "tell";
   readonly note: string;
-  /** For the log. */
+  /** Structured fields for the log line. */
   readonly details: Readonly<Record<string, unknown>>;
   readonly level: "info" | "warn";
   /** The object of the event. Without it, the event only goes to the log. */
   readonly event?: Omit<EventInput, "note">;
 }
 
-/** A part that could not be planned. It counts as a failed write. */
+/** An error thrown while computing some of a reconcile's writes. It is rethrown in their place, like a failed write. */
 interface Failure {
   readonly verb: "fail";
   readonly error: QuorateError;
@@ -58,7 +58,7 @@ export function inOrder(...work: readonly Work[]): Work {
   return { verb: "inOrder", work };
 }
 
-/** Independent of each other: several at a time, in no certain order. A failure does not stop the others. */
+/** Runs independent work concurrently, in no fixed order. A failure does not stop the rest. */
 export function apart(...work: readonly Work[]): Work {
   return { verb: "apart", work };
 }
@@ -74,7 +74,7 @@ export function recordEvent(
   return { verb: "tell", note, details, level, ...(event === undefined ? {} : { event }) };
 }
 
-/** Returns the work of `plan`, or its error as failed work. */
+/** Calls `plan`. If it throws, the error is deferred until execution, so that independent writes still happen. */
 export function attempt(plan: () => Work): Work {
   try {
     return plan();

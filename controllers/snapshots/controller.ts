@@ -36,7 +36,7 @@ import {
 import { planPolicy } from "./policy.ts";
 
 const FINALIZER = "quorate.dev/snapshot";
-/** The delay before deciding that only the snapshot was deleted. Its Guest may be deleted a moment later. */
+/** The wait before destroying a deleted GuestSnapshot's data, which must stay if its Guest is deleted right after. */
 const ALONE_AFTER_MS = 5_000;
 
 interface Facts {
@@ -55,7 +55,7 @@ export function snapshotsController(client: Pick<KubeApi, "get" | "list">): Cont
         JSON.stringify(guest && [stays(guest), guest.metadata.labels, guest.status?.nodeName, hadDisks(guest)]) ?? "",
     },
     gather: {
-      // Kubernetes marks a namespace before it deletes anything in it. Caches may lag.
+      // Read uncached: a stale cache could hide that the Guest or namespace is deleted too, which keeps snapshot data.
       staying: async (snapshot) => {
         const { namespace } = snapshot;
         const [self, cluster, guests] = await Promise.all([
@@ -115,7 +115,10 @@ function assign(object: GuestSnapshot, guest: Guest | undefined, now: string): W
   return conditionWrite(GUEST_SNAPSHOTS, object, finding, MANAGERS.snapshots, now) ?? NOTHING;
 }
 
-/** @param guest undefined: it, its Cluster or its namespace is gone or going */
+/**
+ * Handles a deleted GuestSnapshot: has the agent destroy its data, then removes the finalizer.
+ * @param guest undefined if the Guest, Cluster or namespace is deleted too; the data is then kept
+ */
 function release(object: GuestSnapshot, guest: Guest | undefined, isAlone: boolean, now: string): Work {
   const { finalizers = [] } = object.metadata;
   if (!finalizers.includes(FINALIZER)) return NOTHING;
@@ -152,7 +155,7 @@ function withFinalizers({ metadata }: GuestSnapshot, finalizers: readonly string
   return patch(GUEST_SNAPSHOTS, metadata, { metadata: { resourceVersion, finalizers } }, MANAGERS.snapshots);
 }
 
-/** Whether the Guest was recreated after the snapshot's deletion, which then belongs to the earlier Guest. */
+/** Whether the Guest was created after the GuestSnapshot was deleted, so that the snapshot is an earlier Guest's. */
 function isLater(guest: Guest | undefined, { metadata }: GuestSnapshot): boolean {
   return Date.parse(guest?.metadata.creationTimestamp ?? "") >= Date.parse(metadata.deletionTimestamp ?? "");
 }

@@ -67,7 +67,7 @@ function ask({ metadata: { name: policy, namespace = "" } }: SnapshotPolicy, gue
   return create(GUEST_SNAPSHOTS, { metadata, spec: { guestName } }, MANAGERS.snapshots);
 }
 
-/** Only snapshots that can be restored count, so one that failed or is lost never pushes a good one out. */
+/** The snapshots that the policy's retention deletes. Only Ready ones count, so a failed one displaces no good one. */
 function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]): GuestSnapshot[] {
   const good = own.filter((one) => findCondition(one, "Ready")?.status === "True");
   // Apply retention to replicated snapshots separately, so that copies keep theirs until newer ones arrive.

@@ -24,7 +24,7 @@ export function planStorages(
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
   const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
-  // Until a restored Cluster has its hosts, its storages may be wrong, and a person must be able to correct them.
+  // Do not lock the storages of a recreated Cluster before it controls its hosts: the user may need to correct them.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const status = storagesStatus(cluster, guests.filter(hadDisks), rfc3339(wallMs));
   const isSo = !ownStatusDiffers(cluster.status, status, ["storages"], [STORAGE_IN_USE]);

@@ -16,8 +16,8 @@ import { conditionsOf, type Finding } from "../conditions.ts";
 const NAMED_GUESTS = 3;
 
 /**
- * The part of Cluster.status about storages. A storage in use keeps the place that it had when the first volume came,
- * whatever the spec says meanwhile: the volumes are still there, and nowhere else.
+ * Lists the storages in use, for Cluster.status. Each keeps the dataset or path that it had when it got its first
+ * volume, even if the spec changes, because the volumes are still there.
  * @param now RFC 3339
  */
 export function storagesStatus(
@@ -60,7 +60,8 @@ function usersOf(guests: readonly Guest[]): Map<string, string[]> {
 }
 
 /**
- * Reports used storages that the spec has removed or moved. The schema prevents that only once their use is recorded.
+ * Reports storages with volumes that the spec has removed or relocated. The CRD's validation rejects such edits only
+ * once the storage is listed in the status.
  */
 function changed(used: readonly StorageInUse[], declared: readonly ClusterStorage[]): Finding | undefined {
   const lost = used.filter(
