@@ -17,7 +17,7 @@ import { isUntouched } from "./take-over.ts";
 
 type Explanation = readonly [reason: string, message: string];
 
-/** Computes Ready, Fresh and Diverged. `record` has the next status, and `was` the stored one. */
+/** A GuestMirror's conditions Ready, Fresh and Diverged. `record` has its next status, and `was` the stored one. */
 export function findingsOf(site: Site, record: GuestMirror, was: GuestMirror): Finding[] {
   const late = (lateMs(record) ?? Infinity) <= site.wallMs;
   const { dataTime, role } = record.status ?? {};
@@ -138,7 +138,7 @@ function transferProblem(site: Site, record: GuestMirror): Explanation | undefin
   return due !== undefined && "problem" in due ? ["InvalidSchedule", due.problem] : undefined;
 }
 
-/** The condition Diverged: True from a forced demotion until the new primary's copy has replaced the old disks. */
+/** The condition Diverged: True at a former primary after an unplanned promotion, until mirroring has resumed. */
 function divergence({ status = {} }: GuestMirror, was: GuestMirror): Finding[] {
   const before = findCondition(was, "Diverged");
   const begins = status.phase === "Demoting" && was.status?.role === "Primary" && status.peer?.role === "Primary";

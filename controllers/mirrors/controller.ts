@@ -23,7 +23,7 @@ import { FINALIZER } from "./summaries.ts";
 import { definitionOrWhy, newGuest } from "./take-over.ts";
 
 interface Memory {
-  /** The hosts' boot IDs and uptimes from a few seconds ago. `next` is the sample that will replace them. */
+  /** The hosts' boot IDs and uptimes from a few seconds ago. A host whose uptime has grown since is provably up. */
   readonly before: readonly LeaseBeat[];
   readonly next: { readonly beats: readonly LeaseBeat[]; readonly atMs: number };
   readonly roots: { readonly pems: readonly string[]; readonly atMs: number } | undefined;
@@ -36,7 +36,7 @@ interface Facts {
 }
 
 const BUSY_MS = 1_000;
-/** The interval between Lease samples. It covers two renewals. */
+/** How often the hosts' uptimes are sampled from their Leases. A live agent renews twice in this time. */
 const RENEWED_MS = 5_000;
 const IDLE_MS = 10_000;
 
@@ -121,7 +121,8 @@ function planMirrors(
   const roots = facts.roots === undefined ? memory?.roots : { pems: facts.roots, atMs: now.elapsedMs };
   const kept = now.elapsedMs - next.atMs >= RENEWED_MS ? { before: next.beats, next: present } : { before, next };
   const site = siteOf(snapshot, cluster, now, before);
-  // A new leader defers deletions until it has observed which hosts are up.
+  // A new leader postpones finalizing deleted GuestMirrors until it has seen Leases renewed. Before that, it cannot
+  // tell whether this site is the only primary, where the guest may keep starting.
   const isEarly =
     site.overlap.renewed.length === 0 && kept.before === before && (memory === undefined || before === next.beats);
   const isDeleted = ({ metadata }: (typeof guestMirrors)[number]) => metadata.deletionTimestamp !== undefined;

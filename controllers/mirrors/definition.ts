@@ -31,7 +31,7 @@ const PORTABLE = {
     ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml", "hotPlug"],
     "freeze",
   ],
-  // Secret references are excluded: setting one requires read access, and their content is already on the disks.
+  // Cloud-init Secrets are not mirrored: naming one requires access to it, and its content is already on the disks.
   cloudInit: ["user", "sshKeys", "nameservers"],
   container: [
     ...["privileged", "idMap", "nesting", "keyctl", "swap", "hostname", "nameservers", "searchDomains", "sshKeys"],
@@ -165,7 +165,7 @@ export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | und
 /** Applies the peer's mirrored fields to the local spec, and keeps the site-specific ones. */
 export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const { machine, container, volumes = [] } = theirs;
-  // An older peer does not return `hotPlug` or `freeze`.
+  // Keep the local `hotPlug` and `freeze` if the peer omits them, as older releases do.
   const replaced = [...PORTABLE.machine.filter((name) => name !== "hotPlug" && name !== "freeze"), "cloudInit"];
   const ownMachine = omitted(local.machine ?? {}, replaced);
   const references = omitted(local.machine?.cloudInit ?? {}, PORTABLE.cloudInit);

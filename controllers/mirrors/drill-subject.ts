@@ -1,4 +1,4 @@
-/** Finds the guest definition and copies for a drill at a standby. Pure. */
+/** Finds the spec and the copies of a mirrored guest, for a FailoverTest at its standby site. Pure. */
 import { API_VERSION, type Finding, type Guest } from "../../crds/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { clusterOf, siteOf } from "./controller.ts";
@@ -12,7 +12,9 @@ export interface StandbyCopy {
   readonly nodeNames: readonly string[];
 }
 
-/** @returns undefined unless this site is the standby of that guest, and no other Guest has its name */
+/**
+ * A mirrored guest's spec and copies. Undefined if this site is not its standby, or an unrelated Guest has its name.
+ */
 export function standbyCopy(
   snapshot: CacheSnapshot,
   name: string,

@@ -32,7 +32,7 @@ export interface PromotionForecast {
   readonly obstacle?: Obstacle;
   /** Warnings, such as jobs or an HAGroup that the guest would lack at this site. */
   readonly warnings: readonly string[];
-  /** The Guest that would be created. Only the API server can check it. */
+  /** The Guest that the Promotion would create, so that the caller can validate it with a server-side dry run. */
   readonly newGuest?: Written<Guest>;
 }
 
@@ -55,7 +55,7 @@ export function forecastPromotion(
     isLost: (node) => !alive.includes(node),
     guests: new Map(objects.guests.map((guest) => [guest.metadata.name, guest])),
     resources: new Map(objects.resources.map((resource) => [resource.metadata.name, resource])),
-    // Only role changes read these fields, so a forecast leaves them empty.
+    // The Mirrors and boot IDs matter only for actually switching primary and standby, so a dry run omits them.
     mirrors: [],
     boots: [],
     liveBoots: [],

@@ -1,6 +1,6 @@
 /**
- * The guests of a Promotion catch up while they run, stop at the peer in reverse start order, and start here in order.
- * Pure.
+ * Orders the guests of a planned Promotion: all send their latest changes while they still run, then stop at the peer
+ * in reverse `startOrder`, and start here in `startOrder`. Pure.
  */
 import type { GuestMirror, PromotedGuest, Promotion } from "../../crds/index.ts";
 import { PATIENCE_MS, type Turn } from "./progress.ts";
@@ -27,7 +27,7 @@ export function turnsOf(site: Site, { metadata, spec, status = {} }: Promotion):
     return runs ? { name, isBehind: atPeer === "Active" && caughtUp !== metadata.uid } : [];
   });
   return (guest) => {
-    // Only other guests are checked: the peer never stops a guest before its own copy has caught up.
+    // A guest stops only once the Promotion's other guests have fresh copies. The peer itself checks this guest's.
     const behind = running.find(({ name, isBehind }) => isBehind && name !== guest);
     const later = running.findLast(({ name }) => orderOf(name) > orderOf(guest));
     return {
@@ -37,7 +37,7 @@ export function turnsOf(site: Site, { metadata, spec, status = {} }: Promotion):
   };
 }
 
-/** Whether the peer has begun to stop the guests, so that some are down. */
+/** Whether the peer has begun to stop a planned Promotion's guests, so that their downtime has started. */
 export function isHandingOver(site: Site, entries: readonly PromotedGuest[]): boolean {
   const records = recordsOf(site);
   return entries.some(({ name, phase }) =>

@@ -42,7 +42,7 @@ import { giveVmids, lacksVmid } from "./vmids.ts";
 
 export interface Found {
   readonly leases: readonly Lease[] | undefined;
-  /** By guest: why the API server refuses its definition. */
+  /** Guest name -> why the API server rejected, in a dry run, the Guest that a Promotion would create. */
   readonly invalid: ReadonlyMap<string, string>;
   readonly roots: readonly string[];
 }
@@ -56,7 +56,7 @@ export function planSite(
   const taken = new Set<string>();
   const ofPromotions = promotions
     .filter(isOpen)
-    // Running Promotions claim their guests before new ones.
+    // A guest can be in only one Promotion at a time. Running Promotions go first, so that they keep theirs.
     .sort((a, b) => Number(b.status !== undefined) - Number(a.status !== undefined) || byAge(a, b))
     .map((promotion) => {
       const { uid = "", annotations = {} } = promotion.metadata;
@@ -121,11 +121,12 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const { metadata, status: { peer, peerAlive: _, sent, transfer, nodes, ...was } = {} } = record;
   if (metadata.deletionTimestamp !== undefined) return finalize(site, record);
   const guest = guestOf(site, record);
-  // Do not block the start of a newly mirrored guest while its node inspects its disks.
+  // The mirror annotation blocks starts until this site is known to be primary. So a newly mirrored guest gets it only
+  // once its role is known; a recreated Guest, which may run at the peer, gets it at once.
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
-  // Invalidate earlier releases from the mirror, which would let the guest start if this GuestMirror were lost.
+  // Void old annotations that let the guest start without a mirror, or they would apply if this GuestMirror were lost.
   const spent = guest && spendReleases(guest);
   if (guest !== undefined && was.phase !== undefined && spent !== undefined) return annotate(GUESTS, guest, spent);
   if (metadata.finalizers?.includes(FINALIZER) !== true)
@@ -157,15 +158,15 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const write = show(GUEST_MIRRORS, record, was, { ...next, conditions }, true);
   const stop = was.phase === "Demoting" && guest !== undefined ? forcedStop(site, guest) : [];
   if (before.length === 0) return inOrder(...write, roleEvent(record, whole), ...stop);
-  // A no-op patch verifies the resourceVersion first, so that a stale cache cannot prepare a running guest again.
+  // First check with a no-op patch that the GuestMirror is current, or a stale cache could promote a guest twice.
   const { uid, resourceVersion } = metadata;
   const check = patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion } }, MANAGERS.mirrors, "status");
   return inOrder(check, ...before, ...write, roleEvent(record, whole));
 }
 
 /**
- * Finalizes a deleted GuestMirror without removing data. Only at a confirmed primary does the Guest lose its mirror
- * annotation. Elsewhere, the annotation keeps it from starting.
+ * Finalizes a deleted GuestMirror without removing data. The Guest loses its mirror annotation only if this site is
+ * known to be the only primary. Otherwise the annotation keeps it from starting at both sites.
  */
 function finalize(site: Site, record: GuestMirror): Work {
   const { metadata, status } = record;

@@ -40,7 +40,7 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   return typeof start === "object" ? start : undefined;
 }
 
-/** Why the peer will not answer a planned promotion, however long that waits. */
+/** Why a planned promotion can never complete: the peer does not know the guest, or is a standby too. */
 export function whyNoHandover({ status: { phase, peer } = {} }: GuestMirror): Obstacle | undefined {
   if (peer?.role === undefined)
     return {
@@ -52,7 +52,7 @@ export function whyNoHandover({ status: { phase, peer } = {} }: GuestMirror): Ob
     : undefined;
 }
 
-/** The online node whose copy becomes the guest's disks. */
+/** The node whose standby copy a promotion would use as the guest's disks; undefined if it is offline. */
 export function nodeWithCopy(
   site: Site,
   record: GuestMirror,
@@ -64,7 +64,7 @@ export function nodeWithCopy(
   return site.alive.find((name) => name === node);
 }
 
-/** Asks the CRM's placement. @returns the node on which the guest would run, if its disks were on `node` */
+/** The node on which the CRM would run the guest after promoting its copy on `node`, or why it could not start. */
 export function startFrom(
   site: Site,
   record: GuestMirror,

@@ -12,7 +12,7 @@ import type { Site } from "./site.ts";
 export const PATIENCE_MS = 600_000;
 
 export interface Turn {
-  /** What must happen before the peer stops the guest. Undefined: nothing. */
+  /** What the peer must wait for before it stops this guest, as text such as `"web" to stop`. Undefined: nothing. */
   readonly stopsAfter: string | undefined;
   readonly mayStart: boolean;
 }

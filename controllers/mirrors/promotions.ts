@@ -40,9 +40,9 @@ export function namesOf(site: Site, { spec }: Promotion): string[] {
 }
 
 /**
- * The guests of a new Promotion, in their start order. All is checked here, before the peer stops anything.
- * @param invalid by guest: why the API server refuses its definition
- * @param taken guests of older Promotions that are open
+ * Validates the guests of a new Promotion before the peer stops any, and lists them in start order.
+ * @param invalid guest name -> why the API server rejects its Guest
+ * @param taken the guests of other unfinished Promotions
  */
 export function begin(
   site: Site,
@@ -128,11 +128,11 @@ function wait(asked: Case): Progress {
   return promotion.spec.type === "Unplanned" ? promoteUnplanned(asked) : request(asked);
 }
 
-/** Requests a planned handover from the peer. A failure withdraws the request, and the peer restarts the guest. */
+/** Asks the peer to stop the guest and give up the primary role. If the Promotion fails, the peer restarts it. */
 function request({ site, promotion, record, entry, turn }: Case): Progress {
   const { phase, peer } = record.status ?? {};
   const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);
-  // Catching up may have taken hours, so the check is repeated until the peer has given the guest up.
+  // Sending the latest changes can take hours, so keep checking that the guest can start here while the peer has it.
   const isDue = turn.stopsAfter === undefined && phase === "Following" && peer?.role === "Primary";
   const obstacle = found && "reason" in found ? found : isDue ? preflight(site, record, true) : undefined;
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };

@@ -19,10 +19,11 @@ import { peerOf, type Site } from "./site.ts";
 type Protected = Pick<Guest, "metadata" | "spec">;
 
 /**
- * The targets of new jobs: the standby's other copies, and more nodes until there are as many jobs as at the peer.
+ * The target nodes of a promoted guest's new ReplicationJobs: those that already have a standby copy, then others until
+ * there are as many jobs as at the peer.
  * @param source the node with the guest's disks
- * @param promotion uid of the Promotion. Its own jobs do not count, so that it can resume
- * @returns undefined if the guest has jobs or a ReplicationPolicy at this site. These are left as they are
+ * @param promotion the Promotion's uid; jobs that it created before an interruption do not count as existing
+ * @returns undefined if the guest already has jobs or a ReplicationPolicy at this site
  */
 export function jobTargets(
   site: Site,

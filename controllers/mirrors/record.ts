@@ -34,24 +34,24 @@ export interface PromotionRequest {
   readonly isPeerUp?: boolean;
   /** The oldest copy that the Promotion accepts, in milliseconds since the epoch. */
   readonly oldestData?: number;
-  /** The volumes of the definition that the Promotion will use. */
+  /** The guest's volumes as the unplanned Promotion will use them: those of which this site has a complete copy. */
   readonly volumes?: readonly MirroredVolume[];
   readonly isPrepared?: true;
 }
 
 export interface Given {
   readonly promotionRequest: PromotionRequest;
-  /** The node Leases, from a consistent read made after the GuestMirror was read. */
+  /** The nodes' Leases, read uncached after the GuestMirror, to prove that the guest runs nowhere at this site. */
   readonly leases: readonly Lease[] | undefined;
   /** A newly allocated vmid, for a standby that has none. */
   readonly vmid: number | undefined;
   readonly load: Map<string, number>;
 }
 
-/** The prefix of `settings.runNow` for the catch-up run before a handover. */
+/** The prefix of `settings.runNow` that triggers a mirror run before a planned promotion stops the guest. */
 const BEFORE_HANDOVER = "promotion-";
 
-/** Whether the next role change waits for the guest to be stopped on all nodes. */
+/** Whether the switch between primary and standby is waiting for the guest to stop on all nodes of this site. */
 export function awaitsRest({ status }: GuestMirror): boolean {
   const { phase = "", peer } = status ?? {};
   return (
@@ -103,7 +103,10 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
   return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== undefined));
 }
 
-/** The timestamp of a promoted copy that has not run yet. Cleared by an etcd restore, after which it may have run. */
+/**
+ * The timestamp of a promoted copy on which the guest has not started yet. Cleared by an etcd restore, which may have
+ * erased a start.
+ */
 function promotedDataTime(
   site: Site,
   record: GuestMirror,
@@ -130,14 +133,16 @@ function factsOf(
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_PEER_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
   const hasAnswered = isFresh(site, record, promotionRequest);
-  // Disks have no epoch before the first mirror run, but neither do those of a recreated Guest, so check the UID.
+  // Disks without an epoch suggest a guest that was never mirrored. A recreated Guest has such disks too, though the
+  // peer may run the original, so check that the mirror's id is one of this Guest's UIDs.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
   const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
   const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
-  // Agents check the GuestMirror before a start only if the Guest has this annotation.
+  // Starts are blocked only once the Guest has the mirror annotation, which makes agents check the GuestMirror.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  // A deleted Guest's process can keep running under its name, so ignore it only if the mirror never had a Guest here.
+  // An unrelated local Guest with the same name need not stop. But if the mirror ever had a Guest here, a process of
+  // that name may still be the mirrored guest.
   const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
   const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;
@@ -158,10 +163,10 @@ function factsOf(
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
     isUnreported: isAdopted && guest.status?.state === undefined,
-    // A Guest that has run here may date from an earlier time as the primary, and lack the peer's later changes.
+    // Exclude a Guest that has started here before: its spec may predate changes made while the peer was primary.
     adoptedOn: isAdopted && guest.status?.startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
     endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
-    // Only the node that has the guest and its newest data sends.
+    // The guest's last writes cannot be sent if the transfer failed, or its node is lost or lacks its newest data.
     hasFailed:
       status.transfer?.state === "Failed" ||
       site.isLost(node) ||
@@ -178,14 +183,14 @@ function factsOf(
   };
 }
 
-/** Whether the guest's volumes differ from its definition, which a handover freezes. The peer would wait forever. */
+/** Whether the guest's volumes differ from those announced to the peer, whose promotion would then wait forever. */
 function hasOtherVolumes(guest: Guest | undefined, definition: string | undefined): boolean {
   if (guest === undefined || definition === undefined) return false;
   const names = (volumes: readonly MirroredVolume[]) => volumes.map(({ name }) => name).join();
   return names((JSON.parse(definition) as MirroredDefinition).volumes) !== names(volumesToSend(guest));
 }
 
-/** Whether a mirror run has succeeded since the peer requested the handover. */
+/** Whether a mirror run has succeeded since the peer requested a planned promotion. */
 function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirror): boolean {
   const hasRun =
     sent !== undefined &&
@@ -195,7 +200,7 @@ function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirro
   return hasRun && transfer?.state !== "Failed";
 }
 
-/** Why HA would not stop the guest for a handover. The peer's administrators read it too. */
+/** Why HA would not stop the guest for the peer's planned promotion. The message is shown at both sites. */
 function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefined {
   const resource = guest?.status?.state === "Running" ? site.resources.get(guest.metadata.name) : undefined;
   if (resource === undefined) return undefined;
@@ -209,7 +214,10 @@ function runBefore(request: string): string {
   return `${BEFORE_HANDOVER}${request}`.slice(0, 58);
 }
 
-/** The `runNow` value for a handover request. An abandoned handover is retried once, then after scheduled runs. */
+/**
+ * The `runNow` value that triggers a mirror run for the peer's planned promotion. It changes once after a failed
+ * attempt, for one immediate retry; further retries follow scheduled runs.
+ */
 function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: RoleState): string {
   const again = `${runBefore(request)}-again`;
   const isAbandoned = phase === "Active" && (before === "Stopping" || before === "Sending");
@@ -217,8 +225,9 @@ function runFor(request: string, { phase: before, settings }: GuestMirrorStatus,
 }
 
 /**
- * The host boots that vouch for this site being the only primary (witnesses). A boot that overlaps a witness becomes
- * one, so hosts can reboot in turn while the peer is unreachable.
+ * The boot IDs of the hosts (witnesses) that were up when this site was confirmed as the only primary. While one is up,
+ * the site was never entirely off, as an unplanned promotion of the peer requires. A host that boots while a witness is
+ * up becomes one, so hosts can reboot in turn while the peer is unreachable.
  */
 function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): GuestMirrorStatus["clearance"] {
   if (standing.isConfirmed) return { witnesses: [...site.boots] };
@@ -231,7 +240,7 @@ function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): 
   return { witnesses: site.boots.filter((boot) => before.includes(boot) || clearance.witnesses.includes(boot)) };
 }
 
-/** Whether a local Mirror has stopped selecting the guest. A site that never had one uses the peer's settings. */
+/** Whether a Mirror at this site once selected the guest, and none does now. False if only the peer has a Mirror. */
 export function isUnselected(site: Site, record: GuestMirror, guest: Guest | undefined): boolean {
   return record.status?.selected === true && guest !== undefined && mirrorOf(site, record, guest) === undefined;
 }
@@ -270,7 +279,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
-    // A guest returned without having run here keeps its `dataTime`: later snapshots contain nothing new for the peer.
+    // If the guest goes back to the peer without having run here, keep `dataTime`: newer snapshots hold no new data.
     const isGivenBack = phase === "Released" && handover === undefined;
     const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {
@@ -288,9 +297,10 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
-  // The final sync may have arrived since the last reconcile. Returning the guest to the peer relies on this time.
+  // On promotion, take `dataTime` from the copy, which may just have received the peer's last writes. The peer compares
+  // that time if it takes the guest back.
   if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
-  // During a role change, an existing Guest may have outdated volumes, so keep the GuestMirror's values.
+  // While primary and standby swap, the local Guest may list outdated volumes, so keep the GuestMirror's values.
   if (
     guest?.status?.nodeName === undefined ||
     phase === "Promoting" ||
@@ -303,7 +313,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
 }
 
-/** The definition to publish. It is frozen once a handover begins, to preserve the guest's state before the stop. */
+/** The guest definition to send to the peer. Frozen during a promotion, so it still says whether the guest ran. */
 function definitionOf(
   site: Site,
   { status }: GuestMirror,
@@ -311,11 +321,11 @@ function definitionOf(
   { phase, epoch }: RoleState,
 ): string | undefined {
   const { definition, peer, phase: before } = status ?? {};
-  // Once the peer has run the guest, the local definition is outdated, and must not return after a failed handover.
+  // The peer is now the active primary. Drop this site's outdated definition, so that it is never sent back.
   if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
     return undefined;
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
-  // The start request is written together with this status, so the Guest would still be described as stopped.
+  // Keep the old definition when just becoming Active: the guest has yet to start, and would be described as stopped.
   const isStarting = before !== undefined && before !== "Active";
   if (phase !== "Active" || guest === undefined || isStarting) return definition;
   return describe(guest, site.resources.get(guest.metadata.name), site.jobs);

@@ -1,4 +1,4 @@
-/** The view of the local site that mirror decisions read. Pure. */
+/** The objects and node states of the local cluster that mirror decisions read, with helpers to query them. Pure. */
 import {
   BEAT_ANNOTATION,
   type Cluster,
@@ -45,7 +45,7 @@ export interface Site
   readonly boots: readonly string[];
   /** The boot IDs of live agents. Not a safety proof, because a new leader briefly counts all agents as live. */
   readonly liveBoots: readonly string[];
-  /** Boot IDs. Each boot in `renewed` was still running after all boots in `before` had started. */
+  /** Host boot IDs: those seen in Leases a few seconds ago (`before`), and those that have provably been up since. */
   readonly overlap: { readonly before: readonly string[]; readonly renewed: readonly string[] };
   readonly alive: readonly string[];
   /** Nodes that are fenced, gone, or silent for a minute. */
@@ -77,7 +77,7 @@ export function isStoppedEverywhere(site: Site, guest: string, leases: readonly 
   });
 }
 
-/** A confirmation that follows a fence by time may cause no second fence, so the Lease keeps its names. */
+/** Whether a user confirmed that the host is off. If it was already fenced, its Lease may still list guests. */
 function isConfirmedOff({ nodes }: Site, lease: Lease): boolean {
   const node = nodes.find(({ metadata }) => metadata.name === nodeOfLease(lease.metadata.name));
   return leaseHolder(lease) === "" && node?.metadata.annotations?.[HOST_OFF_ANNOTATION] === leaseTerm(lease);

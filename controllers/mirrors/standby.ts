@@ -17,7 +17,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   let { volumes = [] } = status;
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
-    // Keep the volumes of the last fully copied definition until the new one is complete.
+    // Keep volumes that the peer has removed until its new set is fully copied, so a promotion stays possible.
     const copied = status.copiedDefinition === undefined ? [] : acceptedVolumes(status.copiedDefinition, peer);
     volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
   } catch (error) {
@@ -47,9 +47,9 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
 }
 
 /**
- * Chooses the nodes for a standby's copies, the receiver first. The choice is stable until a node is lost, but a
- * complete copy replaces an incomplete one. A node that returns with newer data, or has the final sync, becomes the
- * receiver.
+ * Chooses the nodes for a standby's copies; the first receives from the peer. The choice is stable until a node is
+ * lost, but a complete copy replaces an incomplete one. A node that returns with newer data, or has the stopped guest's
+ * last snapshot, goes first.
  * @param isUrgent for an unplanned promotion: skips unresponsive nodes at once, and prefers the newest copy
  * @param load node -> its number of guests. Incremented for newly chosen nodes.
  */
@@ -70,10 +70,11 @@ export function holders(
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
   const hasNewest = (node: string) => dataMs(node) > 0 && fitting.every((other) => dataMs(other) <= dataMs(node));
   const isCopy = (node: string) => entryOf(node)?.role === "Standby";
-  // Compare only with returning nodes: after a failover at the peer, the receiver is rolled back before the others.
+  // A copy is outdated only if a node outside the current choice has newer data. Chosen nodes may just look newer:
+  // after a failover at the peer, the receiving node is rolled back before them.
   const isBehind = (node: string) =>
     isCopy(node) && fitting.some((other) => !had.includes(other) && isCopy(other) && dataMs(other) > dataMs(node));
-  // A peer that has released the guest sends nothing more.
+  // A peer that has given up the primary role sends nothing more, so prefer the node that has its last snapshot.
   const last = peer?.phase === "Released" ? peer.snapshotName : undefined;
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
   const isOutdone = (node: string) =>

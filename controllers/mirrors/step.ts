@@ -1,31 +1,31 @@
-/** The roles of one mirrored guest at this site (docs/internals/mirror-protocol.md, mirror.pml). Pure. */
+/** The primary/standby state machine of one mirrored guest (docs/internals/mirror-protocol.md, mirror.pml). Pure. */
 import type { MirrorPhase, MirrorRole, MirrorRun, MirrorVolumes, PeerStatement } from "../../crds/index.ts";
 
 export interface RoleState {
   /** Undefined until this site's role is known. */
   readonly phase: MirrorPhase | undefined;
   readonly epoch: number;
-  /** The ID of the current handover. Kept after it is abandoned, so that the same one does not begin again. */
+  /** The ID of the attempt to pass the primary role to the peer. Kept after a failure, so that it is not repeated. */
   readonly handover: string | undefined;
   /** This site is known to be the only primary. */
   readonly isConfirmed?: true;
-  /** This step makes the site the primary, using its standby copy. */
+  /** This transition promotes the site to primary, using its standby copy as the guest's disks. */
   readonly isFromCopy?: true;
 }
 
 export interface Facts {
   readonly peer: PeerStatement | undefined;
-  /** The peer's statement is newer than this site's last host boot, etcd restore and promotion. */
+  /** The peer reported its role after this site's last host boot, etcd restore and promotion, so it can be trusted. */
   readonly isFresh: boolean;
   /** No node has a process of the guest, or will start one. */
   readonly isAtRest: boolean;
   readonly hasGuest: boolean;
   readonly runs: boolean;
-  /** The Guest was just adopted, and its agent has not reported whether it runs. */
+  /** The Guest was just recreated for existing disks, and its agent has not reported yet whether it runs. */
   readonly isUnreported?: boolean;
-  /** The node on which the Guest was adopted, if the GuestMirror is new. Such a guest needs no Promotion. */
+  /** The node where a recreated Guest's disks were found. If they are the primary's, it needs no Promotion to start. */
   readonly adoptedOn?: string | undefined;
-  /** The epoch in which this site was the confirmed primary when an earlier GuestMirror was deleted, or 0. */
+  /** If an earlier GuestMirror of this guest was deleted while this site was the only primary: its epoch. Else 0. */
   readonly endedEpoch: number;
   /** The role and epoch recorded on each node's volumes. */
   readonly volumes: readonly MirrorVolumes[];
@@ -33,9 +33,9 @@ export interface Facts {
   readonly held: MirrorVolumes | undefined;
   readonly sent: MirrorRun | undefined;
   readonly hasFailed: boolean;
-  /** The guest has not run here since this site took over its copy. */
+  /** The guest has not run here since this site was promoted. */
   readonly hasNotRun: boolean;
-  /** The ID of a handover that may begin: the peer requested it, a run has since succeeded, and the guest may stop. */
+  /** Set, to a new attempt's ID, once the guest may be stopped for the peer's planned promotion: its copy is fresh. */
   readonly handover: string | undefined;
   /** A local Mirror selects the guest, which was never mirrored before. */
   readonly isFirst: boolean;
@@ -73,13 +73,13 @@ export function step(now: RoleState, facts: Facts): RoleState {
   return change === undefined && isConfirmed(now, facts) ? { ...next, isConfirmed: true } : next;
 }
 
-/** Takes the role and epoch from the volumes if theirs is higher, as after a restored or lost GuestMirror. */
+/** Takes the role and epoch recorded on the disks if that epoch is higher, as after a restored or lost GuestMirror. */
 function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn, endedEpoch }: Facts): Change {
   const [newest] = volumes.toSorted(
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
   );
   if (newest?.epoch === undefined || newest.epoch <= epoch) return undefined;
-  // Wait for the agent's report, because the phase Promoting would stop a running guest.
+  // Wait until the agent says whether the guest runs, because entering the phase Promoting would stop it.
   if (newest.role === "Primary" && isUnreported) return {};
   const isInPlace = runs || endedEpoch === newest.epoch || adoptedOn === newest.name;
   const phase = newest.role !== "Primary" ? "Demoting" : isInPlace ? "Active" : "Promoting";
@@ -89,7 +89,8 @@ function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn,
 /** Adjusts this site's role when the peer reports a higher epoch. */
 function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
-  // A new GuestMirror's epoch 0 is meaningless. Use the ended mirror's epoch, or await the running guest's disk report.
+  // A recreated GuestMirror starts at epoch 0, which must not demote this site. Use the deleted GuestMirror's epoch or,
+  // if the guest runs, wait for the epoch on its disks.
   if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
   if (phase === undefined && runs && held === undefined) return undefined;
   const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
@@ -100,7 +101,7 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
       handover: undefined,
     };
   if (isStandby || !isFresh || peer.phase === undefined) return undefined;
-  // A standby only follows an epoch in which this site was the primary, so the local GuestMirror is outdated.
+  // The peer is the standby in a higher epoch, so this site was its primary and has forgotten that. Take that epoch.
   if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
 }
@@ -111,7 +112,7 @@ function promoteUnplanned(now: RoleState, facts: Facts): Change {
   if (!isUnplannedApproved || phase === "Demoting" || phase === "Releasing") return undefined;
   const confirmed = isOnConfirmation(facts) && { isConfirmed: true as const };
   if (isTie(now, peer)) return { epoch: epoch + 1, ...confirmed };
-  // A primary keeps its epoch: raising it would hide a promotion at the peer.
+  // Promoting a site that is already primary keeps its epoch: a higher one would hide that the peer was promoted too.
   if (roleOf(phase) === "Primary") return undefined;
   return {
     phase: "Promoting",
@@ -122,7 +123,7 @@ function promoteUnplanned(now: RoleState, facts: Facts): Change {
   };
 }
 
-/** Whether the user's confirmation that the peer is off applies. A peer that responds must step down first. */
+/** Whether an unplanned Promotion may rely on the user's word that the peer is off. Not if the peer has responded. */
 function isOnConfirmation({ isUnplannedApproved, isPeerUp }: Facts): boolean {
   return isUnplannedApproved && !isPeerUp;
 }
@@ -131,7 +132,7 @@ function isConfirmed(now: RoleState, facts: Facts): boolean {
   const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
   if (isWithoutPeer || isOnConfirmation(facts)) return true;
-  // A peer that never received the guest cannot run it. If the GuestMirror was lost, only the disks record past runs.
+  // A peer that never received the guest cannot run it. Check the disks' epochs too, in case the GuestMirror was lost.
   const wasSent = now.epoch > 1 || sent !== undefined || volumes.some(({ epoch = 0 }) => epoch > 0);
   const hasNothing = peer?.role === undefined && peer?.running !== true && !wasSent;
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");
@@ -142,7 +143,7 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
     isFirst || isWithoutPeer ? { phase: "Active", epoch: 1, isConfirmed: true } : undefined,
   Promoting: (now, facts) => {
     if (facts.isPrepared) return { phase: "Active" };
-    // The peer requests the guest back before it was started here, so release it without a final sync.
+    // The peer wants the guest back before it has started here. There are no new writes to send, so give it up at once.
     return isAsked(now, facts) && facts.isAtRest && facts.hasNotRun
       ? { phase: "Releasing", epoch: now.epoch + 1, handover: undefined }
       : undefined;
@@ -155,14 +156,14 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
   Stopping: (now, facts) => giveUp(now, facts) ?? (facts.isAtRest ? { phase: "Sending" } : undefined),
   Sending: (now, facts) => {
     const isSent = facts.sent?.handover === now.handover && facts.sent?.epoch === now.epoch;
-    // Releasing increments the epoch, after which the handover cannot be abandoned.
+    // Once the last writes are sent, give up the primary role and raise the epoch. That cannot be undone.
     return giveUp(now, facts) ?? (isSent && facts.isFresh ? { phase: "Releasing", epoch: now.epoch + 1 } : undefined);
   },
   Demoting: (_, { isAtRest }) => (isAtRest ? { phase: "Following" } : undefined),
   Releasing: (now, facts) => {
     const { isAtRest, held } = facts;
     if (!isAtRest) return undefined;
-    // If the host with the disks is lost, an unplanned Promotion at the peer ends the wait.
+    // Wait until the disks are marked as standby copies or, if their host is lost, the peer is promoted without that.
     return held?.role === "Standby" && held.epoch === now.epoch ? { phase: "Released" } : follow(now, facts);
   },
   Released: (now, facts) => follow(now, facts) ?? take(now, facts),
@@ -181,11 +182,11 @@ function giveUp(_: RoleState, { peer, hasFailed }: Facts): Change {
   return hasFailed || peer?.request === undefined ? { phase: "Active" } : undefined;
 }
 
-/** Becomes the primary once the peer has released the guest and all data has arrived. Only a Promotion starts it. */
+/** Becomes the primary once the peer has given up that role and all data has arrived. Does not start the guest. */
 function take({ epoch }: RoleState, { peer, held, isFresh }: Facts): Change {
   if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
     return undefined;
-  // A peer that never ran the guest sends no final sync, so compare timestamps to rule out an outdated local copy.
+  // Check that the local copy has the peer's last snapshot. A peer that never ran the guest names none: compare times.
   const hasAll =
     peer.snapshotName === undefined
       ? Date.parse(held.sourceDataTime ?? held.dataTime ?? "") >= Date.parse(peer.dataTime ?? "")

@@ -54,11 +54,11 @@ export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = fal
   }
 }
 
-/** Merges the peer's definition with the local Guest. Without `text`, the peer never ran it, and it is unchanged. */
+/** Merges the peer's guest definition (`text`) into the local Guest's spec. If the peer sent none, uses the local. */
 function definitionFrom(site: Site, record: GuestMirror, text: string | undefined): MirroredDefinition {
   const [guest, peer] = [guestOf(site, record), peerOf(site, record)];
   if (text === undefined && guest !== undefined) {
-    // A recreated GuestMirror has no definition of its own either.
+    // A recreated GuestMirror has no `status.definition`, so derive one from the Guest.
     const own = record.status?.definition ?? describe(guest, site.resources.get(guest.metadata.name));
     return { spec: guest.spec, volumes: volumesToSend(guest), isStarted: wasStarted(own) };
   }
@@ -116,7 +116,10 @@ export function newGuest({ metadata, spec, status }: GuestMirror, definition: Mi
   };
 }
 
-/** The writes that prepare a Guest for the Promotion with UID `id`. Idempotent while its start is blocked. */
+/**
+ * The writes that give a Guest the peer's spec, the mirrored disks and its HA settings, for the Promotion with UID
+ * `id`. They can be repeated as long as the guest has not started.
+ */
 export function preparation(
   site: Site,
   record: GuestMirror,
@@ -154,7 +157,7 @@ export function isUntouched({ spec, status }: HAResource): boolean {
   return spec.state === "Ignored" || status?.state === "Error";
 }
 
-/** Requests the start of an on-demand guest, which nothing else restarts. The CRM defers it until the mirror allows. */
+/** Requests the start of a manually run guest without HA. The CRM defers it until this site is the active primary. */
 export function startRequest(site: Site, { metadata, spec }: Guest, id: string): Write[] {
   if (site.resources.has(metadata.name) || !isOnDemand(spec.runStrategy ?? "Unset")) return [];
   const asked = { uid: metadata.uid, annotations: { [REQUEST_ANNOTATION]: `Start/${id}` } };
@@ -172,7 +175,7 @@ function withDisks(
   const { vmid, volumes = [], guestUid } = record.status ?? {};
   const here = volumes.filter(({ name }) => volumeNames.includes(name));
   const others = status.volumes?.filter(({ name }) => !volumeNames.includes(name)) ?? [];
-  // After a restore, the disks may name a Guest that an earlier promotion made.
+  // Also accept the Guest UIDs on the disks: after an etcd restore, they may be from a promotion that was forgotten.
   const onDisks = site.inventories.flatMap((inventory) =>
     inventory.metadata.name !== node
       ? []
@@ -183,7 +186,7 @@ function withDisks(
   const needed = new Set([record.spec.id, guestUid, ...onDisks]);
   const uids = new Set([...(status.adoptedFrom ?? []).slice(0, MAX_UIDS - needed.size), ...needed]);
   const adoptedFrom = [...uids].filter((uid) => uid !== undefined && uid !== metadata.uid);
-  // The CRM moves a guest under HA to its data itself.
+  // Do not rebind a guest under HA: the CRM itself moves it to the node with its data.
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
   return {
     ...(!isBound && { nodeName: node }),
@@ -199,8 +202,8 @@ function withDisks(
 }
 
 /**
- * The spec of the guest's HAResource at this site, or of the one that a Promotion creates. Groups belong to a site:
- * an HAResource here keeps its own, and a new one gets that of the same name, if there is one.
+ * The spec of the guest's HAResource at this site, or of the one that a Promotion creates from the peer's. A new one
+ * keeps the peer's `groupName` only if this site has an HAGroup of that name.
  */
 export function haSpecHere(site: Site, guest: string, { ha }: MirroredDefinition): HAResource["spec"] | undefined {
   const own = site.resources.get(guest)?.spec;

@@ -6,7 +6,7 @@ import { contactRequest, isFresh, type PromotionRequest } from "./record.ts";
 import { heldOf, isConnected, peerOf } from "./site.ts";
 import { definitionOrWhy } from "./take-over.ts";
 
-/** How long to wait for a reachable peer to report its role. Another of its hosts may still do so. */
+/** How long an unplanned Promotion waits for a peer whose agents respond but state no role, before it fails. */
 const ANSWER_MS = 20_000;
 
 export function promoteUnplanned(asked: Case): Progress {
@@ -33,7 +33,7 @@ export function promoteUnplanned(asked: Case): Progress {
       : "its mirror has ended there, so stop it first";
     return { entry: failed(entry, "PeerIsUp", `the peer answers, and runs the guest; ${remedy}`) };
   }
-  // Record that the peer responded before raising the epoch, which makes that response stale.
+  // Store in the Promotion that the peer is up. Raising the epoch invalidates its reply, so that would be forgotten.
   if (hasAnswered && peer?.role !== undefined && !isPeerUp)
     return {
       entry: now(entry, "Waiting", PEER_ANSWERS, "the peer answers, so the guest starts only when it has given way"),
@@ -54,7 +54,7 @@ export function promoteUnplanned(asked: Case): Progress {
       entry: isPeerUp ? entry : now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"),
       promotionRequest,
     };
-  // Measure the age at the Promotion's creation, as the user saw it.
+  // Measure the copy's age at the Promotion's creation, which is when the user accepted it.
   const askedMs = Date.parse(metadata.creationTimestamp ?? "");
   const old = tooOld(dataTime, spec.acceptDataAgeSeconds ?? 0, askedMs, site.wallMs);
   if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
@@ -79,5 +79,5 @@ function unconfirmed(
     : undefined;
 }
 
-/** The reason that records, for as long as a guest waits, that the peer responded to an unplanned Promotion. */
+/** A waiting guest's reason in an unplanned Promotion's status. It also serves to remember that the peer is up. */
 const PEER_ANSWERS = "PeerAnswers";
