@@ -2,12 +2,12 @@
  * Time as an input. Everything that waits or measures takes a Clock, so that tests run in virtual time.
  *
  * `elapsedMs` never steps and counts suspend (CLOCK_BOOTTIME): use it for every duration, lease age and fence timing.
- * `wallMs` is for humans and for timestamps in objects; it may step and must never decide anything.
+ * `wallMs` is for timestamps, schedules and expiry. It may step, so fencing never uses it.
  */
 export interface Clock {
   /** Milliseconds since some fixed point, monotonic, counting suspend. */
   elapsedMs(): number;
-  /** Milliseconds since the Unix epoch, by the host's clock. */
+  /** Milliseconds since the Unix epoch. */
   wallMs(): number;
   /** Resolves after `ms` milliseconds, or rejects with the signal's reason when it aborts. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
