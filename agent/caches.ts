@@ -184,7 +184,7 @@ export class NodeCaches {
    * Whether the published corosync configuration belongs to the current Cluster object. If not, the agent starts no
    * operation, because a restored Cluster does not know where its guests run.
    */
-  continues(): boolean {
+  isAdopted(): boolean {
     return this.cluster() !== undefined && this.corosyncConfig() !== undefined;
   }
 

@@ -161,7 +161,7 @@ function driverParts({ context, options, substitutes }: Wiring) {
   const { host, namespace, caches, storages } = context;
   const machineEvents = new EventEmitter();
   const machines = new MachineSupport({ host, accelerator: options.accelerator });
-  const images = new Images(context, { guests: () => caches.guests(), hasObjects: () => caches.continues() });
+  const images = new Images(context, { guests: () => caches.guests(), hasObjects: () => caches.isAdopted() });
   const media = new GuestMedia(context, { images, seeds: new Seeds(context) });
   const drivers = new Guests({
     host,

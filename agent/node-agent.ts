@@ -170,22 +170,22 @@ export class NodeAgent {
       every(TICK_MS, "guests", () => this.#observeGuests()),
       every(RESUME_MS, "paused-guests", () => resumeHeldGuests(drivers, log)),
       every(LOAD_MS, "upkeep", () => drivers.upkeep()),
-      every(TICK_MS, "health", async () => caches.continues() && health.check(guests.settledHere())),
+      every(TICK_MS, "health", async () => caches.isAdopted() && health.check(guests.settledHere())),
       every(STATUS_MS, "media", () => media.reconcile(this.#parts.guest, signal)),
       every(LOAD_MS, "machines", () => machines.observe()),
-      every(STATUS_MS, "hardware", async () => caches.continues() && owner.keepHardware(caches.guests())),
+      every(STATUS_MS, "hardware", async () => caches.isAdopted() && owner.keepHardware(caches.guests())),
       every(LOAD_MS, "load", () => this.#measureLoad()),
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),
       every(SYNC_MS, "synchronous", async () => this.#parts.guest.sync?.tick(signal)),
       every(TICK_MS, "volume-moves", () => this.#parts.guest.volumeMoves.tick(corosync.quorate(), signal)),
       every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.reconcile(signal)),
-      every(TICK_MS, "locks", async () => caches.continues() && lockStatus.report()),
+      every(TICK_MS, "locks", async () => caches.isAdopted() && lockStatus.report()),
       every(TICK_MS, "inventory", () => this.#parts.guest.inventory.reconcile()),
       every(LOAD_MS, "storage-trials", async () => void this.#parts.guest.trials?.reconcile(whileUp)),
       every(TICK_MS, "lineage", async () => {
         const isStopped = (name: string) => caches.record(name)?.state === "Stopped";
-        if (caches.continues() && caches.readable) await owner.keepLineage(caches.guests(), isStopped);
+        if (caches.isAdopted() && caches.readable) await owner.keepLineage(caches.guests(), isStopped);
       }),
       every(TRANSFER_MS, "transfer", () => replication.serve()),
     ];
@@ -260,7 +260,7 @@ export class NodeAgent {
     this.#guestsObservedAt = now;
     await guests.observe();
     await guests.report();
-    if (!caches.continues()) return;
+    if (!caches.isAdopted()) return;
     await owner.recognise(caches.guests(), guests.here());
     await owner.forgetTakeOvers();
   }

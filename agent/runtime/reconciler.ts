@@ -6,7 +6,7 @@ import type { Logger } from "../../lib/log.ts";
 const RETRY = { baseMs: 1_000, maxMs: 300_000 };
 
 interface ReconcilerParts {
-  readonly caches: { continues(): boolean; subscribe(onChange: () => void): () => void };
+  readonly caches: { isAdopted(): boolean; subscribe(onChange: () => void): () => void };
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -45,7 +45,7 @@ export async function runReconciler(
     log,
     concurrency: 8,
     retry: { transient: { ...RETRY, maxMs: 30_000 }, environment: RETRY, user: RETRY },
-    reconcile: async (key, stopping) => (caches.continues() ? reconcile(key, stopping) : undefined),
+    reconcile: async (key, stopping) => (caches.isAdopted() ? reconcile(key, stopping) : undefined),
   });
   let isDue = false;
   // A relist notifies once per object, so coalesce the notifications into one comparison.
@@ -54,7 +54,7 @@ export async function runReconciler(
     isDue = true;
     queueMicrotask(() => {
       isDue = false;
-      queue.sync(caches.continues() && !signal.aborted ? fingerprints() : new Map(), cancels);
+      queue.sync(caches.isAdopted() && !signal.aborted ? fingerprints() : new Map(), cancels);
     });
   };
   const unsubscribe = caches.subscribe(onChange);

@@ -113,7 +113,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     await guests.start();
     const caches = {
       cluster: () => cluster,
-      continues: () => true,
+      isAdopted: () => true,
       jobs: () => [],
       nodes: () => [],
       resource: () => undefined,

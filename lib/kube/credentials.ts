@@ -167,7 +167,7 @@ function headersOf(options: https.RequestOptions): Record<string, string> {
   return headers;
 }
 
-/** @param path a kubeconfig. Default: the pod's service account, else $KUBECONFIG, else ~/.kube/config */
+/** @param path a kubeconfig. Default: the pod's service account unless a context is chosen, else kubectl's files */
 export function findCredentials(path: string | undefined, options: KubeconfigOptions, clock: Clock): Credentials {
   const files = path === undefined ? defaultFiles() : [path];
   const context = options.context || (options.likeKubectl ? mergeFiles(files).current : undefined);

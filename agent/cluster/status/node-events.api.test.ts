@@ -65,7 +65,7 @@ describe("a node reports", { skip }, () => {
         caches: {
           self: () => self,
           nodes: () => [],
-          continues: () => true,
+          isAdopted: () => true,
           guests: () => [],
           cluster: () => undefined,
         },

@@ -19,7 +19,7 @@ import { hostAddresses, hostCapacity, type NodeFacts, nodeStatus } from "./node-
 export interface NodeReportOptions extends Pick<NodeContext, "node" | "namespace" | "client" | "clock" | "log"> {
   readonly mode: NodeAgentOptions["mode"];
   readonly release: string;
-  readonly caches: Pick<NodeCaches, "self" | "nodes" | "continues" | "guests" | "cluster">;
+  readonly caches: Pick<NodeCaches, "self" | "nodes" | "isAdopted" | "guests" | "cluster">;
   readonly corosync: CorosyncObserver;
   readonly keeper: KeeperSupervisor;
   readonly lastLoad: () => ConfigLoad | undefined;
@@ -102,7 +102,7 @@ export class NodeReport {
   /** The guests and disks on this host that a newly created Cluster, or Guests without a node, could take over. */
   async #findings(): Promise<Pick<NodeFacts, "found" | "sought">> {
     const { caches, found, log, node } = this.#options;
-    if (!caches.continues()) return { found: await found.observe() };
+    if (!caches.isAdopted()) return { found: await found.observe() };
     const guests = caches.guests();
     if (guests.every(({ status }) => status?.nodeName !== undefined)) return {};
     try {

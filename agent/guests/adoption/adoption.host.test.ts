@@ -127,7 +127,7 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
       host: lab.n1.machine.host,
       clock: systemClock,
       log,
-      caches: { guests: () => [guest], continues: () => true, subscribe: () => () => {} },
+      caches: { guests: () => [guest], isAdopted: () => true, subscribe: () => () => {} },
       client: { applyStatus: async (_, { status }) => ({ ...guest, status: { ...guest.status, ...status } }) },
       guests: {
         holds: async (held) => {

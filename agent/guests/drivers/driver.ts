@@ -227,6 +227,7 @@ export interface GuestDriver<Spec = unknown> {
   /**
    * Starts the guest and resolves when it runs. A running guest is left alone. Call it only on the node that owns the
    * guest, with the guest's lock held. Errors: `ImageMissing`, `InvalidDefinition`, `Locked`, `StartFailed`.
+   * QEMU and libvirt inherit it from `MachineLifecycle`, which calls their `launch`.
    */
   start(guest: GuestDefinition<Spec>, options: StartOptions): Promise<void>;
 

@@ -25,7 +25,7 @@ export interface ClusterRecordsOptions
   extends Pick<NodeContext, "node" | "namespace" | "client" | "clock">,
     Pick<Records, "announce"> {
   readonly guests: Pick<GuestWatch, "observe" | "running" | "prepareArrival">;
-  readonly caches: Pick<NodeCaches, "continues" | "guest">;
+  readonly caches: Pick<NodeCaches, "isAdopted" | "guest">;
   readonly migration: (uid: string) => Migration | undefined;
   readonly isArmed: () => boolean;
   readonly goesDown: () => boolean;
@@ -77,7 +77,7 @@ async function limitsOf(uid: string | undefined, options: ClusterRecordsOptions)
 function whyCannotReceive({ source }: Move, { caches, goesDown, members }: ClusterRecordsOptions): string | undefined {
   if (goesDown()) return "the host is shutting down";
   if (!members().includes(source)) return `the host has no quorum together with ${source}`;
-  return caches.continues() ? undefined : "its Cluster has not adopted the host";
+  return caches.isAdopted() ? undefined : "its Cluster has not adopted the host";
 }
 
 /**

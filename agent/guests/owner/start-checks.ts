@@ -14,7 +14,7 @@ import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { StartRefused } from "../drivers/index.ts";
 import { type LocalInventory, requireChosen } from "./wrong-data.ts";
 
-/** The checks and announcements that precede each start. They throw StartRefused if the guest may not start. */
+/** API reads and writes before each start, which `NodeLrm` provides with its `StartGate`. They throw StartRefused. */
 export interface StartPermit {
   /**
    * Confirms with quorum reads that the command still allows this node to start the guest.
@@ -41,7 +41,7 @@ interface DiskGuard {
 }
 
 interface StartChecksOptions {
-  readonly caches: Pick<NodeContext["caches"], "continues" | "twinsOf">;
+  readonly caches: Pick<NodeContext["caches"], "isAdopted" | "twinsOf">;
   readonly storages: Pick<NodeContext["storages"], "of" | "localVolumes">;
   readonly sources: DiskGuard;
   /** Refuses a start if a mirror forbids this site to write. Undefined only on a simulated host with no peer. */
@@ -81,7 +81,7 @@ export class StartChecks {
 
   /** Refuses starts under a recreated Cluster object until an administrator lets it take over the hosts. */
   #requireAdopted(name: string): void {
-    if (this.#options.caches.continues()) return;
+    if (this.#options.caches.isAdopted()) return;
     throw new StartRefused(
       "NotAdopted",
       `Guest "${name}" is not started: its Cluster object has not taken over what the hosts run; see its condition Adopted, and kubectl quorate adopt`,

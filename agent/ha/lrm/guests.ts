@@ -27,7 +27,7 @@ export interface GuestsHere {
  * Builds a stand-in HAResource for a guest without HA. Until the CRM has written a command, it is Stopped, which lets
  * `spec.onBoot` work without controllers. Older controllers request a start only by `status.migrationUid`.
  */
-export function standingResource(guest: Guest): AnyResource {
+export function substituteResource(guest: Guest): AnyResource {
   const resource = implicitResource(guest);
   const { nodeName = "", migrationUid } = guest.status ?? {};
   if (resource.status !== undefined) return resource;
@@ -40,7 +40,7 @@ export function standingResource(guest: Guest): AnyResource {
 
 /** One HAResource per guest: the real object, or a stand-in derived from the Guest if it is not under HA. */
 export function commanded(guests: readonly Guest[], resources: readonly HAResource[]): AnyResource[] {
-  return resourcesOf({ guests, resources }).map((each) => (each.guest ? standingResource(each.guest) : each));
+  return resourcesOf({ guests, resources }).map((each) => (each.guest ? substituteResource(each.guest) : each));
 }
 
 /** Whether a guest without an HAResource starts when its host boots. */

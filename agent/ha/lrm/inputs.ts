@@ -64,7 +64,7 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
     },
     ...here,
     undecided: here.strays.filter((name) => here.undecided.includes(name) || moves?.has(name)),
-    ...(caches.continues() ? { bound: boundHere(node, caches.guests(), isUnderHa, running) } : {}),
+    ...(caches.isAdopted() ? { bound: boundHere(node, caches.guests(), isUnderHa, running) } : {}),
     disarmed:
       cluster?.spec.ha.disarm !== undefined &&
       armed?.status === "False" &&

@@ -107,7 +107,7 @@ export class Lrm {
       if (!sameRound) this.#lastRound = now;
       if (this.#options.lease.observation.readAt === undefined) await this.#readLease(signal);
       const inputs = await this.#heartbeat.observe();
-      if (!sameRound) await this.#heal(inputs, signal);
+      if (!sameRound) await this.#resolveConflicts(inputs, signal);
       const { lease } = this.#options;
       const { observation } = lease;
       const view: LrmView = {
@@ -117,7 +117,7 @@ export class Lrm {
         lease: {
           holder: observation.holder,
           epoch: observation.epoch,
-          taken: observation.word === "taken",
+          taken: observation.verdict === "taken",
           ...(observation.lost === undefined ? {} : { lost: true }),
           ...(observation.wentBackSince === undefined ? {} : { wentBack: true }),
         },
@@ -182,7 +182,7 @@ export class Lrm {
   }
 
   /** Kills local guests that also run on another node. After an etcd restore, tries to reacquire the Lease instead. */
-  async #heal(inputs: Observed, signal: AbortSignal): Promise<void> {
+  async #resolveConflicts(inputs: Observed, signal: AbortSignal): Promise<void> {
     const { lease, endStrays, mayResume } = this.#options;
     const { wentBackSince, lost } = lease.observation;
     if (wentBackSince === undefined) {
@@ -334,6 +334,7 @@ export class Lrm {
     });
   }
 
+  /** Logs a failure instead of throwing it. @returns the result of `effort`: whether to step again at once */
   async #attempt(what: string, effort: () => Promise<boolean>): Promise<boolean> {
     try {
       return await effort();

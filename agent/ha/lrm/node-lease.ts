@@ -65,7 +65,7 @@ export interface LeaseObservation {
   readonly holder: "self" | "crm" | "other" | "none" | "missing";
   readonly epoch: number;
   /** Whether the Lease is unchanged, missing, taken or rolled back, compared with this host's last write. */
-  readonly word: LeaseVerdict;
+  readonly verdict: LeaseVerdict;
   /** Why the host counts as fenced, if it does. It cannot hold the Lease again until it reboots. */
   readonly lost?: string;
   /** When this agent detected an etcd restore (RFC 3339). */
@@ -111,19 +111,19 @@ export class NodeLease {
       ...(this.#past?.lost === undefined ? {} : { lost: this.#past.lost }),
       ...(this.#wentBackSince === undefined ? {} : { wentBackSince: this.#wentBackSince }),
     };
-    const word = judgeLease(this.#past, this.#facts(lease));
-    if (lease === undefined) return { holder: "missing", epoch: 0, word, ...past, ...seen };
+    const verdict = judgeLease(this.#past, this.#facts(lease));
+    if (lease === undefined) return { holder: "missing", epoch: 0, verdict, ...past, ...seen };
     const { holder } = this.#facts(lease);
     const epoch = leaseEpoch(lease);
     // The Lease counts as held only once its `leaseTransitions` is in the host's file, for a restarted agent to check.
     const isKept = holder !== "self" || epoch === this.#past?.epoch;
-    return { holder: holder === "earlier" || !isKept ? "none" : holder, epoch, word, ...past, ...seen };
+    return { holder: holder === "earlier" || !isKept ? "none" : holder, epoch, verdict, ...past, ...seen };
   }
 
   /** Whether this host has held the Lease without interruption since acquiring it, with no etcd restore pending. */
   get isHeld(): boolean {
-    const { holder, word, lost, wentBackSince } = this.observation;
-    return holder === "self" && word === "known" && lost === undefined && wentBackSince === undefined;
+    const { holder, verdict, lost, wentBackSince } = this.observation;
+    return holder === "self" && verdict === "known" && lost === undefined && wentBackSince === undefined;
   }
 
   /** Whether the Lease may still promise the CRM that guests stopped by a shutdown cannot start here. */
@@ -172,8 +172,8 @@ export class NodeLease {
    */
   async acquire(beat: Beat & { readonly guestsMayRun: boolean }, signal?: AbortSignal): Promise<boolean> {
     await this.#write(async (lease, call) => {
-      const { word, lost } = this.observation;
-      if (lost !== undefined || this.#wentBackSince !== undefined || (word === "taken" && beat.guestsMayRun))
+      const { verdict, lost } = this.observation;
+      if (lost !== undefined || this.#wentBackSince !== undefined || (verdict === "taken" && beat.guestsMayRun))
         return lease;
       if (lease === undefined)
         return createLease(this.#options.client, this.#key, this.#claim(beat, this.#nextEpoch), call);
@@ -204,7 +204,7 @@ export class NodeLease {
       const cleared = { ...lease, metadata: { ...lease.metadata, annotations: kept } };
       return takeLease(this.#options.client, cleared, { ...claim, annotations }, call);
     }, signal);
-    if (this.observation.holder !== "self" || this.observation.word !== "known") return false;
+    if (this.observation.holder !== "self" || this.observation.verdict !== "known") return false;
     this.#wentBackSince = undefined;
     return true;
   }

@@ -24,10 +24,10 @@ import type { CommandResult, LrmInputs, LrmOptions } from "./lrm-options.ts";
 import { NodeLease } from "./node-lease.ts";
 import { GuestOperations, type OperationsParts } from "./operations.ts";
 import { OthersQuorum } from "./others-quorum.ts";
+import { RestoreWait } from "./restore-wait.ts";
 import { SelfShutdowns } from "./self-shutdowns.ts";
 import { StartGate } from "./start-gate.ts";
 import { DEFAULT_LRM_PARAMETERS, type LrmParameters, type ReportedMode } from "./step/index.ts";
-import { StoreReturn } from "./store-return.ts";
 import { StraySupervisor } from "./stray-supervisor.ts";
 import { WorkTable } from "./work.ts";
 
@@ -85,7 +85,7 @@ export class NodeLrm {
     this.permit = this.#permitOf(gate, options);
     const strays = straySupervisor(options, lease);
     this.#strays = strays;
-    const back = storeReturn(options, gate);
+    const back = restoreWait(options, gate);
     const others = new OthersQuorum({ client, namespace, node, clock, answers: options.corosyncAnswers });
     this.#lrm = new Lrm({
       node,
@@ -228,8 +228,8 @@ function straySupervisor(
     read: (name) => client.get(HA_RESOURCES, { namespace, name }),
     isPresent: async () => {
       await lease.read();
-      const { word, wentBackSince } = lease.observation;
-      return wentBackSince === undefined && word !== "missing";
+      const { verdict, wentBackSince } = lease.observation;
+      return wentBackSince === undefined && verdict !== "missing";
     },
     end: (name, stop) => owner.stop(name, { timeoutSeconds: 0 }, stop),
     onEnd: (name, other, failure) => {
@@ -245,11 +245,11 @@ function straySupervisor(
   });
 }
 
-function storeReturn(
+function restoreWait(
   { client, clock, log, namespace, caches, members, guests }: NodeLrmOptions,
   gate: StartGate,
-): StoreReturn {
-  return new StoreReturn({
+): RestoreWait {
+  return new RestoreWait({
     client,
     namespace,
     clock,

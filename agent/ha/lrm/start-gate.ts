@@ -18,7 +18,7 @@ import type { NodeContext } from "../../context.ts";
 import { StartRefused } from "../../guests/drivers/index.ts";
 import { sharedCall } from "../../runtime/index.ts";
 import type { Ledger, Witnesses } from "../ledger/index.ts";
-import { hasOnBoot, standingResource } from "./guests.ts";
+import { hasOnBoot, substituteResource } from "./guests.ts";
 import type { NodeLease } from "./node-lease.ts";
 import { type NodeLeaseFact, readNodeLeases } from "./node-leases.ts";
 import { type GuestFact, type LeaseFact, mayStart } from "./step/index.ts";
@@ -126,7 +126,7 @@ export class StartGate {
     ]).catch(unreadable(guest));
     if (!lease.isHeld)
       throw new StartRefused("LeaseNotHeld", `the Lease of ${node} is not held by its agent, or etcd was restored`);
-    const inForce = resource ?? (object && standingResource(object));
+    const inForce = resource ?? (object && substituteResource(object));
     const { state = "", nodeName: place = "", command: asked } = inForce?.status ?? {};
     const onBoot = resource === undefined && object !== undefined && hasOnBoot(object);
     const verdict = mayStart({

@@ -93,7 +93,7 @@ export class WorkTable {
         return end("Ok");
       } catch (error) {
         const failure = classify(error);
-        // Only refused starts are retried. A refused move must fail, or the CRM would wait for it forever.
+        // A refused start is repeated later. A refused move must fail, or the CRM would wait for it forever.
         if (error instanceof StartRefused && task.action === "move") return end("Failed", resultMessage(failure));
         if (error instanceof StartRefused)
           return end("TryAgain", resultMessage(failure), {

@@ -19,7 +19,7 @@ test("no export is saved while the namespace is being deleted, although the Clus
       mergePatch: async () => {},
       applyStatus: async () => {},
     };
-    const caches = { continues: () => true, cluster: () => ({ metadata }) };
+    const caches = { isAdopted: () => true, cluster: () => ({ metadata }) };
     const saved = [];
     const repository = { signal: new AbortController().signal, saveExport: async (order) => saved.push(order) };
     await exportIfDue({ client, caches, namespace: "lab", node: "n1", clock: systemClock }, { metadata }, repository);

@@ -24,7 +24,7 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
   const runs = (await policiesOf(parts, store)).flatMap(({ status }) => status?.lastScheduleTime ?? []);
   const lastRun = runs.toSorted().at(-1);
   // Export nothing until a restored Cluster has taken over this host: its objects may still be incomplete.
-  if (cluster === undefined || !caches.continues()) return;
+  if (cluster === undefined || !caches.isAdopted()) return;
   if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;
   try {
     const objects = await exportObjects(async (type) => (await client.list(type, { namespace })).items);

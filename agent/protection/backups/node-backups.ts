@@ -169,7 +169,7 @@ export class NodeBackups {
 
   #ofGuests(): [string, Task][] {
     const inUse = Map.groupBy(this.#backups.list(), ({ spec }) => spec.guestName);
-    return (this.#parts.caches.continues() ? this.#guestsHere() : []).map((guest) => {
+    return (this.#parts.caches.isAdopted() ? this.#guestsHere() : []).map((guest) => {
       const fingerprint = (inUse.get(guest.metadata.name) ?? []).map(({ metadata }) => metadata.uid).join();
       return [releaseKey(guest), { fingerprint, work: () => releaseSnapshots(this.#parts, guest) }];
     });

@@ -12,7 +12,7 @@ export interface SnapshotParts
     guest(name: string): Guest | undefined;
     guests(): readonly Guest[];
     jobs(): readonly ReplicationJob[];
-    continues(): boolean;
+    isAdopted(): boolean;
     /** Calls `onChange` when a Guest, a job or the Cluster changes. @returns a function that unsubscribes */
     subscribe(onChange: () => void): () => void;
   };

@@ -124,7 +124,7 @@ export class NodeReplication {
   /** Starts the jobs that are due. */
   tick(signal: AbortSignal): void {
     // Do not replicate from objects that an etcd restore reverted: they may name a node with old data as the source.
-    if (this.#options.caches.continues()) this.#jobs.tick(signal);
+    if (this.#options.caches.isAdopted()) this.#jobs.tick(signal);
   }
 
   /** Ends all transfers that still write to this guest's volumes on this host. */

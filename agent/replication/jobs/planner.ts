@@ -30,7 +30,7 @@ export type VolumePlan =
     }
   | {
       readonly kind: "incremental";
-      /** The newest snapshot that both sides have, as listed on the source. */
+      /** The source's snapshot or bookmark for the newest snapshot that it shares with the target. */
       readonly base: Snapshot;
       readonly via: readonly Snapshot[];
       readonly resumes?: true;

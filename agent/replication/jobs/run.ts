@@ -310,17 +310,17 @@ class Run {
           const [source, copy] = [here[i], there[i]];
           if (source === undefined || copy === undefined) continue;
           const old = await volume.old(source, copy);
-          onTarget.push(volume.tidyTarget(old.target).catch((error: unknown) => this.#untidy(error)));
+          onTarget.push(volume.tidyTarget(old.target).catch((error: unknown) => this.#cleanupFailed(error)));
           await volume.tidySource(source, old.source);
         }
       });
     } catch (error) {
-      this.#untidy(error);
+      this.#cleanupFailed(error);
     }
     await Promise.all(onTarget);
   }
 
-  #untidy(error: unknown): void {
+  #cleanupFailed(error: unknown): void {
     this.#log.add(`old snapshots of job ${this.#request.job} remain: ${classify(error).message}`);
   }
 

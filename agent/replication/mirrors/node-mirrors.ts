@@ -70,7 +70,7 @@ export class NodeMirrors {
       peer: (name) => this.#peers.get(`${namespace}/${name}`),
       guestOf: (mirror) => mirroredGuest(mirror, caches.guest(mirror.metadata.name)),
       isInTouch: () =>
-        caches.continues() &&
+        caches.isAdopted() &&
         [this.#peers, this.#mirrors].every((cache) => cache.synced && cache.lastSeenAgeMs() <= OUT_OF_TOUCH_MS),
     };
     const changed = (vmid: number) => this.#holder.changed(vmid);

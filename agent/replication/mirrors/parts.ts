@@ -9,7 +9,7 @@ import type { NodeReplication } from "../jobs/index.ts";
 
 export interface MirrorOptions
   extends Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random" | "locks"> {
-  readonly caches: Pick<NodeCaches, "claimant" | "cluster" | "continues" | "guest" | "guests" | "self" | "subscribe">;
+  readonly caches: Pick<NodeCaches, "claimant" | "cluster" | "isAdopted" | "guest" | "guests" | "self" | "subscribe">;
   readonly ledger: Pick<Ledger, "withoutSpentReleases">;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly drivers: Pick<Guests, "stop">;

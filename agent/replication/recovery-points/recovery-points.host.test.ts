@@ -99,7 +99,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
           self: () => self,
           guests: () => guests,
           jobs: () => [],
-          continues: () => true,
+          isAdopted: () => true,
           readable: true,
         },
         storages: { of: () => storage },

@@ -42,7 +42,7 @@ import { type PromoteParts, promote } from "./promote.ts";
 
 export interface RecoveryPointsOptions extends PromoteParts, Pick<NodeContext, "host" | "log"> {
   readonly events: Pick<EventRecorder, "event">;
-  readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "jobs" | "readable" | "self">;
+  readonly caches: Pick<NodeCaches, "cluster" | "isAdopted" | "guests" | "jobs" | "readable" | "self">;
   /** Returns a value that changes whenever a recovery point may have been created. */
   readonly news: () => unknown;
   /** Whether a storage is known to have no recovery points, so that the periodic check can skip it. */
@@ -96,7 +96,7 @@ export class RecoveryPoints {
     const { caches, storages, clock, log, news, node } = this.#options;
     this.#watched.start().catch(() => undefined);
     const [spec, self] = [caches.cluster()?.spec, caches.self()];
-    if (spec === undefined || self === undefined || !caches.continues() || !this.#watched.synced) return;
+    if (spec === undefined || self === undefined || !caches.isAdopted() || !this.#watched.synced) return;
     const requests = this.#here(this.#watched.list()).map(({ metadata }) => [metadata.uid, metadata.generation]);
     const asked = inspections(caches.jobs(), node, clock.wallMs());
     const what = JSON.stringify([

@@ -98,7 +98,7 @@ export class NodeSync {
       for (const { guest } of sessions) this.#cloned.set(guest, undefined);
       this.#knowsClones = true;
     }
-    for (const [name, last] of caches.continues() ? this.#cloned : []) {
+    for (const [name, last] of caches.isAdopted() ? this.#cloned : []) {
       const { synchronous, lastNodeName } = caches.guest(name)?.status ?? {};
       const now = { record: `${synchronous?.id} ${synchronous?.state} ${lastNodeName}`, at: clock.elapsedMs() };
       if (last?.record === now.record && now.at - last.at < READ_EVERY_MS) continue;

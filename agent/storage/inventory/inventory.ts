@@ -92,7 +92,7 @@ export class Inventory {
   /** Updates the DiskInventory when due, and destroys the disks in its `spec.remove`. Called about once a second. */
   async reconcile(): Promise<void> {
     const { caches, clock, members } = this.#options;
-    if (!caches.continues() || (caches.cluster()?.spec.storages ?? []).length === 0) return;
+    if (!caches.isAdopted() || (caches.cluster()?.spec.storages ?? []).length === 0) return;
     this.#object.start().catch(() => undefined);
     const now = clock.elapsedMs();
     if (members() !== this.#members.count) this.#members = { count: members(), since: now };

@@ -22,7 +22,7 @@ export async function confirmedView(parts: MoveParts, { metadata: { name, uid } 
   const { client, namespace, node, caches } = parts;
   const key = { namespace, name };
   const [guest, mirror] = await Promise.all([client.get(GUESTS, key), client.get(GUEST_MIRRORS, key)]);
-  if (guest === undefined || guest.metadata.uid !== uid || guest.status?.nodeName !== node || !caches.continues())
+  if (guest === undefined || guest.metadata.uid !== uid || guest.status?.nodeName !== node || !caches.isAdopted())
     throw new QuorateError("WrongNode", `Guest "${name}" is not bound to ${node}`);
   return { ...viewOf(parts, guest), isMirrored: mirror !== undefined };
 }

@@ -78,7 +78,7 @@ export class VolumeMoves {
     for (const name of this.#journals.guests()) this.#settleLater(name);
     for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
     for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
-    if (!isQuorate || !caches.continues() || !caches.readable) {
+    if (!isQuorate || !caches.isAdopted() || !caches.readable) {
       // Cancel moves to shared storage: the guest may fail over to a node that creates a disk at the same path.
       for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
       return;

@@ -55,7 +55,7 @@ export function recover(guest: Case, world: World): Change | undefined {
   if (isRefused && world.now - record.since < REPORT_GRACE) return WAIT;
   const known = running ?? boundElsewhere(guest, world);
   const best = place(id, record, "recover", world).node;
-  const detour = known === undefined ? byWayOfHolder(guest, best, world) : undefined;
+  const detour = known === undefined ? viaNodeWithNewestData(guest, best, world) : undefined;
   if (detour !== undefined) return detour;
   const node = known ?? best;
   if (node === undefined) return withoutNode(guest, world);
@@ -87,7 +87,7 @@ function lostNode({ id, record, view }: Case, target: string, world: World): str
 }
 
 /** If the newest data is on a node that may not run the guest (as in maintenance), binds it there and moves it on. */
-function byWayOfHolder({ id, record, view }: Case, best: string | undefined, world: World): Change | undefined {
+function viaNodeWithNewestData({ id, record, view }: Case, best: string | undefined, world: World): Change | undefined {
   if (best !== undefined && hasNewest(id, best, world)) return undefined;
   const node = holderOfNewest(id, world);
   if (node === undefined) return undefined;

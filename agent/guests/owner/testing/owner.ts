@@ -38,7 +38,7 @@ export class OwnerWithFakeDisks extends GuestOwner {
     const { clock, host, log, namespace, node, drivers, guest, permit } = options;
     const { twinsOf = () => undefined, holds = nothing } = options;
     const [locks, storages] = [new GuestLocks(clock), new UsableStorages()];
-    const context = { node, namespace, host, clock, log, locks, storages, caches: { continues: () => true, twinsOf } };
+    const context = { node, namespace, host, clock, log, locks, storages, caches: { isAdopted: () => true, twinsOf } };
     const memory = new GuestRecords(host, namespace);
     super(context, {
       drivers,

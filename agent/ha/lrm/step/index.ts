@@ -8,7 +8,7 @@ export {
 } from "./may-start.ts";
 export type { LrmPolicy } from "./policy.ts";
 export { isReplaced, observePeers, type PeerMembership, type Replacement } from "./replaced.ts";
+export { type ReturnFacts, returnWaitsFor } from "./restore-wait.ts";
 export { choosePlan } from "./shutdown.ts";
-export { type ReturnFacts, returnWaitsFor } from "./store-return.ts";
 export { runsForCertainOn } from "./stray.ts";
 export type * from "./types.ts";

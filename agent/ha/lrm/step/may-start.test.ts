@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type LeaseFact, mayStart, type StartFacts } from "./may-start.ts";
-import { returnWaitsFor } from "./store-return.ts";
+import { returnWaitsFor } from "./restore-wait.ts";
 import { runsForCertainOn, type StrayFact } from "./stray.ts";
 
 const lease = (node: string, change: Partial<LeaseFact> = {}): LeaseFact => ({

@@ -215,7 +215,7 @@ async function partsOf(site: Site): Promise<BackupParts> {
     sets: new ConsistentSets({ host, clock }, { storage: (name) => storages.of(name), snapshotMutex }),
     caches: {
       cluster,
-      continues: () => true,
+      isAdopted: () => true,
       jobs: () => [],
       nodes: () => [],
       resource: () => undefined,

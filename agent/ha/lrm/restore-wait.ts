@@ -4,7 +4,7 @@ import type { NodeContext } from "../../context.ts";
 import { readNodeLeases } from "./node-leases.ts";
 import { type ReturnFacts, returnWaitsFor } from "./step/index.ts";
 
-export interface StoreReturnOptions extends Pick<NodeContext, "namespace" | "clock" | "log"> {
+export interface RestoreWaitOptions extends Pick<NodeContext, "namespace" | "clock" | "log"> {
   readonly client: Pick<KubeApi, "list">;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
@@ -17,15 +17,15 @@ export interface StoreReturnOptions extends Pick<NodeContext, "namespace" | "clo
 const POLL_MS = 2_000;
 
 /** Determines when the agent may resume after an etcd restore. */
-export class StoreReturn {
-  readonly #options: StoreReturnOptions;
+export class RestoreWait {
+  readonly #options: RestoreWaitOptions;
   #since: string | undefined;
   #sawTrue = false;
   #beatsThen: ReadonlyMap<string, string> = new Map();
   #polledAt = Number.NEGATIVE_INFINITY;
   #lastLogged: string | undefined;
 
-  constructor(options: StoreReturnOptions) {
+  constructor(options: RestoreWaitOptions) {
     this.#options = options;
   }
 
