@@ -84,8 +84,8 @@ const ALL: readonly ControllerName[] = [
 ];
 
 /**
- * All controllers of one replica. Every replica watches, from `start` on; the one that leads acts too, as long as
- * `lead` runs. Time, randomness and the API server come from outside, so that a simulation runs this very class.
+ * All controllers of one replica. Every replica watches the API objects after `start`; the leader also reconciles them
+ * while `lead` runs. The clock, randomness and API client are injected, so that the simulator can run this class.
  */
 export class Controllers {
   readonly #options: ControllersOptions;

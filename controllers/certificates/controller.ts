@@ -73,8 +73,8 @@ export interface RequestFacts extends AuthorityFacts {
 }
 
 /**
- * The signer of agents' certificates. A request is signed when the credentials it was made with belong to the very node
- * it names, and that node is of the cluster; any other is denied with the reason.
+ * Signs the agents' CertificateSigningRequests. A request is denied unless its subject is an existing ClusterNode, and
+ * it was created with the credentials of that node's agent.
  */
 export function certificateController(options: CertificatesOptions): Controller<never, RequestFacts> {
   const { client, releaseNamespace } = options;
@@ -151,7 +151,7 @@ function pemOf(request: CertificateSigningRequest | undefined): string {
   return Buffer.from(request?.spec.request ?? "", "base64").toString("utf8");
 }
 
-/** The requested identity. Throws unless the request was parsed and is valid. */
+/** The namespace and node that a CSR names as its subject. Throws unless the CSR was parsed and is valid. */
 function requireWellFormed({ asked }: Partial<RequestFacts>): ParsedRequest {
   if (asked === undefined || "problem" in asked) throw new TypeError("it was not read whose certificate is asked for");
   return asked;

@@ -15,12 +15,12 @@ import { isMoved, type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import { inOrder, NOTHING, type Work } from "../runtime/index.ts";
 import type { Authority } from "./authority.ts";
 
-/** The ConfigMap with the certificate of the authority, and the Secret that older versions kept its key in. */
+/** The name of the ConfigMap with a cluster's CA certificate, and of the legacy Secret with the CA key. */
 const CA = "quorate-ca";
 
 /** The stored objects of one cluster's certificate authority. */
 export interface AuthorityRead {
-  /** The authorities of all clusters, from the release namespace. */
+  /** The CA certificates and keys of all clusters, from the Secret in the release namespace. */
   readonly kept: Keys;
   readonly former: Secret | undefined;
   readonly published: ConfigMap | undefined;
@@ -43,13 +43,13 @@ export type AuthorityDecision =
   | { readonly needs: readonly ["newAuthority"] }
   /** A write that stores the CA's key and certificate. The caller executes it, rereads the Secret and decides again. */
   | { readonly first: Work }
-  /** `work` publishes the certificate and deletes the legacy Secret, if necessary. */
+  /** The CA exists. If necessary, `work` publishes its certificate, and deletes the legacy Secret with its key. */
   | { readonly authority: Authority; readonly work: Work };
 
 /**
- * Ensures that the authority exists, and publishes its certificate in a ConfigMap. Only the controllers have the key.
- * @param made a new authority, used if none is stored
- * @param retired fingerprints of authorities to replace
+ * Ensures that the cluster has a CA, and publishes its certificate in a ConfigMap. Only the controllers have the key.
+ * @param made a newly generated CA, used if none is stored
+ * @param retired fingerprints of CA certificates to replace
  * @throws QuorateError AuthorityBroken
  */
 export function decideAuthority(

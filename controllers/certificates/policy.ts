@@ -1,4 +1,4 @@
-/** Who may have which certificate. Pure. */
+/** Decides whether the creator of a CertificateSigningRequest may get a node's TLS certificate. Pure. */
 import type { ParsedRequest } from "./authority.ts";
 
 /** Who created a CertificateSigningRequest. The API server fills this in, so it cannot be forged. */
@@ -9,9 +9,9 @@ export interface Requester {
 }
 
 /**
- * Checks that the request was made by the agent of the node that it names. Returns the reason when it was not, else
- * undefined. So a stolen token gives the identity of its own node and of no other.
- * @param releaseNamespace where the agents' service account is
+ * Why a CSR is denied, or undefined if it was created by the agent of the node in its subject. With this check, a token
+ * stolen from one node cannot obtain another node's certificate.
+ * @param releaseNamespace the namespace of the agents' service account
  */
 export function refusalOf(
   asked: ParsedRequest,

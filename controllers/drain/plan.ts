@@ -30,11 +30,14 @@ import { type DrainObjects, remainingOn, remainingText } from "./remaining.ts";
 export interface DrainView {
   /** Undefined if the Node does not exist or lacks the cluster label. */
   readonly kubeNode: Node | undefined;
-  /** The ClusterNodes of the host's name, in all namespaces. */
+  /** The ClusterNodes with the same name as the Kubernetes Node, in all namespaces. */
   readonly nodes: readonly ClusterNode[];
   readonly pod: Pod | undefined;
   readonly objectsOf: (namespace: string) => DrainObjects;
-  /** Hosts already drained, which the cache may not show yet. Two drains must not each rely on the other's vote. */
+  /**
+   * The hosts whose drain has completed, which the cache may not show yet. Without this set, two concurrent drains
+   * could each count the other host's corosync vote, and together lose quorum.
+   */
   readonly drained: ReadonlySet<string>;
   readonly wallMs: number;
 }
@@ -61,7 +64,8 @@ export function appearsDrained({ pod, nodes }: Pick<DrainView, "pod" | "nodes">)
 
 export function planDrain(view: DrainView, { releaseNamespace, drainImage }: DrainSettings): DrainPlan {
   const { kubeNode, nodes, pod, wallMs } = view;
-  // Take the cluster from the Node's label. Otherwise anyone who can create a ClusterNode could block its drain.
+  // Only the ClusterNode in the namespace that the Node's label names counts. Otherwise anyone could block the Node's
+  // drain by creating a ClusterNode of the same name in their own namespace.
   const namespace = kubeNode?.metadata.labels?.[CLUSTER_NAMESPACE_LABEL];
   const node = nodes.find(({ metadata }) => metadata.namespace === namespace);
   const clearOthers = (kept?: ClusterNode) => nodes.filter((one) => one !== kept).map((one) => show(one, [], wallMs));
@@ -81,7 +85,8 @@ export function planDrain(view: DrainView, { releaseNamespace, drainImage }: Dra
         : create(PODS, podFor(kubeNode, releaseNamespace, drainImage), MANAGERS.drain);
     if (pod.metadata.deletionTimestamp === undefined)
       return pod.metadata.finalizers?.includes(FINALIZER) === true || isCordoned ? NOTHING : discard(pod);
-    // Let the evicted pod go only once the cache shows the condition Drained, which then alone records the drain.
+    // Remove the evicted placeholder pod's finalizer only once the cached ClusterNode has the condition Drained: after
+    // the pod is gone, that condition is the only record of the drain.
     return !isDraining || (!holds && findCondition(node, DRAINED) !== undefined) ? release(pod) : NOTHING;
   };
   const work = apart(

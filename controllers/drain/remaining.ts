@@ -1,4 +1,4 @@
-/** Which guests keep a host from going down, and why. Pure. */
+/** Lists the guests for which `kubectl drain` of a host must still wait, each with the reason. Pure. */
 import {
   type AnyResource,
   type Cluster,
@@ -25,7 +25,7 @@ export interface Remaining {
   readonly isStuck: boolean;
 }
 
-/** In these states HA starts nothing. The guest may run all the same. */
+/** The HA states in which the CRM does not start a guest. The guest may still be running. */
 const INACTIVE_STATES = new Set<HAState | undefined>([undefined, "Queued", "Stopped", "Error", "Ignored"]);
 const NAMED_GUESTS = 8;
 

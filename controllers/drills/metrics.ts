@@ -3,7 +3,7 @@ import { gauge } from "../../lib/kube/index.ts";
 
 let shown: (() => readonly FailoverTest[]) | undefined;
 
-/** Shows all FailoverTests as metrics, until the returned function is called. Only the leading replica does. */
+/** Exports all FailoverTests as metrics, until the returned function is called. Only the leader calls this. */
 export function showDrills(tests: () => readonly FailoverTest[]): () => void {
   shown = tests;
   return () => {

@@ -56,8 +56,8 @@ export function adoptGuest(
   const rememberedUids = new Set(
     records.filter(({ what }) => what.vmid === vmid).flatMap(({ what }) => what.uids ?? []),
   );
-  // Find disks with this vmid that may be another Guest's: no agent remembers their UID for this guest. If agents
-  // remember no UIDs at all, a single unknown one is accepted.
+  // Each disk is labelled with a Guest UID. If no agent has recorded that UID for this guest, the disk may belong to
+  // another Guest with the same vmid. If agents have recorded no UIDs at all, a single unknown one is accepted.
   const strangers = uids.filter((one) => one !== uid && one !== exportedUidOf(guest) && !rememberedUids.has(one));
   if (strangers.length > 0 && (rememberedUids.size > 0 || strangers.length > 1))
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;
@@ -80,7 +80,8 @@ export function adoptGuest(
   const doubt = isStopped && chosen !== home.node ? missingStorageOf(guest, missing) : undefined;
   if (doubt !== undefined)
     return `Guest "${name}" is stopped, and ${home.node} has disks of it, but ${doubt}, and may have newer ones; import or mount it, correct its nodeNames in the Cluster, or continue without it: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
-  // Refuse if an earlier import claimed only some of the disks: a start would take the rest without any checks.
+  // Refuse to bind the guest if an earlier import from another hypervisor labelled only some of its disks with a Guest
+  // UID: a start would use the unlabelled disks without the import's checks.
   const isOwn = ({ what }: FoundOnNode<FoundDisk>) =>
     own.some((disk) => disk.node === home.node && disk.what.volume === what.volume);
   const isNamed = ({ what }: FoundOnNode<FoundDisk>) =>
@@ -94,7 +95,7 @@ export function adoptGuest(
   return { guest: name, ...home, vmid, uids: withOlderUids(earlier, records, uid), ...(volumes && { volumes }) };
 }
 
-/** Whether what an agent remembers of a guest matches the disks on its host: same UID, and none is a mere copy. */
+/** Whether an agent's record of a guest matches the disks on its host: same Guest UID, and no disk is a replica. */
 function isOfLastRun(
   record: FoundGuest,
   disks: readonly FoundOnNode<FoundDisk>[],

@@ -79,7 +79,7 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
     const used = needed.map(({ name }) => disks.find(({ volume }) => volume === name));
     const ranked = used.some(Boolean) ? used.filter((disk) => disk !== undefined) : disks;
     const isOwn = ranked.some(({ replicaOf }) => replicaOf === undefined);
-    // Copies from different snapshots would combine into a state that never existed.
+    // A node's replicated volumes must all be from one snapshot, or the guest would start from inconsistent disks.
     const isOneMoment = isOwn || new Set(ranked.map(rankOf)).size === 1;
     const [newest] = ranked.filter(({ run }) => run !== undefined).sort((a, b) => rankOf(b) - rankOf(a));
     const isStandby = !isOwn && ranked.some(({ vmid, replicaOf }) => replicaOf === `${vmid}-mirror`);
@@ -97,8 +97,8 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
   const owners = holdings.filter(({ isOwn }) => isOwn);
   const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;
-  // Among a mirror's standby copies, prefer the bound node, which the HAResource may name. A promotion later picks the
-  // newest copy itself.
+  // If several nodes have a mirror's standby copy, prefer the guest's bound node, which its HAResource may still name.
+  // That copy need not be the newest, because a promotion selects the newest one itself.
   const standbys = holdings.filter(({ isStandby }) => isStandby);
   const standby = standbys.some(isOfLastRun)
     ? (standbys.find(({ node }) => node === bound) ?? standbys.find(isOfLastRun))

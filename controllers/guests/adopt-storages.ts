@@ -31,8 +31,8 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
 }
 
 /**
- * Rebuilds a Guest's lost `status.volumes` from the disks found, if a volume has changed storage or the guest has run
- * on them. Without that field, its replication jobs would wait for its next start.
+ * Rebuilds a Guest's lost `status.volumes` from the disks that hosts report, if a volume has changed storage or the
+ * guest has run on these disks. Without that field, the guest would not be replicated until its next start.
  */
 export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   if ((guest.status?.volumes ?? []).length > 0) return undefined;
@@ -48,7 +48,10 @@ export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   return [...storages].map(([name, storageName]) => ({ name, storageName }));
 }
 
-/** Asks the user which disk counts, if a volume is on two storages. Undefined if the Guest's status or export says. */
+/**
+ * The message that asks the user to choose a disk, if an unfinished move has left a volume on two storages. Undefined
+ * if the storage is known, because the Guest has `status.volumes` or was applied from an export.
+ */
 export function whichStorage(guest: Guest, disks: readonly UsedDisk[], isExported: boolean): string | undefined {
   const disk = disks.find(({ what, rival }) => rival && volumesOf(guest).some(({ name }) => name === what.volume));
   if (disk === undefined || isExported || (guest.status?.volumes ?? []).length > 0) return undefined;

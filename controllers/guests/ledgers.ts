@@ -46,7 +46,8 @@ function comparedFields(guest: Guest): string {
 }
 
 /**
- * Writes a run number or mirror id that hosts know but the Guest lacks. Conditional, so it never undoes a newer one.
+ * Copies a missing run number or mirror ID from the hosts' ledgers to the Guest. A resourceVersion precondition keeps
+ * the write from replacing a newer value.
  */
 function repair(guest: Guest, entries: readonly LedgerEntry[]): Write | undefined {
   const { uid, resourceVersion } = guest.metadata;

@@ -20,7 +20,7 @@ export interface Obstacle {
   readonly message: string;
 }
 
-/** The ratings of a node at which `spec.initialNodeName` still wins: it overrides preferences, affinity and cordons. */
+/** The placement verdicts with which `spec.initialNodeName` is used: it overrides preferences, affinity and cordons. */
 const OVERRIDABLE_VERDICTS: ReadonlySet<NodeVerdict | undefined> = new Set([
   "Possible",
   "LessPreferred",
@@ -28,7 +28,7 @@ const OVERRIDABLE_VERDICTS: ReadonlySet<NodeVerdict | undefined> = new Set([
   "Cordoned",
 ] as const);
 
-/** The nodes of all guests while new ones are placed. A stopped guest counts too: its disks are there. */
+/** Chooses the first node of new guests. Stopped guests count towards a node's load too, as their disks are there. */
 export class Places {
   readonly #context: PlacementContext;
   readonly #world: World;

@@ -22,7 +22,7 @@ export function usedBefore({ cluster, config }: Notes): string {
   return [noteIn(cluster), config === undefined ? "" : noteIn(config)].filter((note) => note !== "").join(",");
 }
 
-/** The most Guest-to-vmid reservations in the Cluster's annotation. Beyond it, a failed write wastes a vmid. */
+/** The most vmid reservations in the Cluster's annotation. An unreserved vmid is lost if writing its Guest fails. */
 const MOST_RESERVED = 200;
 
 /** Guest UID -> its reserved vmid. A malformed entry is ignored, so its vmid is never assigned. */
@@ -32,8 +32,8 @@ export function reservedBefore({ cluster }: Notes): Map<string | undefined, numb
 }
 
 /**
- * Updates the used vmids, with resourceVersion preconditions. The first write also reserves the new vmids for their
- * Guests, so that a retry after a later failure does not skip them as used.
+ * Stores the used vmids on the Cluster and the corosync ConfigMap, with resourceVersion preconditions. The Cluster also
+ * records the Guest of each new vmid, so that a retry after a failed Guest write can assign the same vmid.
  */
 export function noteUsed(
   used: string,
@@ -49,7 +49,8 @@ export function noteUsed(
   const entries = [...reserved].slice(0, MOST_RESERVED).map(([uid, vmid]) => `${uid}=${vmid}`);
   const owners = entries.sort().join();
   const isNoted = noteIn(cluster) === used && reservedIn(cluster) === owners;
-  // Write the Cluster first: it conflicts most often, and a vmid listed only in the ConfigMap would be wasted.
+  // Write the Cluster first, since its write conflicts most often. A vmid marked as used in the ConfigMap, but not
+  // reserved in the Cluster, would never be assigned.
   return [
     ...(isNoted ? [] : [note(CLUSTERS, cluster, { [RESERVED_VMIDS_ANNOTATION]: owners })]),
     ...(config === undefined || noteIn(config) === used ? [] : [note(CONFIG_MAPS, config)]),

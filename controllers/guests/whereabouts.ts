@@ -56,7 +56,7 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
   const known = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.guests));
   const disks = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.disks));
   const places = placesOf(guest, witnesses);
-  // A user's request for fresh disks (`adopt --as-new`) stays annotated, so ignore it once the Guest has had disks.
+  // The annotation of `adopt --as-new` (start with fresh disks) persists, so ignore it once the Guest has had disks.
   const hadDisks = annotations?.[PROVISIONED_ANNOTATION] !== undefined || disks.some(({ what }) => what.uid === uid);
   const mayBeNew = places.size === 0 && !hadDisks;
   if (mayBeNew && decidedOf(guest) === "StartAsNew") return { is: "New" };

@@ -15,7 +15,7 @@ export class BackgroundWriter {
     this.#log = log;
   }
 
-  /** Does nothing while earlier writes are under way. @param plan is called only when its writes can begin */
+  /** Executes the writes from `plan` in the background. While earlier writes are running, `plan` is not called. */
   start(plan: () => readonly Write[], signal: AbortSignal): void {
     if (this.#writing || signal.aborted) return;
     const writes = plan();

@@ -60,7 +60,7 @@ export interface ClusterCrmOptions {
 }
 
 const ROUND_MS = 1_000;
-/** How often the CRM evaluates a cluster in which nothing changes, for timers that expire. Those all take minutes. */
+/** How often the CRM evaluates an unchanged cluster, to notice expired timers. An idle CRM's timers take minutes. */
 const QUIET_ROUND_MS = 5_000;
 /** How long a new leader observes Leases before it reports an agent as unresponsive. */
 const SETTLE_MS = 10_000;
@@ -241,7 +241,7 @@ export class ClusterCrm {
       this.#state = undefined; // all objects are being read again
       return { leasesChanged: true, quiet: false };
     }
-    // With `sameRound`, move requests and status updates were skipped, so the cluster cannot count as idle yet.
+    // A repeated `crmStep` call (`sameRound`) skips move requests and status updates, so work may still be pending.
     return { leasesChanged, quiet: !sameRound && isWritten && view.quorate && isIdle(result) };
   }
 
@@ -365,7 +365,7 @@ export class ClusterCrm {
     if (cached === undefined || (!mustBegin && this.#state?.storeWentBack === undefined)) return undefined;
     this.#lastRead = clock.elapsedMs();
     const read = await readOnRecord(client, { namespace, name: cached.cluster.metadata.name }, signal);
-    // Later decisions use the caches, so an etcd restore must reload them too.
+    // After an etcd restore, also reload the watch caches, which the CRM's later decisions read.
     if (mustBegin && storeWentBackOf(read.cluster, 0) !== undefined) await relist();
     return read;
   }

@@ -64,7 +64,7 @@ export function clusterStatusWrite(
   wall: string,
 ): Write | undefined {
   const before = findCondition(cluster, ARMED);
-  // Armed stays True after a loss of quorum, because watchdogs stay armed. It is Unknown until the first quorum.
+  // The condition Armed is Unknown until the first quorum. It stays True if quorum is lost, as watchdogs stay armed.
   const isBegun = quorate || before?.status === "True";
   const { reason, message } = disarm === undefined && !isBegun ? NOT_BEGUN : describeState(disarm, unrecoverable);
   const { status } = cluster;

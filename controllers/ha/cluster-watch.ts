@@ -19,7 +19,7 @@ import { storeWentBackOf } from "./store-went-back.ts";
 
 /** The result of the last check that a node is off, made just before the CRM takes its Lease. */
 export interface FenceConfirmation extends FenceVerdict {
-  /** The evidence to store. Present only if the fence is proven. */
+  /** The evidence for `ClusterNode.status.fence.lastFence`. Present only if the node is proven off. */
   readonly proof?: FenceProof;
 }
 
@@ -54,7 +54,7 @@ export class ClusterWatch {
 
   /** Updates the fence timings. Invalid or unknown timings disable fencing, since the old ones may be too short. */
   takeTimings(cluster: ClusterObjects["cluster"], nodes: ClusterObjects["nodes"]): void {
-    // The cache returns the same object as long as nothing has changed.
+    // Comparing by identity is enough: the watch cache returns the same objects until they change.
     if (this.#timedBy?.cluster === cluster && this.#timedBy.nodes === nodes) return;
     this.#timedBy = { cluster, nodes };
     const timings = { cluster, nodes, leaseRenewalMilliseconds: this.#leaseRenewalMilliseconds };

@@ -35,7 +35,8 @@ export interface DataPlaces extends Omit<DataSources, "jobs"> {
 }
 
 /**
- * The guest's data on each node, and the age limit for recovery. Empty if it needs no local disks.
+ * The state of the guest's disks on each node, and the age limit for the copy that a failover uses. Empty if the guest
+ * needs no local disks.
  * @param jobs the guest's ReplicationJobs
  * @param mirror the GuestMirror with the guest's name
  */
@@ -81,7 +82,8 @@ function volumeLeftBehind(guest: Guest, required: readonly GuestVolume[]): Data[
 }
 
 /**
- * A mirrored guest fails over to a copy at most this much, plus two replication intervals, older than its standby's.
+ * A mirrored guest fails over only to a local copy that lags the peer site's standby copy by at most this time plus two
+ * replication intervals.
  */
 const BEHIND_PEER_SECONDS = 300;
 

@@ -13,7 +13,7 @@ import { type Lease, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
 export interface ConfirmedOff {
   /** The names of the fence devices that powered the host off. */
   readonly by: string;
-  /** Identifies the boot of the host that was powered off: `leaseTerm` of its Lease at that time. */
+  /** `holder@leaseTransitions` of the host's Lease at the power-off, which identifies one boot of the host. */
   readonly boot: string;
   readonly renewTime: string;
 }

@@ -68,7 +68,7 @@ export function writeOf(
       return clusterStatusWrite(objects.cluster, known.word(effect.disarm), wall);
     case "setStoreWentBack":
       return storeWentBackWrite(objects.cluster, effect.record, wall);
-    // Dropping a guest or a node changes only the CRM's memory.
+    // When the CRM stops tracking a guest or a node, no API object changes.
     case "dropGuest":
     case "forgetNode":
       return undefined;

@@ -12,7 +12,7 @@ export function emitEvent(
   { events, log }: { readonly events: EventRecorder; readonly log: Logger },
 ): void {
   log.info({ class: event.class, kind: event.kind, subject: event.subject, ...event.data }, event.message);
-  // RequestStart -> Started gets no Kubernetes Event: the request and the agent's start already have their own.
+  // RequestStart -> Started gets no Kubernetes Event: there is one for the start request, and one from the agent.
   const isImplied = event.kind === "guest.state" && event.data.from === "RequestStart" && event.data.to === "Started";
   if (event.class === "role" || isImplied) return;
   const objects = { guest: [...resources, ...guests], node: nodes, cluster: [] }[event.about];
@@ -37,7 +37,8 @@ export function recordedEvents(
   applied: readonly CrmEffect[],
 ): HaEvent[] {
   const recorded = new Set(applied.map(recordOf));
-  // Omit a fenced node's events while one of its guests is still stored in state `Fence`: the retry emits them.
+  // Omit a fenced node's events while one of its guests is still stored in state `Fence`: the next `crmStep` call
+  // completes the fence again, and would emit them a second time.
   for (const effect of effects.slice(applied.length)) {
     const old = effect.type === "setResource" ? named(before.guests, effect.guest) : undefined;
     if (old?.state === "Fence") recorded.delete(`node ${old.node}`);

@@ -6,6 +6,7 @@ import type { FailoverNotes } from "./records.ts";
 import type { GuestRecord, Milliseconds } from "./step/index.ts";
 
 /**
+ * The times and the data loss of the guest's last failover, or undefined if it has had none.
  * @param ranUntil until when the guest may have run on a node, on the monotonic clock
  * @param wroteUntil when a storage failure stopped the guest's writes, in ms since the Unix epoch
  */

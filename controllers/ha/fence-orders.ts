@@ -91,8 +91,8 @@ export class FenceOrders {
   }
 
   /**
-   * The order that tells another node's agent to power this node off.
-   * @param isThere a user requested it, and the host may still be a member; success then does not count as a fence
+   * The order for another node's agent to power this node off.
+   * @param isThere only a user wants the power-off, and the host may be alive. Success is then no fence proof.
    */
   #orderFor(
     node: ClusterNode,
@@ -109,7 +109,8 @@ export class FenceOrders {
     const written = node.status?.fence?.order;
     const isWritten = written?.boot === boot && written.renewTime === renewTime;
     const before = this.#given.get(name);
-    // A new leader repeats a completed power-off only if a failover needs the proof: a user may be booting the host.
+    // A new leader repeats its predecessor's completed power-off only if a failover needs it as a fence proof. A
+    // needless repeat could cut the power of a host that a user is booting.
     const isDone = isWritten && answerTo(written, objects.nodes)?.outcome === "Off";
     const isEnough = isThere
       ? isDone || (isWritten && written.failures > 0)
@@ -137,7 +138,7 @@ export interface Followed {
   readonly events: readonly HaEvent[];
 }
 
-/** Node -> the user's valid request to power it off. */
+/** Node -> a user's request to power it off, if the request is for the current boot and has not expired. */
 export function fenceRequests({ nodes, leases }: ClusterObjects, wallMs: number): ReadonlyMap<string, FenceRequest> {
   return new Map(
     nodes.flatMap((node) => {
@@ -161,7 +162,7 @@ function orderEvents(
   if (now === undefined || now === before) return [];
   const events: HaEvent[] = [];
   const answer = before && answerTo(before.order, nodes);
-  // With `isLast`, the failure of the last fence device was already reported, before the pause between retries.
+  // Skip a failure of the node's last fence device (`isLast`): its event was emitted when the retry delay began.
   if (answer?.outcome === "Failed" && before?.isLast !== true)
     events.push(haEvent("fence.failed", node, { by: before?.order.nodeName ?? "", error: answer.message }));
   const { uid, nodeName: by, level } = now.order;

@@ -58,8 +58,8 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   if (guest === undefined || source === undefined)
     return failed("GuestNotBound", `"${name}" has no node to be taken from; see its condition Ready`);
   if (source === target) return arrival(migration, facts);
-  // A Running Migration whose guest is still on the source has failed. Conclude that only from the CRM's own state
-  // (`record`), because the cached Guest may not show the move yet.
+  // A forced Migration is Running only after the guest was bound to the target, so it has failed if the guest is on the
+  // source again. Judge that by the CRM's own state (`record`), because the cached Guest may not show the move yet.
   const isBack = record !== undefined && migration.status?.state === "Running";
   if (source !== (migration.status?.sourceNodeName ?? source) || isBack)
     return failed("MoveFailed", `"${name}" went to ${source} meanwhile; see kubectl quorate why ${name}`);
@@ -135,8 +135,8 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
       `"${name}" may still run on ${node}. Make sure that the host is off, then: kubectl quorate confirm-off ${node} -n ${metadata.namespace}`,
     );
   if (resource !== undefined) return { ...unproven(source), recovers: true };
-  // In state `Recovery`, the source's agent has refused to start the guest. A user could still start it by hand, so it
-  // counts as stopped only while that agent is alive and does not list it.
+  // In state `Recovery`, the source's agent has refused to start the guest. A user could still start it manually, so
+  // the guest counts as stopped only while that agent is alive, and its Lease does not list the guest as running.
   const { member, agentAlive, guests } = named(facts.view.nodes, source) ?? {};
   const isRefused = named(state.guests, name)?.state === "Recovery" && member && agentAlive && !guests?.has(name);
   const isOff = isRefused || isConfirmedOff(source, name, facts);

@@ -53,7 +53,10 @@ export function bindingProblem(
   return { reason: "NodeNotFound", message };
 }
 
-/** The condition Ready of a guest that no agent has reported. Undefined if another writer is about to set it. */
+/**
+ * The condition Ready of a guest that no agent has reported. Undefined if the guests controller or a live agent is
+ * about to set the condition.
+ */
 export function readyWithoutAgent(
   guest: Guest,
   nodes: ReadonlySet<string>,
@@ -91,8 +94,8 @@ export function initialReadyWrite(guest: Guest, ready: Finding, now: string): Wr
 }
 
 /**
- * Sets the state and Ready of a lost host's guest to Unknown, and keeps the last reported state in the message. The
- * next agent that reports the guest overwrites both. Returns undefined if that is already done.
+ * Sets `status.state` and the condition Ready of a lost host's Guest to Unknown, until an agent reports it again. The
+ * condition's message keeps the last reported state. Returns undefined if the Guest already has this condition.
  */
 export function withdrawal(guest: Guest, now: string): Write | undefined {
   const { status } = guest;

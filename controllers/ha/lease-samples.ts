@@ -18,7 +18,7 @@ import type { LeaseSample, MembershipReport } from "./step/index.ts";
 
 export interface SampleInput {
   readonly nodes: readonly ClusterNode[];
-  /** Used to tell which guests in a Lease are under HA. Only those matter for fencing. */
+  /** Identifies the HA guests among the guests that a Lease lists. Only HA guests matter for fencing. */
   readonly resources: readonly HAResource[];
   readonly leases: readonly Lease[];
 }
@@ -84,7 +84,7 @@ function sample(
   return { node, token, holder, runsGuests, beat, ...(report === undefined ? {} : { report: named(report, names) }) };
 }
 
-/** Older agents do not say how old their corosync membership data is. It is never older than this. */
+/** The worst-case age of the corosync membership in a Lease. Assumed for older agents, which do not report the age. */
 const UNKNOWN_AGE_MS = 3_000;
 
 /**

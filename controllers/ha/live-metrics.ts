@@ -7,7 +7,10 @@ type Reports = ReturnType<typeof reportsIn>;
 /** Namespace -> the live migration progress already added to the counters. */
 const seen = new Map<string, Reports>();
 
-/** Adds the progress since the last call to the metrics. A new leader's first call only sets the baseline. */
+/**
+ * Adds the bytes and downtimes that live migrations have reported since the last call to the metrics. A new leader's
+ * first call only sets the baseline.
+ */
 export function countLiveMigrations(namespace: string, leases: readonly Lease[]): void {
   const reports = reportsIn(leases).filter(({ node, source }) => node === source);
   const earlier = seen.get(namespace) ?? reports;

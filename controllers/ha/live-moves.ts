@@ -40,7 +40,7 @@ export const reportsIn = onceForEach((leases: readonly Lease[]): readonly Report
 /** The live migrations of a cluster at one moment. */
 export class LiveMigrationView {
   readonly #objects: Objects;
-  /** Guest -> what the source's and target's Leases say about its unfinished live migrations. */
+  /** Guest -> the reports of its unfinished live migrations, from the source's and the target's Leases. */
   readonly #reports: ReadonlyMap<string, readonly Report[]>;
 
   constructor(objects: Objects) {
@@ -104,7 +104,7 @@ export class LiveMigrationView {
     return (status?.run?.number ?? 0) >= run;
   }
 
-  /** What `node` says in its Lease about the same live migration attempt as `report`. */
+  /** The report in the Lease of `node` that describes the same live migration attempt as `report`. */
   #at(node: string, report: Report): Report | undefined {
     return this.#reports.get(report.guest)?.find((other) => other.node === node && isSameMove(other, report));
   }

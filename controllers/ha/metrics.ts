@@ -78,7 +78,7 @@ export class CrmMetrics {
         break;
       }
       case "guest.recover.no-target":
-        // The event repeats for as long as no node can take the guest. Count it once per failover.
+        // `guest.recover.no-target` repeats until a node can run the guest. Count it once per failover.
         if (!this.#stranded.has(subject)) refused.inc({ namespace, reason: "NoRecoveryNode" });
         this.#stranded.add(subject);
         break;

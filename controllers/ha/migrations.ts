@@ -219,7 +219,7 @@ function cancelRequests({ migrations }: ClusterObjects, { guests }: CrmState): G
   });
 }
 
-/** @param node where the guest is now */
+/** Builds a Migration's status from its verdict. `node` is the guest's current node. */
 function statusOf(
   migration: Migration,
   { state, reason, message, ageOfDataSeconds = migration.status?.ageOfDataSeconds }: MigrationVerdict,

@@ -63,7 +63,7 @@ export class LeaseObserver {
   #observations: FenceObservations = {};
   /** The Lease history used for fencing. Cleared during `spec.quorumOverride`, when a cut-off host may not reset. */
   #gate: FenceObservations = {};
-  /** When a node was last seen as a member, by this replica. */
+  /** Node -> when this controller replica last saw it as a corosync member. */
   readonly #lastMember = new Map<string, Milliseconds>();
   /** Node -> since when it is known to have rebooted and rejoined corosync without its agent starting. */
   #vacantSince = new Map<string, Milliseconds>();
@@ -80,9 +80,9 @@ export class LeaseObserver {
   readonly #beatAt = new Map<string, Milliseconds>();
 
   /**
-   * Sets the fence timings. A change of `parameters` discards all observations.
-   * @param parameters undefined if there are no valid timings, which disables fencing
-   * @param own overrides for nodes that may survive longer. An undefined entry disables fencing of that node.
+   * Sets the fencing delays. A change of `parameters` discards the history of all Leases.
+   * @param parameters undefined if there are no valid delays, which disables fencing
+   * @param own longer delays for hosts that are slower to reset. An undefined entry disables fencing of that node.
    */
   setTimings(parameters: GateParameters | undefined, own: OwnTimings = new Map()): void {
     this.#own = own;
@@ -160,7 +160,8 @@ export class LeaseObserver {
       if (before !== undefined && beat !== undefined && formatBeat(beat) !== formatBeat(before))
         this.#beatAt.set(node, now);
       const since = annotations[STORE_WENT_BACK_ANNOTATION];
-      // Ignore a restore reported by a host that has since died, even if the controllers updated its Lease later.
+      // Ignore an agent's report of an etcd restore if its host has since died. Judge that by the uptime in its Lease,
+      // because the controllers also update the Lease of a dead host.
       const isRecent =
         beat === undefined || now - (this.#beatAt.get(node) ?? Number.NEGATIVE_INFINITY) <= REPORT_MAX_AGE_MS;
       if (since !== undefined && isRecent && spokeAt.has(node))
@@ -197,7 +198,7 @@ export class LeaseObserver {
     return currentMembership(this.#observations, now, this.#parameters);
   }
 
-  /** When this replica last saw the node as a member; undefined: never. */
+  /** When this controller replica last saw the node as a corosync member; undefined if never. */
   lastMemberAt(node: string): Milliseconds | undefined {
     return this.#lastMember.get(node);
   }

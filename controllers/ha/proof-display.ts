@@ -13,9 +13,9 @@ const GUESTS_WAIT =
 const WAITS_FOR_PROOF: ReadonlySet<NodeState> = new Set<NodeState>(["Unknown", "Fence", "Maintenance"]);
 
 /**
- * Updates `status.fence.proofReasons`, the fencing progress shown to users, of one ClusterNode: the outdated one that
- * was written longest ago. No decision waits for this write.
- * @param triedAt node -> the time of the last attempt to write it
+ * Updates `status.fence.proofReasons`, the fencing progress shown to users. Each call writes one ClusterNode: if
+ * several are outdated, the least recently written. No HA decision waits for this write.
+ * @param triedAt node -> the time of the last attempt to write its `proofReasons`
  */
 export function proofWrite(
   nodes: readonly ClusterNode[],

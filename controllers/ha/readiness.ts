@@ -24,7 +24,7 @@ export interface GuestObservation {
   readonly runsOn: readonly string[];
   /** The agent of the guest's node is responsive, so its reports are current. */
   readonly heard: boolean;
-  /** The guest's node is not a member, and its agent is unresponsive. */
+  /** The guest's node is not a corosync member, and its agent is unresponsive. */
   readonly lost?: boolean;
   /** This site is the standby of the guest's mirror, so the guest stays stopped. */
   readonly isStandby?: boolean;

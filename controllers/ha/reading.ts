@@ -3,7 +3,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 import type { ClusterObjects } from "./objects.ts";
 
-/** The objects in whose statuses the CRM stores its state. A new leader, or an etcd restore, rereads them. */
+/** The objects in whose statuses the CRM stores its state. It rereads them after a leader change or an etcd restore. */
 export type OnRecord = Pick<ClusterObjects, "cluster" | "nodes" | "guests" | "resources">;
 
 /**

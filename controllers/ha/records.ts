@@ -64,7 +64,10 @@ export function spentResults(resources: readonly HAResource[]): ReadonlyMap<stri
   );
 }
 
-/** Whether the status already reflects a successful start. Saves a new leader from rewriting every HAResource. */
+/**
+ * Whether HAResource.status already has all consequences of a successful start. A new leader then skips the agent's
+ * result, which would otherwise make it rewrite the HAResource of every running guest.
+ */
 function isTakenIn(status: HAResourceStatus): boolean {
   const { state, guarded, attempts, lastFailover, message } = status;
   return (
@@ -78,7 +81,7 @@ function isTakenIn(status: HAResourceStatus): boolean {
   );
 }
 
-/** The status's result, if it belongs to the current command. */
+/** The agent's `HAResource.status.result`, if it belongs to the current `status.command`. */
 function answerIn({ nodeName: node, command, result }: HAResourceStatus): HAResourceStatus["result"] {
   if (node === undefined || command === undefined) return undefined;
   return answerOf({ node, command }, result) === undefined ? undefined : result;
@@ -140,7 +143,7 @@ export function recordStatus(record: GuestRecord, before: HAResourceStatus | und
   };
 }
 
-/** All that the CRM owns of HAResource.status. Server-side apply removes what is left out. */
+/** Builds all of the CRM's fields of HAResource.status, because server-side apply removes any that are omitted. */
 export function guestStatus(
   resource: HAResource,
   record: GuestRecord,
@@ -245,7 +248,7 @@ function lastFailover(
   return before && withStart(before, record, status, wall);
 }
 
-/** Whether `failover` is the current one, and not an earlier failover from the same node. */
+/** Whether the stored `lastFailover` describes the guest's current failover, not an earlier one from the same node. */
 function isRecorded(
   failover: Failover,
   record: GuestRecord,
@@ -256,7 +259,8 @@ function isRecorded(
   const isSameFence =
     failover.fenceTime === notes?.fenceTime &&
     (notes?.fenceTime !== undefined || (nodeName === record.node && !isJustRecovered));
-  // `fenceTime` can vary between writes, so a status that shows the guest recovered also means "same failover".
+  // `fenceTime` is converted from the monotonic clock, so it can differ between two writes for one failover. The stored
+  // failover is therefore also the current one if the status already shows the guest on a new node.
   const showsNewNode = nodeName !== failover.sourceNodeName && state !== "Fence" && state !== "Recovery";
   return isSameFence || showsNewNode;
 }
@@ -271,7 +275,7 @@ function corrected(failover: Failover, { node, state, command }: GuestRecord): F
   return lossless && !hasNewest ? lossy : failover;
 }
 
-/** Adds the start time, which ends the failover, once the new node has reported the guest started. */
+/** Adds `lastFailover.startTime`, which ends the failover, once the new node has reported the guest started. */
 function withStart(
   planned: Failover,
   record: GuestRecord,
@@ -282,7 +286,7 @@ function withStart(
   const failover = corrected(planned, record);
   const isStarting = failover.targetNodeName === record.node && record.state === "Started";
   if (!isStarting || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
-  // If the guest was stopped when it failed over, its copy is chosen only at this start, so compute the loss now.
+  // For a guest that failed over while stopped, the copy is chosen only at its start, so compute the data loss now.
   const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");
   return { ...(ageMs >= 0 && { ageOfDataSeconds: Math.round(ageMs / 1000) }), ...failover, startTime: wall };
 }

@@ -14,7 +14,7 @@ import { listed } from "../counted.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { DROP_REASONS, type DroppedRule } from "./step/index.ts";
 
-/** The status of a rule: which guests it applies to, or why it is not in force and what to do. */
+/** An HARule's status: the guests that it applies to, or why it is not enforced, with the remedy. */
 export function ruleStatus(
   rule: ResolvedRule,
   objects: ClusterObjects,

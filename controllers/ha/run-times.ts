@@ -9,9 +9,9 @@ import type { FenceObservations, MembershipView, Milliseconds } from "./step/ind
 interface NodeTimes {
   /** Until when any guest may have run on the node. */
   until: Milliseconds;
-  /** Since when the node's agent is unresponsive, and other reports show that it has no quorum. */
+  /** Since when the node's agent is unresponsive, and the other nodes' Leases show that the node cannot have quorum. */
   outSince?: Milliseconds | undefined;
-  /** The node lacked quorum until its watchdog fired. Its guests cannot restart without the API server. */
+  /** The node lacked quorum until its watchdog fired. Its guests stay down until its agent reaches the API server. */
   isDown?: boolean;
   /** The node was last seen while `spec.quorumOverride` was active, so it may be quorate alone. */
   readonly hadOverride: boolean;

@@ -25,8 +25,8 @@ import { groupStatus, ruleStatus } from "./rule-status.ts";
 import type { DroppedRule } from "./step/index.ts";
 
 /**
- * Writes that only show something: the status of HARules and HAGroups, and conditions of Guests that no agent reports.
- * Their field managers own nothing else, so a late write cannot undo a decision.
+ * Informational writes: the statuses of HARules and HAGroups, and the conditions of Guests that no agent reports. They
+ * use separate field managers, so a delayed write cannot overwrite a field that stores an HA decision.
  */
 export function shownWrites(
   objects: ClusterObjects,

@@ -44,7 +44,7 @@ import type {
   Rule,
 } from "./step/index.ts";
 
-/** What this CRM has concluded of a node from the Leases it saw, on its own clock. */
+/** A node's membership, liveness and fence verdict, derived from the Leases. Times are on the CRM's monotonic clock. */
 export interface NodeObservation {
   readonly member: boolean;
   readonly agentAlive: boolean;
@@ -220,7 +220,7 @@ function guestViews(
   return views;
 }
 
-/** Forces the guest to stop while this site is not its active primary. Start requests are deferred. */
+/** Forces a mirrored guest to stop while this site is not the mirror's active primary. Start requests are deferred. */
 function stoppedByMirror({ request: _, ...view }: GuestView, { status }: AnyResource): GuestView {
   if (view.withoutHa === undefined) return view.requested === "Started" ? { ...view, requested: "Stopped" } : view;
   // A guest started manually or at boot must be recorded as Started before it can get a stop command.
@@ -321,7 +321,7 @@ function guestView(resource: HAResource, guest: Guest, owner: string, spentUid: 
   };
 }
 
-/** Converts a Guest's lock name to the CRM's spelling: `SnapshotDelete` becomes `snapshot-delete`. */
+/** Converts a Guest's lock to the kebab case that `crmStep` uses: `SnapshotDelete` becomes `snapshot-delete`. */
 export function lockOf(lock: string): string {
   return lock.replace(/(?<=[a-z])(?=[A-Z])/g, "-").toLowerCase();
 }

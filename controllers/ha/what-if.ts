@@ -31,7 +31,7 @@ export interface GuestOutcome {
   readonly ageOfDataSeconds?: number;
   /** Why the guest cannot be moved or recovered. */
   readonly reason?: "NoQuorum" | "NotUnderHA" | "NotGuarded" | "NoNode" | "LiveOnly";
-  /** With `LiveOnly`: why it cannot migrate live. */
+  /** With the reason `LiveOnly`: why the guest cannot migrate live. */
   readonly moveBlockedBy?: string;
   /** With the reason `NoNode`: why each other node is unsuitable. */
   readonly verdicts?: Readonly<Record<string, NodeVerdict>>;
@@ -78,7 +78,7 @@ export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hyp
     const isLost = hypothesis.lose.includes(from);
     if (to !== from) {
       const time = ages.get(guest) ?? Infinity;
-      // An age of 0 is reserved for a lossless recovery.
+      // `ageOfDataSeconds: 0` means that no data is lost, so report an older copy as at least 1 s old.
       const least = time === Infinity ? 0 : 1;
       const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(least, Math.round((wallMs - time) / 1000)) };
       return [{ guest, from, to, ...(isLost ? { outcome: "Recovered", ...age } : { outcome: "Moved" }) }];

@@ -1,9 +1,9 @@
 import { create, type KubeApi, type ObjectKey, patch, SECRETS, type Secret, type Write } from "../../lib/kube/index.ts";
 
 export interface Keys {
-  /** Base64, by entry. */
+  /** The Secret's `data`: entry name -> value in base64. */
   readonly data: Readonly<Record<string, string>>;
-  /** Undefined: there is no such Secret. */
+  /** The Secret's resourceVersion, or undefined if the Secret does not exist. */
   readonly resourceVersion: string | undefined;
 }
 
@@ -15,9 +15,9 @@ export async function readKeys(client: Pick<KubeApi, "get">, secret: ObjectKey):
 }
 
 /**
- * Writes entries of the Secret that was read, and keeps the others. The write is refused when the Secret has changed
- * since, so that a key that somebody else just made is not replaced.
- * @param data base64, by entry; null removes one that the Secret has
+ * Sets entries of a Secret, and keeps its other entries. The write fails if the Secret has changed since `seen` was
+ * read, so that it never replaces a key that was stored concurrently.
+ * @param data entry name -> value in base64; null removes the entry
  */
 export function writeKeys(
   secret: ObjectKey,
@@ -32,9 +32,9 @@ export function writeKeys(
 }
 
 /**
- * Whether the old Secret in a cluster's namespace can be deleted. Older versions kept the keys there. It can go when
- * all its entries are kept in the new place. A Secret with other entries is left to its owner.
- * @param kept base64, by the entry's name in the old Secret
+ * Whether the legacy key Secret in a cluster's namespace can be deleted, because all its entries have been copied to
+ * the Secret in the release namespace.
+ * @param kept entry name in the legacy Secret -> the base64 value stored in the release namespace
  */
 export function isMoved(old: Secret, kept: Readonly<Record<string, string | undefined>>): boolean {
   return Object.entries(old.data ?? {}).every(([name, value]) => kept[name] === value);

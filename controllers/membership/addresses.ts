@@ -4,9 +4,9 @@ import ipaddr from "ipaddr.js";
 export interface LinkInput {
   node: string;
   link: number;
-  /** The link's network in CIDR notation. Without a network, the address must be set in the spec. */
+  /** The corosync link's network in CIDR notation. If undefined, `ClusterNode.spec.links` must give the address. */
   network: string | undefined;
-  /** ClusterNode.spec.links: an IP address, or a name. */
+  /** The IP address or host name that `ClusterNode.spec.links` sets for this corosync link. */
   given: string | undefined;
   /** The IP address that DNS returns for the host name in `ClusterNode.spec.links`; undefined if unknown. */
   resolved: string | undefined;
@@ -32,7 +32,7 @@ export function chooseAddress(input: LinkInput): LinkResult {
       message: `${place}: the link has no network, so the address must be given; set spec.links[number ${link}].address`,
     };
   }
-  // A member keeps its address when its agent is silent or reports a second one. Only a person changes it.
+  // A node keeps its corosync address even if its agent reports no address, or several. Only a spec edit changes it.
   if (current !== undefined && current.hostName === undefined && isInside(current.address, network)) {
     return { address: current.address };
   }

@@ -21,7 +21,7 @@ export interface GuestsInput {
 
 export interface GuestsAdoption {
   readonly adopted: readonly GuestAdoption[];
-  /** Guests that could not be matched with a host's disks, and stay unbound. Their Ready condition says why. */
+  /** Guests that could not be matched with a host's disks, and stay unbound. Their condition Ready has the reason. */
   readonly unclear: readonly string[];
   /** Names of the guests found on the hosts whose disks carry a mirror epoch, and so belong to a mirror. */
   readonly mirrored: readonly string[];

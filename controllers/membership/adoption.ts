@@ -142,12 +142,12 @@ function configsOf(input: AdoptionInput, clusterName: string): HostConfig[] {
     if (own !== undefined) return own.config.clusterName === clusterName ? [{ node, text, ...own }] : [];
     const { config, version = 0 } = readForeignCluster(text) ?? {};
     if (config?.clusterName !== clusterName) return [];
-    // Render the file again for comparison, since comments and the order of settings may differ between hosts.
+    // Normalize corosync.conf by rendering it, since its comments and the order of settings may differ between hosts.
     return [{ node, text: renderCorosync(config, version), config, version, isForeign: true }];
   });
 }
 
-/** Why an existing corosync cluster of this name, not created by Quorate, cannot be taken over. */
+/** Why Quorate cannot adopt a corosync cluster named `clusterName` that another tool configured on the hosts. */
 function foreignObstacle(input: AdoptionInput, clusterName: string): { reason: string; message: string } | undefined {
   for (const { node, text } of reported(input)) {
     const found = parseCorosync(text) === undefined ? readForeignCluster(text) : undefined;

@@ -52,7 +52,10 @@ export const CLUSTER_CONDITIONS = [
 
 /** The fencing delays derived from a cluster's settings, or why the settings are unsafe. */
 export interface TimingsVerdict {
-  /** Undefined if the settings are unsafe. Never `{}`, which the API server refuses in place of existing timings. */
+  /**
+   * The value of `Cluster.status.timings`, or undefined if the timeout settings are unsafe. Never `{}`, which the API
+   * server refuses in place of existing timings.
+   */
   readonly timings?: NonNullable<ClusterStatus["timings"]>;
   /** Why the cluster's timeout settings are unsafe for fencing. */
   readonly problem?: string;
@@ -74,7 +77,9 @@ export interface ClusterStatusInput {
   readonly alive: ReadonlySet<string>;
   readonly problems: readonly Problem[];
   readonly timings: TimingsVerdict | undefined;
-  /** Undefined while this Cluster waits to take over already running hosts; `status.config` is then omitted. */
+  /**
+   * The hosts' watchdog timeouts. Undefined while the Cluster waits to adopt its hosts, which omits `status.config`.
+   */
   readonly watchdog: WatchdogTimeouts | undefined;
   readonly override: OverrideState;
   readonly adoption: Adoption;
@@ -83,7 +88,7 @@ export interface ClusterStatusInput {
   /** The public key with which hosts encrypt the corosync key to send it back. Set only while its Secret lacks it. */
   readonly keyRecipient?: string | undefined;
   readonly disconnectedPairs: readonly DisconnectedPair[];
-  /** RFC 3339. */
+  /** The current time in RFC 3339 format. */
   readonly now: string;
 }
 
@@ -168,8 +173,8 @@ function findingsOf(input: ClusterStatusInput, online: number): Finding[] {
 }
 
 /**
- * The condition Adopted: whether this Cluster object controls the hosts. It can be True in the reconcile that takes
- * them over, because the status is written last.
+ * The condition Adopted: whether this Cluster object controls the hosts. It can already be True in the reconcile that
+ * adopts them, because Cluster.status is written after all other writes of the adoption.
  */
 function adopted({ adoption, decision }: ClusterStatusInput): Finding {
   const type = ADOPTED;
@@ -177,7 +182,7 @@ function adopted({ adoption, decision }: ClusterStatusInput): Finding {
     return { type, status: "False", reason: adoption.reason, message: adoption.message };
   if (adoption.state === "Proposed" && decision.publish === undefined)
     return { type, status: "False", reason: "NotAdopted", message: adoption.message };
-  // A host that has not reported yet may already run a cluster of this name, so the condition is Unknown.
+  // Adopted is Unknown: a host that has not reported yet may already run a corosync cluster with this Cluster's name.
   if (adoption.state === "New" && decision.publish === undefined)
     return { type, status: "Unknown", reason: "NotFormed", message: "no host has reported an earlier cluster" };
   return { type, status: "True", reason: "InForce", message: "the hosts follow this object" };
@@ -194,7 +199,8 @@ function quorate(input: ClusterStatusInput): Finding {
   }
   const { total, expected, needed } = countVotes(published.config, agreement.members, deviceVotes(input));
   const members = published.config.nodes.filter(({ nodeId }) => agreement.members.has(nodeId));
-  // The members whose loss would end the quorum. If all votes are present, TopologySound already warns of them.
+  // Name the corosync members whose loss would end the quorum, but only if votes are missing. With all votes present,
+  // the Cluster's condition TopologySound already has that warning.
   const vital = total < expected ? members.filter((node) => total - node.votes < needed) : [];
   const names = vital.map(({ name }) => name).join(" or ");
   const next = agreement.quorate && names !== "" ? `; the loss of ${names} would end the quorum` : "";

@@ -34,7 +34,7 @@ export interface MembershipOptions {
   readonly releaseNamespace: string;
   /** Resolves a host name, or returns undefined if it has no address. Default: the system's resolver. */
   readonly resolve?: Resolve;
-  /** The source of new keys. Default: `crypto.randomBytes`. */
+  /** The source of randomness for new corosync keys. Default: `crypto.randomBytes`. */
   readonly randomBytes?: (size: number) => Buffer;
 }
 
@@ -60,7 +60,8 @@ export function membershipController(options: MembershipOptions): Controller<Mem
       jobs: (job, snapshot) => `${ifLeaving(job, snapshot)}${job?.spec.transfer.network ?? ""}${job?.spec.mode ?? ""}`,
       leases: leaseContent,
       configMaps: true,
-      // Also reconcile a namespace labelled as in use: its Cluster may be gone, and the label must then be removed.
+      // Also reconcile a namespace with `IN_USE_LABEL`, which blocks its deletion, to remove the label once the
+      // namespace's Cluster is gone.
       namespaces: (namespace, snapshot) => {
         const isOurs = namespace?.metadata.labels?.[IN_USE_LABEL] !== undefined || snapshot().clusters.length > 0;
         return isOurs ? (namespace?.metadata.resourceVersion ?? "gone") : "";
@@ -90,7 +91,7 @@ async function isEnding(client: MembershipOptions["client"], namespace: string):
   return found?.metadata.deletionTimestamp !== undefined || clusters.items.length === 0;
 }
 
-/** @param releaseNamespace the namespace of the Secret with the corosync keys */
+/** Plans one reconcile of a cluster's membership. `releaseNamespace` holds the Secret with the corosync keys. */
 export function planNamespace(
   snapshot: CacheSnapshot,
   before: Memory | undefined,
@@ -111,7 +112,8 @@ export function planNamespace(
   if ("first" in seen) return { work: inOrder(label, seen.first), memory: seen.memory, requeueAfterMs: 0 };
   const { view } = seen;
   const cached = planMembership(view);
-  // The recorded maximum of the hosts' watchdog timeouts may drop only on fresh ClusterNodes, so bypass the cache.
+  // Read the ClusterNodes uncached before lowering `status.config.longestWatchdogTimeoutSeconds`. A stale one could
+  // hide a host's longer watchdog timeout, and that host would be fenced too early.
   if (cached.shortensWatchdog && facts.nodes === undefined) return { needs: ["nodes"] };
   const plan = cached.shortensWatchdog ? planMembership({ ...view, nodes: facts.nodes ?? nodes }) : cached;
 
@@ -126,7 +128,8 @@ export function planNamespace(
       ...disconnectionEvents(plan.cluster, view),
       workOf(view, plan, { namespace, releaseNamespace, config }),
     ),
-    // The plan can be cached even if it writes: each write causes a watch event, which invalidates it.
+    // `rest` makes later reconciles skip planning while nothing changes. It can be set even if this plan has writes,
+    // because each write causes a watch event, which counts as a change.
     memory: {
       ...memory,
       ...told,

@@ -24,7 +24,7 @@ Where FILE is silent, the values are those that corosync takes.
 Exit status: 0; 2 if the parser of corosync does not take FILE, with the line and the reason; 1 if FILE cannot be read; 64 for wrong use.
 `;
 
-/** Sets the exit status of the process. */
+/** Runs `quorate corosync-conf`. Exit status: 1 for an unreadable file, 2 for an invalid one, 64 for wrong usage. */
 export async function main(args: string[]): Promise<void> {
   const [file, ...more] = args;
   if (file === "--help" || file === "-h") {

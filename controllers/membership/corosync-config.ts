@@ -9,7 +9,7 @@ export interface CorosyncConfig {
   readonly tokenMilliseconds: number;
   /** Added to the token timeout for every node beyond two. */
   readonly tokenCoefficientMilliseconds: number;
-  /** Real-time scheduling of corosync; off only on hosts that have no budget for it. */
+  /** Whether corosync uses real-time scheduling. Disabled only where hosts grant it no real-time CPU time. */
   readonly realtime: boolean;
   /** Custom corosync settings, preserved from an existing cluster that Quorate took over. */
   readonly tuning?: Tuning;

@@ -9,9 +9,9 @@ import type { CacheSnapshot, Controller, Work } from "../runtime/index.ts";
 import { type KeyOfMembers, type OpenedKeys, openedKey, openKeys } from "./key-of-members.ts";
 import type { PublishedKey } from "./rollout-types.ts";
 
-/** The legacy Secret in the cluster's own namespace. Its `authkey` is migrated to the release namespace. */
+/** The legacy Secret with the corosync key, in the cluster's namespace. The key is moved to the release namespace. */
 const FORMER_KEY_NAME = "quorate-corosync-key";
-/** As many bytes as corosync-keygen makes. */
+/** The length of a corosync key, the same as corosync-keygen's default. */
 const KEY_BYTES = 256;
 
 /** The inputs of `decideKey` that need I/O or randomness. Each is fetched only on request. */
@@ -31,11 +31,11 @@ export interface KeyFacts {
 
 export type KeyDecision =
   | { readonly needs: readonly (keyof KeyFacts)[] }
-  /** A write to execute before deciding again. `isTaken`: it stores a key recovered from the members. */
+  /** A Secret write to execute before `decideKey` runs again. `isTaken`: it stores a key recovered from the hosts. */
   | { readonly work: Work; readonly isTaken?: true }
   /** Fingerprints of the current key and, during a rotation, of the next key. */
   | { readonly fingerprint: string; readonly next?: string }
-  /** The Secret's corosync key is wrong or missing. If `recipient` is set, hosts send theirs, encrypted to it. */
+  /** The Secret's corosync key is wrong or missing. Hosts can send their key back, encrypted for `recipient`. */
   | { readonly problem: QuorateError; readonly recipient?: Recipient };
 
 export interface KeyInput {
@@ -78,8 +78,8 @@ export function gatherKeys(
 }
 
 /**
- * Creates the key of a new cluster, or migrates one from its previous Secret. Once a configuration is published, a lost
- * key is recovered from the members and never regenerated, because nodes with different keys cannot communicate.
+ * Creates a new cluster's corosync key, or migrates one from a previous Secret. Once a corosync.conf is published, a
+ * lost key is recovered from the hosts and never regenerated, because hosts with different keys cannot communicate.
  */
 export function decideKey(input: KeyInput, facts: Partial<KeyFacts>): KeyDecision {
   const { namespace, mayCreate, isFirst } = input;
@@ -99,7 +99,7 @@ export function decideKey(input: KeyInput, facts: Partial<KeyFacts>): KeyDecisio
   return { work: write(input, facts.keys, { [namespace]: key }) };
 }
 
-/** Stores the next key in a second Secret entry, which replaces the first once all members use that key. */
+/** Rotates the corosync key. The new key is kept in a second Secret entry until all members have loaded it. */
 function rotate(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys, kept: string): KeyDecision {
   const { namespace, published, isLoaded, isRotated } = input;
   const entry = nextKeyOf(namespace);
@@ -118,12 +118,12 @@ function rotate(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys, kept: str
   return { work: write(input, keys, { [entry]: facts.newKey }) };
 }
 
-/** Whether the Secret's corosync key differs from the one that hosts report or, failing that, were told to use. */
+/** Whether the Secret's corosync key differs from the hosts' key or, if they report none, from the published one. */
 function differs({ published, members }: KeyInput, fingerprint: string): boolean {
   return published !== undefined && (members ?? published).fingerprint !== fingerprint;
 }
 
-/** Recovers the key from the members. Called only when the Secret has none, so it never overwrites a stored key. */
+/** Recovers a lost corosync key from the hosts. Called only when the Secret has no key, so it never overwrites one. */
 function takeFromMembers(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys): KeyDecision {
   const { namespace, members } = input;
   const recipient = input.recipient ?? facts.recipient;

@@ -4,7 +4,7 @@ import type { Case, Rule } from "./guest-case.ts";
 import type { CommandResult, GuestRecord } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** The result, if it answers the current command and comes from the agent that was asked. Else undefined. */
+/** Returns an agent's `result` only if it has the UID of the guest's current command, and is from the guest's node. */
 export function answerOf(
   { node, command }: Pick<GuestRecord, "node"> & { readonly command: Pick<GuestRecord["command"], "uid"> },
   result: CommandResult | undefined,
@@ -19,7 +19,7 @@ export function isDone({ processed, command }: Pick<GuestRecord, "processed" | "
 
 /**
  * Whether a command's result proves that the guest's host has an armed watchdog, so that a timeout can fence it. The
- * result must say so explicitly, because agents may move and stop guests without arming.
+ * result must have `armed: true`, because agents may move and stop guests without arming the watchdog.
  */
 export function guards({ outcome, armed }: CommandResult): boolean {
   return armed === true && (outcome === "Ok" || outcome === "Failed");

@@ -65,7 +65,7 @@ export interface Adoption extends ChangeOutput {
 /** The CRM stops tracking a guest. */
 export interface Drop extends ChangeOutput {
   readonly dropped: string;
-  /** Where the guest may still be running. */
+  /** The node on which the guest may still run after the CRM has stopped tracking it. */
   readonly left?: LeftBehind | undefined;
 }
 

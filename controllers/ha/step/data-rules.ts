@@ -10,7 +10,10 @@ import { isOnline, type World } from "./world.ts";
 /** How long after a guest's move the target's DiskInventory may still lack its disks. */
 const ARRIVAL_GRACE = 30_000;
 
-/** Finds a new node for a guest whose agent refused to start it for lack of data. It is not running, so no fence. */
+/**
+ * Sends a guest to `Recovery`, which chooses a new node, after its agent refused a start for lack of disk data. The
+ * guest is not running, so its node need not be fenced.
+ */
 export function placeAgain({ id, record: { node }, view }: Case): Change {
   const events = [haEvent("guest.data.refused", id, { node, message: view.result?.message ?? "" })];
   return { events, to: "Recovery" };

@@ -23,7 +23,8 @@ export function followDisarm(world: World): readonly AnyChange[] | undefined {
 
 function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   const isDisarming = disarm.phase === "Disarming";
-  // Once told to close their watchdogs (`agreed`), agents begin no commands, so stop waiting for busy guests.
+  // Once agents may close their watchdogs (`agreed`), they begin no commands. A pending start or move would never
+  // finish, so suspending HA must not wait for it.
   const waits = isDisarming && !(world.policy.disarmSuspendsAll && disarm.agreed);
   const busy = waits ? world.guests.ids.find((id) => isUnderWay(id, world)) : undefined;
   if (busy !== undefined) {

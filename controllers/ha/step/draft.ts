@@ -187,8 +187,8 @@ export class Draft implements World {
   ): GuestCommand {
     this.#commandCount += 1;
     const found = named(this.view.guests, id)?.data;
-    // A guest without HA may start at host boot, whatever its command is. So if it was told to use an older copy, each
-    // new command repeats that until the guest has run from the copy.
+    // A guest without HA may start at host boot, whatever its command is. So if the previous command selected an older
+    // copy of its disks, each new command selects the same copy, until the guest has run from it.
     const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
     const data = chosen ?? (keepsChoice ? old.command.data : undefined) ?? { newest: true };
     const namesData = (state === "Started" || (withoutHa && !target)) && data !== "Any" && found !== undefined;

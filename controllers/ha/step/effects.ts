@@ -9,12 +9,12 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
   const { disarm, storeWentBack } = draft.cluster;
   return [
     ...changedNodes(before, draft),
-    // The binding is written first, then the status on which the target's agent acts. If the CRM dies in between, the
-    // next leader decides again.
+    // Write `Guest.status.nodeName` before the command for the new node's agent. If the CRM dies between the two
+    // writes, the next leader decides again.
     ...bindings(draft),
     ...draft.effects.filter(({ type }) => type === "removeLock"),
     ...records(before, draft),
-    // This write makes agents close their watchdogs, so the guests' statuses must already say `guarded: false`.
+    // `setDisarm` makes agents close their watchdogs, so the guests' statuses must already have `guarded: false`.
     ...(disarm === before.disarm ? [] : [{ type: "setDisarm", disarm } as const]),
     // Agents start guests again once an etcd restore is marked as handled, so the guests' statuses must come first.
     ...(storeWentBack === before.storeWentBack ? [] : [{ type: "setStoreWentBack", record: storeWentBack } as const]),

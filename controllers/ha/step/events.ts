@@ -242,8 +242,9 @@ const REPEATING: ReadonlySet<EventKind> = new Set<EventKind>([
 ]);
 
 /**
- * @param subject the guest or node that it is about; undefined: the cluster
- * @param level replaces the usual level of the kind
+ * Builds a CRM event, with the reason and message that `EVENTS` defines for its kind.
+ * @param subject the name of the affected guest or node; undefined for an event about the cluster
+ * @param level overrides the kind's default severity
  */
 export function haEvent<K extends EventKind>(
   kind: K,

@@ -99,7 +99,7 @@ const isReportedGone: Check = (input, now, parameters) => {
   return `agents with ${votes} of ${total} votes have proven node ${input.node} gone, more than half is needed; ${progress}`;
 };
 
-/** All votes, of which a majority is needed. */
+/** The corosync votes of all nodes and the QDevice. Fencing by timeout needs reports from a majority of them. */
 export function totalVotes({ votes, qdeviceVotes, leastTotal = 0 }: GateInput): number {
   return Math.max(Object.values(votes).reduce((sum, each) => sum + each, 0) + qdeviceVotes, leastTotal);
 }
@@ -143,7 +143,8 @@ export function silentFor(
 }
 
 /**
- * Votes of the agents that have reported the node missing for long enough, and the votes that the QDevice gives them.
+ * Sums the corosync votes of the hosts that have reported the lost node absent for at least `fenceDelay`, and the
+ * QDevice's votes for their partition.
  */
 function votesWithout(
   input: GateInput,
@@ -156,7 +157,7 @@ function votesWithout(
   for (const [reporter, proven] of missingFor(input, now, parameters)) {
     if (proven < parameters.fenceDelay) continue;
     sum += votes[reporter] ?? 0;
-    // The QDevice gives its votes to one partition. They count once, and only as far as these reports show them.
+    // The QDevice votes for a whole partition, and each host in it reports these votes. Count them only once.
     device = Math.max(device, Math.min(qdeviceVotes, observations[reporter]?.report?.qdeviceVotes ?? 0));
   }
   // For the progress message only, also count agents whose last report predates the expiry of the lost node's Lease.
@@ -190,7 +191,7 @@ function disagreements(observations: FenceObservations, now: Milliseconds, param
     .filter(([, seen]) => seen.renewed && now - seen.changedAt <= parameters.reportFreshness)
     .flatMap(([node, { report }]) => (report?.ringId === undefined || report.hasUnnamed ? [] : [{ node, report }]))
     .sort((a, b) => (a.node < b.node ? -1 : 1));
-  // Compare each member list only with the first of its corosync ring. That is enough, and this is a hot path.
+  // On this hot path, avoid comparing all pairs: if two member lists of a ring differ, one differs from the first.
   for (const [one, ...others] of Map.groupBy(reports, ({ report }) => report.ringId).values()) {
     for (const other of others) {
       if (one === undefined || isSameList(one.report.members, other.report.members)) continue;

@@ -28,7 +28,7 @@ export interface FenceNeed {
   readonly levels: readonly number[];
   /** The nodes that could operate the fence devices: other quorate members with a live agent, sorted by name. */
   readonly agents: readonly string[];
-  /** The agent to ask first. Default: the first of `agents`. */
+  /** The node whose agent is asked first to power the host off. Default: the first of `agents`. */
   readonly preferred?: string | undefined;
   /** How often all fence devices have already failed to power off this boot of the host, from the stored status. */
   readonly failures?: number;

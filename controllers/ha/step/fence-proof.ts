@@ -141,7 +141,7 @@ function memberships(
   return [...found.values()];
 }
 
-/** How long one agent's reports prove a node absent or silent, and how long a fence requires. */
+/** How long one agent has reported a lost node absent from corosync or silent, and the duration needed to fence it. */
 export interface Attestation {
   readonly reporter: string;
   readonly proven: Milliseconds;
@@ -187,7 +187,7 @@ export function recordedQuestion(node: string, proof: FenceProof, by: string): G
     for (const report of reports) {
       const { nodeName } = report;
       const absence = { since: -report.missingSinceMilliseconds, until: -report.missingUntilMilliseconds };
-      // A membership proves absence only if it includes the reporter and omits the node.
+      // A corosync membership proves the fenced node absent only if it omits that node and includes the reporting one.
       const isMissing = members.includes(nodeName) && !members.includes(node);
       votes[nodeName] = report.votes;
       observations[nodeName] = {

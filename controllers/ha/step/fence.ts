@@ -47,8 +47,8 @@ export function fenceNodes(world: World): Fences {
 }
 
 /**
- * Whether the node is confirmed off while its agent still holds the Lease. Until it is taken, that Lease keeps the
- * guests that it lists from starting elsewhere.
+ * Whether the node is confirmed off while its agent is still the Lease's holder. The guests that the Lease lists cannot
+ * start elsewhere until the CRM takes the Lease.
  */
 function isKnownOff({ fence, lease, member }: NodeView): boolean {
   return fence.confirmedOff === true && lease === "agent" && !member;
@@ -73,8 +73,8 @@ function fenceEffects(
   { fence, hardwareFencing, guestsWait, lease }: NodeView,
   world: World,
 ): CrmEffect[] {
-  // If the node's guests must not fail over (`guestsWait`), leave the Lease with its agent, so that they resume when
-  // the node returns. A Lease that the agent has released can still be taken.
+  // If the node's guests must not fail over (`guestsWait`), the CRM does not take the Lease from its agent, so that the
+  // guests resume when the node returns. The CRM may still take a Lease that the agent has released.
   const mayTakeLease = fence.proven && (guestsWait !== true || lease !== "agent");
   if (mayTakeLease) return [{ type: "takeLease", node, remaining: remainingOn(node, world) }];
   return hardwareFencing ? [{ type: "fenceHardware", node }] : [];
@@ -97,8 +97,8 @@ function acknowledge(node: string, guests: readonly string[], world: World): Any
 }
 
 /**
- * Whether the node rejoined before the CRM took its Lease, so that its guests keep running. If a fence device still
- * powers the host off, that is a new loss and needs a new proof.
+ * Whether the node rejoined corosync before the CRM took its Lease, so that its guests keep running. If a pending order
+ * to a fence device then powers the host off, the CRM treats that as a new failure, which needs a new fence proof.
  */
 function cameBack({ member, agentAlive, lease }: NodeView, { policy }: World): boolean {
   return policy.cancelsFences && member && agentAlive && lease === "agent";

@@ -138,7 +138,7 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
   const { rebalanceOnStart, scheduler } = world.view.policy;
   const runs = world.policy.heedsWhatRuns && view.running;
   if (!rebalanceOnStart || scheduler === "basic" || !isOnline(world, record.node) || runs) return undefined;
-  // Just after the start of a cluster, some agents are not there yet. Placing guests now would crowd the first nodes.
+  // After a cluster boots, wait for the remaining agents, or all guests would be placed on the nodes that are up first.
   const isEarly = world.now - record.since < world.parameters.startGrace;
   if (world.policy.startWaitsForAgents && isEarly && isAgentMissing(world)) return WAIT;
   // Wait for the agent's first status: a new Guest's systemd unit may already run, and a move would restart it.
@@ -169,7 +169,7 @@ function isAgentMissing({ view }: World): boolean {
   return Object.values(view.nodes).some((node) => node.member && !node.agentAlive);
 }
 
-/** Starts the guest if that is still requested. Otherwise stops it, because a guest new to HA may be running. */
+/** Ends `RequestStart`. If the start is no longer wanted, sends a stop, as a guest new to HA may already be running. */
 function start({ record, view }: Case): Change {
   return view.requested === "Started" ? { to: "Started", shown: { node: record.node } } : { to: "RequestStop" };
 }
@@ -182,7 +182,8 @@ function stopUnwanted({ view }: Case): Change | undefined {
 function startEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   const { node, triedNodes: tried } = record;
-  // Start commands from older controllers do not say which data to use, so missing data shows only as `Failed`.
+  // Start commands from older controllers lack `command.data`, so the agent reports missing disks as `Failed`, instead
+  // of `WrongData`.
   const lacksData = record.command.data === undefined && !hasNewest(id, node, world);
   if (outcome === "WrongData" || (outcome === "Failed" && lacksData)) return placeAgain(guest);
   if (outcome === "Failed") return startElsewhere(guest, world);
@@ -193,7 +194,10 @@ function startEnded(outcome: Outcome, guest: Case, world: World): Change | undef
   return { events, record: { triedNodes: [], relocations: 0 }, continues: true };
 }
 
-/** Resets a guest's failure count once it has stayed up. A reset at each start would move a crashing guest forever. */
+/**
+ * Resets a crashed guest's relocation count once it has stayed up. If each successful start reset the count, a guest
+ * that keeps crashing would never reach `maxRelocations`.
+ */
 function forgetCrashes({ id, record, view }: Case): Change | undefined {
   if (!record.crashed || !view.isStable || !isDone(record)) return undefined;
   const events = [haEvent("guest.start-ok-after-failures", id, { node: record.node, tried: record.triedNodes })];
@@ -235,7 +239,7 @@ function leaveWithoutRunning(guest: Case, world: World): Change | undefined {
   return isDraining(world, guest.record.node) ? moveWhereItBelongs(guest, world) : undefined;
 }
 
-/** A guest leaves Error only when a user acknowledges the error by requesting `Disabled`. */
+/** A guest leaves Error only when a user acknowledges the error with `spec.state: Disabled` in its HAResource. */
 function leaveErrorWhenDisabled({ view }: Case): Change | undefined {
   if (view.requested !== "Disabled") return undefined;
   // Clear `guarded`: the agent may have closed the watchdog during Error, even though the guest still runs.

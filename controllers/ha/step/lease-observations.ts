@@ -30,7 +30,7 @@ export interface MembershipReport {
   readonly hasUnnamed?: boolean;
   /** The time between querying corosync and writing this membership into the Lease. Default: 0. */
   readonly ageMilliseconds?: Milliseconds;
-  /** Votes that a QDevice gives this partition. */
+  /** The votes that the QDevice gives to the reporting host's corosync partition. */
   readonly qdeviceVotes?: number;
   /**
    * The host pets its watchdog only if members with enough votes answered pings within this time. Absent if the host
@@ -55,7 +55,7 @@ interface Observation {
    * The corosync membership in the Lease was sampled no earlier than this. Absent until the Lease is seen to change.
    */
   readonly saidAfter?: Milliseconds;
-  /** The host's boot ID and uptime in its last Lease renewal, and the latest CRM time at which that was written. */
+  /** The host's boot ID and uptime in its last Lease renewal, and an upper bound on its time on the CRM's clock. */
   readonly written?: { readonly beat: LeaseBeat; readonly by: Milliseconds };
   /** The CRM saw the agent renew the Lease as its holder, so its content is not left over from a dead host. */
   readonly renewed: boolean;
@@ -70,9 +70,9 @@ interface Absence {
   /** When the CRM first saw this agent report a corosync membership without the lost node. */
   readonly since: Milliseconds;
   /**
-   * Until when the lost node was provably absent. A watch can deliver a Lease renewal late, so the latest renewal is
-   * dated by the arrival of the one before it. The age of its corosync data is subtracted too, so that repeating stale
-   * data cannot extend the proof.
+   * Until when the lost node was provably absent from this agent's corosync membership. A watch can deliver a Lease
+   * renewal late, so the latest renewal is dated by the arrival of the one before it. The membership's reported age is
+   * subtracted too, so that an agent that repeats a stale membership cannot extend the absence.
    */
   readonly until: Milliseconds;
 }
@@ -84,13 +84,16 @@ export interface GateParameters {
   readonly fenceDelay: Milliseconds;
   /** How long a node's Lease must be unchanged before it may be fenced (L in timings.ts). */
   readonly leaseDuration: Milliseconds;
-  /** If an agent does not renew its Lease for this long, the absences that it has reported count from zero again. */
+  /** After a longer gap in an agent's Lease renewals, its earlier reports of absent nodes do not count for a fence. */
   readonly reportFreshness: Milliseconds;
-  /** Allows fencing a node from which a majority has received no packets. If absent, only the membership counts. */
+  /**
+   * Allows fencing a node from which hosts with a majority of the votes have received no corosync packets. If unset, a
+   * node is fenced only for its absence from their corosync membership.
+   */
   readonly silence?: {
-    /** How long a majority must have received nothing from the node. */
+    /** How long these hosts must have received no corosync packet from the node before it may be fenced. */
     readonly delay: Milliseconds;
-    /** `delay` is safe only for hosts that stop petting their watchdog once their peers' ping replies are this old. */
+    /** `delay` assumes that a host stops petting its watchdog once the other hosts' ping replies are this old. */
     readonly contactAge: Milliseconds;
   };
 }
@@ -123,7 +126,7 @@ function observe(
   const report = sample.holder === "agent" ? sample.report : undefined;
   const released = sample.holder === "none" && sample.runsGuests !== true;
   const read = { token, readAt: now, released, ...(report === undefined ? {} : { report }) };
-  // The CRM may have missed changes during a gap in its own reads, so the observation restarts.
+  // If the CRM has not read the Lease for `reportFreshness`, it may have missed renewals, so discard the history.
   const old = seen !== undefined && now - seen.readAt <= parameters.reportFreshness ? seen : undefined;
   if (!old) return { ...read, changedAt: now, begunAt: now, renewed: false, spoke: false, lacking: {} };
   if (old.token === token) return { ...old, readAt: now, released: read.released };

@@ -101,8 +101,8 @@ export function relocateInstead({ id, record, view }: Case, world: World): Chang
 }
 
 /**
- * Whether a provably lost node's Lease still lists another node's guest because of a live migration. That guest cannot
- * start anywhere until this node is fenced.
+ * Whether a node that is proven off must be fenced because it was the source or target of a live migration. Its Lease
+ * still lists the guest, which belongs to another node, and that entry keeps the guest from starting anywhere.
  */
 export function holdsUpGuest(node: string, world: World): boolean {
   const { member, fence, lease, leftByMoves } = named(world.view.nodes, node) ?? {};

@@ -157,7 +157,7 @@ function failedMove(id: string, backoff: GuestRecord["moveBackoff"], world: Worl
   return [failed, haEvent("guest.move.postponed", id, { failures: backoff.failures, seconds })];
 }
 
-/** After a failed start, tries the guest on another node, or here if none is left. Gives up after `maxRelocations`. */
+/** Retries a failed start on another node, or the same one if none is left. Enters Error after `maxRelocations`. */
 export function startElsewhere(guest: Case, world: World): Change {
   const { id, record, view } = guest;
   const triedNodes = [...record.triedNodes, record.node];
@@ -181,7 +181,7 @@ export function startElsewhere(guest: Case, world: World): Change {
   return { ...change, events: [failed, ...(change.events ?? [])] };
 }
 
-/** A pause after `failures` in a row: it doubles with each, up to 32 times the first. */
+/** Exponential backoff: the delay starts at `first` ms, and doubles with each failure, up to 32 times `first`. */
 function pause(failures: number, first: number, world: World): { failures: number; notBefore: number } {
   return { failures, notBefore: world.now + backoffMs(failures, { baseMs: first, maxMs: 32 * first }) };
 }

@@ -65,8 +65,8 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
   const { node: current, home, triedNodes } = record;
   const mayStay = purpose === "stay" && world.placeable.includes(current);
-  // Stay if no rule asks for a move. Also stay if the guest is about to start from an older copy: a move would not
-  // transfer that copy, so the guest would start from different data.
+  // The guest stays if neither an affinity rule nor the end of maintenance can move it. It also stays if it is about to
+  // start from an older copy: a move would not transfer that copy, so the guest would start from different data.
   if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
   const { newest, preferred } = shortlist(id, record, purpose, world);
   const [best] = newest;
@@ -86,7 +86,10 @@ interface Shortlist {
   readonly preferred: readonly string[];
 }
 
-/** Picks candidate nodes by newest data first, then by preference: the guest can later move on without losing data. */
+/**
+ * Picks a guest's candidate nodes by the newest disk data first, and by node priority second. Starting from an older
+ * copy loses writes, whereas a later move to a preferred node loses none.
+ */
 function shortlist(id: string, record: Placed, purpose: Purpose, world: World): Shortlist {
   const allowed = onlineClasses(id, record, purpose, world);
   const open = (nodes: readonly string[]): readonly string[] =>

@@ -9,7 +9,7 @@ export interface CrmPolicy {
   readonly guardedGuestsOnly: boolean;
   /** A node whose Lease the CRM holds comes online only after the CRM has released the Lease. */
   readonly takenLeaseKeepsNodeOut: boolean;
-  /** A fence is cancelled when the node is back with its own Lease before it was taken. */
+  /** A fence is cancelled if the node rejoins corosync and renews its Lease before the CRM has taken that Lease. */
   readonly cancelsFences: boolean;
   /** A node stays in maintenance when its agent stops reporting. */
   readonly lastReportStays: boolean;
@@ -17,7 +17,7 @@ export interface CrmPolicy {
   readonly heedsWhatRuns: boolean;
   /** The CRM reacts when a user or a previous leader has changed `Guest.status.nodeName`, instead of ignoring it. */
   readonly heedsBindings: boolean;
-  /** Only a guest that runs is moved live. */
+  /** The CRM chooses live migration only for running guests, never for stopped ones. */
   readonly movesLiveOnlyWhatRuns: boolean;
   /** A lost node's guests move only after it is fenced, even if the node is in maintenance. */
   readonly fenceWaitsInMaintenance: boolean;
@@ -35,7 +35,7 @@ export interface CrmPolicy {
   readonly homeOutlastsFailedMove: boolean;
   /** A node that is being fenced still counts as lost if it rejoins corosync. */
   readonly fenceCoversMembers: boolean;
-  /** Guests that must run together share each other's anti-affinity rules. Otherwise they could stay split forever. */
+  /** If A must run with B, and B apart from C, then A avoids C too. Otherwise B might never be able to join A. */
   readonly apartHoldsForSets: boolean;
   /** For anti-affinity, a moving guest occupies its target node as well as its source. */
   readonly partnersOnTheWayBlock: boolean;

@@ -1,6 +1,6 @@
 /**
- * Auto-rebalance. When the load has been uneven for a while and no guest moves, the best single move is made, if it
- * helps enough. Then the load is checked again.
+ * Automatic load balancing. If the nodes' loads stay uneven for `holdRounds` checks while no guest moves, the CRM makes
+ * the best single move, provided that it reduces the imbalance by at least the fraction `margin`.
  */
 
 import { named } from "../../../lib/named.ts";
@@ -42,7 +42,7 @@ export function rebalance(world: World): readonly AnyChange[] {
   const stays = [{ cluster: { imbalancedRounds } }];
   if (imbalancedRounds < autoRebalance.holdRounds) return stays;
   const moves = allowedMoves(autoRebalance.method, world);
-  // A guest is restarted only if no live move helps enough.
+  // Move a guest by stop and start only if no live migration reduces the load imbalance by `margin`.
   const best = (world.policy.balanceSettles ? [moves.filter(({ isLive }) => isLive), moves] : [moves])
     .map((some) => bestMove(some, autoRebalance.method))
     .find((move) => move !== undefined && before - move.imbalance >= autoRebalance.margin * before);

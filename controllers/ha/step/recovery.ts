@@ -10,7 +10,10 @@ import { place } from "./placement.ts";
 import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
 import { isOnline, type World } from "./world.ts";
 
-/** Moves a guest off a lost node in maintenance without a fence. Only the simulator's comparison policy enables it. */
+/**
+ * Moves a guest off a lost node in maintenance without fencing the node. Disabled in production: the simulator uses it
+ * to emulate another HA manager.
+ */
 export function leaveMaintainedNode(guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   const { node, home } = record;
@@ -22,7 +25,10 @@ export function leaveMaintainedNode(guest: Case, world: World): Change | undefin
   return { ...change, leftMaintenance: true };
 }
 
-/** Guest locks that a failover removes, as their operation died with the node. Others mark an incomplete guest. */
+/**
+ * The guest locks that a failover removes, because the operation that held them died with the node. All other locks
+ * mark an incomplete guest, and are kept.
+ */
 const STALE_LOCKS = new Set([
   "backup",
   "mounted",
@@ -86,7 +92,10 @@ function lostNode({ id, record, view }: Case, target: string, world: World): str
   return target === record.node && !hasNewest(id, target, world) ? (view.ranOn ?? target) : record.node;
 }
 
-/** If the newest data is on a node that may not run the guest (as in maintenance), binds it there and moves it on. */
+/**
+ * Recovers a guest whose newest disk data is on a node that may not run it, such as one in maintenance. Binds the guest
+ * to that node without starting it, and moves it with its data to an eligible node.
+ */
 function viaNodeWithNewestData({ id, record, view }: Case, best: string | undefined, world: World): Change | undefined {
   if (best !== undefined && hasNewest(id, best, world)) return undefined;
   const node = holderOfNewest(id, world);

@@ -15,7 +15,7 @@ import { canGuard, isOnline, type World } from "./world.ts";
 
 type MoveRequest = Extract<GuestRequest, { op: "move" }>;
 
-/** Validates and queues a new request, or cancels a move. */
+/** Validates and queues a user's request to move or stop a guest. A cancellation of a move is applied at once. */
 export function takeRequest(request: GuestRequest, world: World): readonly GuestChange[] {
   const { guest, op } = request;
   if (op === "cancel") return cancelMove(request, world);
@@ -29,8 +29,8 @@ export function takeRequest(request: GuestRequest, world: World): readonly Guest
 }
 
 /**
- * Checks a move. It is refused when a guest that must stay apart is on the target or on its way there. The guests that
- * must stay together move too.
+ * Validates and queues a request to move a guest. It is refused if an HARule keeps the guest apart from one that is on
+ * the target or moving there. Guests that an HARule keeps together with this guest move too.
  */
 export function takeMove(request: MoveRequest, world: World): readonly GuestChange[] {
   const { guest, target, mode } = request;
@@ -54,9 +54,9 @@ export function takeMove(request: MoveRequest, world: World): readonly GuestChan
 }
 
 /**
- * Cancels a move, and restarts the guest on its node if necessary. This is safe until the CRM has processed the agent's
- * result, because the guest is still bound to the source. If a live migration completes anyway, `followArrivals`
- * corrects the record.
+ * Cancels a move, and restarts the guest on the source if necessary. This is safe until the CRM has processed the
+ * agent's result, because the guest is still bound to the source. If a live migration completes anyway,
+ * `followArrivals` binds the guest to the target.
  */
 function cancelMove({ guest, id }: Extract<GuestRequest, { op: "cancel" }>, world: World): readonly GuestChange[] {
   const record = world.guests.get(guest);
@@ -103,7 +103,7 @@ function refusal(request: GuestRequest, reason: Refusal, because?: string): read
   return [{ id: request.id, refusal: reason, ...(because === undefined ? {} : { because }) }];
 }
 
-/** Carries out the guest's queued request, or drops it when it no longer makes sense. */
+/** Executes the guest's queued move or stop request. Drops an obsolete one, such as a stop of a stopped guest. */
 export function applyRequest(guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   const request = record.queued;

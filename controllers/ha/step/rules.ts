@@ -1,6 +1,6 @@
 /**
- * Compiles the users' rules into the rules in force. A rule that cannot hold is dropped with a reason. Rules that
- * contradict each other are all dropped, so that the result does not depend on their order.
+ * Compiles HARules into lookup tables for placement. A rule that cannot be satisfied is dropped with a reason. Rules
+ * that contradict each other are all dropped, so that the result does not depend on their order.
  */
 import { named } from "../../../lib/named.ts";
 import type { DropReason } from "./drop-reasons.ts";
@@ -181,7 +181,7 @@ function apartHasEnoughNodes(
   return dropped;
 }
 
-/** Connected components of the keep-together rules, found breadth first in the order of their ids. */
+/** Merges `Together` HARules that share a guest, transitively, by a breadth-first search in the order of rule IDs. */
 function mergeTogether(rules: readonly ResourceRule[]): TogetherSet[] {
   const byGuest = new Map<string, ResourceRule[]>();
   for (const rule of rules) for (const guest of rule.guests) append(byGuest, guest, rule);

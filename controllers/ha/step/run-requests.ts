@@ -34,7 +34,7 @@ function carryOut(action: RunRequest["action"], { record, view }: Case, world: W
   const wanted: Change = {
     record: { startBackoff: undefined, ...(onDemand && { desiredState: action === "Stop" ? "Stopped" : "Started" }) },
   };
-  // A manually run guest without HA may have just started unnoticed, so send the command even in state `Stopped`.
+  // A user may have started a guest without HA before the CRM noticed, so execute requests in state `Stopped` too.
   const isAtRest = state === "Started" || (onDemand && state === "Stopped");
   if (action === "Restart") {
     const isDisarmed = world.cluster.disarm !== undefined && view.withoutHa === undefined;

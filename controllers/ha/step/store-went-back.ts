@@ -19,7 +19,8 @@ const REPORT_GRACE = 10_000;
 export function handleStoreWentBack(world: World): readonly AnyChange[] | undefined {
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
-  // An agent that keeps reporting an etcd restore missed that it was handled, and starts no guests. Handle it again.
+  // If an agent still reports an etcd restore that the CRM has handled, the agent has missed the end of the handling,
+  // and refuses to start guests. Repeat the handling to unblock that agent.
   const isRepeatDue = now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isRepeatDue || !settledReturns.includes(each));
   if (known === undefined) {
@@ -36,7 +37,10 @@ export function handleStoreWentBack(world: World): readonly AnyChange[] | undefi
   return [{ cluster: { storeWentBack: isSame ? record : { ...record, waitsFor } }, effects }];
 }
 
-/** Adds new evidence of an etcd restore. A second restore restarts the wait, since its Leases are stale again. */
+/**
+ * Adds new evidence of an etcd restore. A second restore makes the Leases stale again, so the CRM restarts its wait for
+ * all nodes to list their guests.
+ */
 function withSigns(known: StoreWentBackRecord, seen: readonly string[], now: Milliseconds): StoreWentBackRecord {
   const { signs, since } = known;
   if (seen.every((each) => signs?.includes(each))) return known;
@@ -140,7 +144,8 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   const view = named(world.view.guests, guest);
   const [node, ...others] = view?.runsOn ?? [];
   if (record !== undefined && view !== undefined && isOnDemand(view.withoutHa)) {
-    // Leave a manually run guest without HA as it is now, instead of executing a command from the etcd backup.
+    // If users start and stop this non-HA guest manually, record its observed state. Its stored command is from the
+    // etcd backup, and must not be executed.
     const on = others.length > 0 ? view.owner : (node ?? nodeOfStopped(guest, view, world));
     const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
     return {

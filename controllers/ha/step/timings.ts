@@ -24,21 +24,23 @@ export interface Derived {
 }
 
 export interface Timings {
-  /** T: the maximum time until corosync on a disconnected host loses quorum. */
+  /** The maximum time until corosync on a disconnected host loses quorum (T in the file header). */
   readonly membershipChange: Derived;
-  /** F: the keeper pets the watchdog only if corosync confirmed quorum at most this long ago. */
+  /** The keeper pets the watchdog only if corosync confirmed quorum at most this long ago (F in the file header). */
   readonly quorumProofAge: Derived;
-  /** W: the maximum time from the last pet to the host's reset. */
+  /** The maximum time from the last pet of the watchdog to the host's reset (W in the file header). */
   readonly watchdog: Derived;
-  /** M: before a node is fenced, a majority must report it absent from corosync for this long, without interruption. */
+  /** How long a majority must continuously report a node absent from corosync to fence it (M in the file header). */
   readonly fenceDelay: Derived;
-  /** D: the keeper trusts quorum only while members with enough votes have answered pings within this time. */
+  /**
+   * The keeper trusts quorum only with ping replies this recent from hosts with enough votes (D in the file header).
+   */
   readonly contactAge: Derived;
   /** A node may be fenced once hosts with a majority of the votes have had no packet from it for this long. */
   readonly silenceDelay: Derived;
-  /** F_L: a host without quorum pets its watchdog for this long after it sent a successful Lease renewal. */
+  /** How long a host without quorum pets its watchdog after sending a successful Lease renewal (F_L in the header). */
   readonly leaseAge: Derived;
-  /** L: before a node is fenced, its Lease must be unchanged for this long. */
+  /** How long a node's Lease must be unchanged before the node is fenced (L in the file header). */
   readonly leaseDuration: Derived;
   /** How often an agent renews its Lease, which also publishes its host's corosync membership. */
   readonly leaseRenewal: Derived;
@@ -50,7 +52,7 @@ export interface Timings {
 
 export interface TimingSettings {
   readonly nodes: number;
-  /** Default 10. */
+  /** The timeout of the hosts' watchdogs. Default: 10. */
   readonly watchdogTimeoutSeconds?: number;
   /** Corosync's token timeout. Default: 3000. */
   readonly tokenMilliseconds?: number;
@@ -66,7 +68,7 @@ export interface TimingSettings {
   readonly watchdogGranularityMilliseconds?: number;
   /** During a rollout, the token plus consensus timeout of the slowest corosync configuration still in use. */
   readonly slowestCorosyncMilliseconds?: number;
-  /** Default 2000. */
+  /** How often agents renew their Leases. Default: 2000. */
   readonly leaseRenewalMilliseconds?: number;
 }
 
@@ -90,8 +92,8 @@ const PROOF_AGE = 1000;
  */
 const LEASE_AGE = 4000;
 /**
- * The keeper trusts quorum only with ping replies at most this old (ms). That allows a second for the reply, the
- * keeper's half-second polling, and two lost pings in a row on all links.
+ * The keeper trusts corosync's quorum only while other hosts' ping replies are at most this old (ms). The value allows
+ * a second for a reply, the keeper's half-second polling, and two lost pings in a row on all links.
  */
 const CONTACT_AGE = 3500;
 /** The time (ms) from a lost host's last corosync ping until another host's poll notices the silence. */
@@ -202,7 +204,8 @@ export function deriveTimings(settings: TimingSettings): TimingsResult {
       milliseconds: 3 * renewal,
       because: "three renewals; one lost write must not start the proof again",
     },
-    // With a QDevice, do not count on the faster fence by missing packets: its votes do not count towards that.
+    // With a QDevice, leave the shorter `silenceDelay` out of the worst case. The QDevice's votes do not count towards
+    // a proof by missing packets, so the surviving hosts may lack the majority for that proof.
     recoveryBound: recoveryBound(t, m, device === 0 ? silence : Number.POSITIVE_INFINITY, l),
   };
   return checkTimings(timings) ?? { ok: true, timings };
@@ -211,7 +214,8 @@ export function deriveTimings(settings: TimingSettings): TimingsResult {
 /** The worst-case failover time, from `membershipChange` t, `fenceDelay` m, `silenceDelay` s and `leaseDuration` l. */
 function recoveryBound(t: number, m: number, s: number, l: number): Derived {
   const known = t + ANSWER_AGE + REPORT_DELAY;
-  // The survivors' corosync data can be `ANSWER_AGE` old, so proving an absence of `m` takes that much longer.
+  // The surviving hosts' corosync membership can be `ANSWER_AGE` old when they report it, so proving that the lost node
+  // was absent for `fenceDelay` takes that much longer.
   const byMembership = known + m + ANSWER_AGE;
   const bySilence = Math.max(SILENCE_DELAY + s, known);
   const [proof, because] =

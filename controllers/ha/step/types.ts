@@ -72,7 +72,7 @@ export type GuestRequest =
 export interface RefusedRequest {
   readonly id: string;
   readonly refusal: Refusal;
-  /** Detail of the refusal, such as the conflicting guest, the storage or the target's watchdog problem. */
+  /** What prevents the move, such as a conflicting guest, a storage or the target's watchdog problem. */
   readonly because?: string;
 }
 
@@ -219,11 +219,11 @@ export interface NodeView {
   readonly agentMode: AgentMode;
   /** The operator's maintenance flag (ClusterNode.spec.maintenance). In effect once the agent's mode is Maintenance. */
   readonly maintenance: boolean;
-  /** Its Kubernetes Node is cordoned: its guests stay, and it gets others only as a last resort. */
+  /** The host's Kubernetes Node is cordoned: its guests stay, and it receives other guests only as a last resort. */
   readonly cordoned?: boolean;
   /** The node is being removed from the cluster: it receives no guests, and its own are moved away. */
   readonly leaving?: boolean;
-  /** Who holds the node's lease: its agent, the CRM (taken as the fence), or nobody. */
+  /** Who holds the node's Lease: its agent, the CRM (which takes it to fence the node), or nobody. */
   readonly lease: "agent" | "crm" | "none";
   readonly fence: FenceVerdict;
   /** The guests with a process on the node, according to its Lease. Absent if the agent does not report them. */
@@ -237,7 +237,7 @@ export interface NodeView {
   readonly abandoned?: readonly string[];
   /** When this leader last saw the agent renew the Lease, whether or not as its holder. */
   readonly spokeAt?: Milliseconds;
-  /** The node's fence devices may be used: it is not a member, and its agent is unresponsive. */
+  /** The node's fence devices may power it off: it is not a corosync member, and its agent is unresponsive. */
   readonly hardwareFencing: boolean;
   /** The node's guests are not recovered automatically. They wait for its return or a user's decision. */
   readonly guestsWait?: boolean;
@@ -245,13 +245,16 @@ export interface NodeView {
   readonly withoutInventory?: boolean;
   /** The node's agent is too old for live migration. */
   readonly withoutLiveMoves?: true;
-  /** Guests that the node's Lease lists only as one side of a live migration. Fencing the node safely frees them. */
+  /**
+   * Guests that the node's Lease lists only because the node was the source or target of their live migration. They
+   * cannot be running there once the node is fenced, so the fence lets them start elsewhere.
+   */
   readonly leftByMoves?: readonly string[];
-  /** Why its watchdog cannot be armed, as its agent reports. Then its agent starts no guests. */
+  /** Why the node's watchdog cannot be armed, as its agent reports. While this is set, the agent starts no guests. */
   readonly watchdogProblem?: string;
   /**
-   * Set if the node has no Lease. `Never`: its host has not joined. `Unknown`: it may have joined in a configuration
-   * that a restore of etcd has erased.
+   * Set if the node has no Lease. `Never`: its host has not joined corosync. `Unknown`: the host may have joined with a
+   * corosync.conf that an etcd restore has erased.
    */
   readonly joined?: "Never" | "Unknown";
   /** If the node is absent from corosync for this long, its watchdog has reset it. Undefined if that is unknown. */
@@ -426,8 +429,8 @@ export type CrmEffect =
   /** Power the node off with its fence devices. A later `crmStep` call sees success as `fence.confirmedOff`. */
   | { readonly type: "fenceHardware"; readonly node: string }
   /**
-   * Bind the guest to the node (Guest.status.nodeName). Only after the fence, or after a move that its source reported
-   * done.
+   * Bind the guest to the node (Guest.status.nodeName). Allowed only after the old node is fenced, or its agent has
+   * reported the move as complete.
    */
   | {
       readonly type: "setNodeOwner";
@@ -472,16 +475,16 @@ export interface CrmParameters {
   readonly roundLength: Milliseconds;
   /** The CRM reports itself idle after this many periods of `roundLength` without any HA guest. */
   readonly idleRounds: number;
-  /** A start waits up to this long for the agents of all members, so that all nodes can be chosen. */
+  /** How long `rebalanceOnStart` delays a guest's start for missing agents, so that their nodes can be chosen too. */
   readonly startGrace: Milliseconds;
   /**
    * How long guests stay on a node that is being removed. Deleting a namespace deletes its nodes one by one, and that
    * must not move any guest.
    */
   readonly leaveDelay: Milliseconds;
-  /** An absent node without guests is forgotten after this. */
+  /** How long the CRM keeps its state of a node that was removed from the cluster and has no guests. */
   readonly forgetNodeAfter: Milliseconds;
-  /** First pause after a failed move; doubles up to 32 times this. */
+  /** The delay before a guest's failed move is retried. It doubles with each failure, up to 32 times this value. */
   readonly moveRetryDelay: Milliseconds;
 }
 

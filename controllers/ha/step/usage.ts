@@ -72,7 +72,7 @@ export class Usage implements NodeLoads {
     node.memory += sign * load.memory;
   }
 
-  /** The least loaded of the candidates for this guest; equal ones by name. */
+  /** The candidate node that leaves the lowest loads if it receives the guest. Ties are broken by node name. */
   best(guest: string, candidates: readonly string[]): string | undefined {
     const sorted = candidates.filter((name) => this.nodes.has(name)).sort();
     if (sorted.length <= 1) return sorted[0];
@@ -85,7 +85,7 @@ export class Usage implements NodeLoads {
     return highest(sorted, (_, i) => scores[i] ?? 0);
   }
 
-  /** What a guest would add to a node if it ran there. */
+  /** The CPU and memory load that a guest would add to a node with this capacity. */
   sizeOn(view: GuestView | undefined, capacity: Load): Load {
     if (!view) return { cpu: 0, memory: 0 };
     if (this.#view.policy.scheduler === "dynamic" && view.running && view.measured) return view.measured;
@@ -114,7 +114,10 @@ export function criteria(loads: readonly Load[]): number[] {
   return [1 + rms(cpu), 1 + Math.max(...cpu), 1 + rms(memory), 1 + Math.max(...memory)];
 }
 
-/** The weights of `criteria`. Memory outweighs CPU, which can be overcommitted, and peaks outweigh means. */
+/**
+ * The weights with which placements are ranked by mean CPU, peak CPU, mean memory and peak memory load. Memory
+ * outweighs CPU, which can be overcommitted.
+ */
 export const WEIGHTS: readonly number[] = [1, 2, 5, 10];
 
 export function relative(load: Load, capacity: Load): Load {

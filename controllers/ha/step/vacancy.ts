@@ -3,8 +3,8 @@ import type { FenceObservations, GateParameters } from "./lease-observations.ts"
 import type { Milliseconds } from "./types.ts";
 
 /**
- * Whether the node has provably had no agent since it booted, and so runs no HA guests. Its keeper announces that to
- * the other hosts, and all that see the node must report the announcement.
+ * Whether the node has provably had no agent since it booted, and so runs no HA guests. Its keeper announces this
+ * vacancy to the other hosts, and every quorate host that lists the node as a corosync member must report it.
  *
  * Before a guest starts, the keeper withdraws the announcement and the agent renews its Lease. So only reports made
  * well after the last renewal count: by then a withdrawal would have arrived, or corosync would have dropped the node.

@@ -28,7 +28,10 @@ export function takeByForce(guest: Case, world: World): Change | undefined {
   return { ...change, record: { ...change.record, desiredState, guarded: false, home: undefined } };
 }
 
-/** Keeps a guest that failed to start on its node while the agent there is down: a user may have started it since. */
+/**
+ * Delays the recovery of a guest without HA while its node's agent is down. That agent refused to start the guest, but
+ * a user may have started it there since, so a start elsewhere could run it twice.
+ */
 export function waitWhileSilent({ record, view }: Case, world: World): Change | undefined {
   const { member, agentAlive } = named(world.view.nodes, record.node) ?? {};
   return (member && agentAlive) || view.forcedTo !== undefined ? undefined : WAIT;
@@ -51,7 +54,7 @@ export function noticeStart({ record, view }: Case, world: World): Change | unde
   return { to: "Started", record: { desiredState: "Started" }, observed: true, shown: { node: record.node } };
 }
 
-/** Notices that a manually run guest without HA has shut itself down, failed, or stopped with its host. */
+/** Sets a manually started guest without HA to `Stopped` once it has shut down, failed, or stopped with its host. */
 export function noticeEnd({ record, view }: Case, world: World): Change | undefined {
   const isReported = named(world.view.nodes, record.node)?.guests !== undefined;
   if (!isOnDemand(view.withoutHa) || isStarting(record) || !isReported) return undefined;
@@ -88,7 +91,7 @@ export function restAfterFailure({ record, view }: Case, { now, parameters }: Wo
   return { to: "Stopped", record: { desiredState: "Stopped", startBackoff } };
 }
 
-/** Applies the rule only after the pause that follows a failed start. */
+/** Wraps a state machine rule so that it does not apply during the backoff after a guest's failed start. */
 export function afterBackoff(rule: Rule): Rule {
   return (guest, world) => (world.now < (guest.record.startBackoff?.notBefore ?? 0) ? undefined : rule(guest, world));
 }

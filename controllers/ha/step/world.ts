@@ -30,9 +30,9 @@ export interface World {
   readonly nodes: ReadonlyMap<string, NodeRecord>;
   readonly cluster: ClusterRecords;
   readonly left: ReadonlyMap<string, LeftBehind>;
-  /** Nodes that a guest may be sent to: online, not lost, not leaving, and with an agent that acts. Sorted. */
+  /** The nodes that may receive guests, sorted: `Online`, with a live agent, and neither lost nor being removed. */
   readonly placeable: readonly string[];
-  /** Node -> when it was first seen leaving the cluster. */
+  /** Node -> when the CRM first saw that its removal from the cluster was requested. */
   readonly leavingSince: Readonly<Record<string, Milliseconds>>;
   /** The load of the nodes that accept guests, including placements that are decided but not yet written. */
   readonly loads: NodeLoads;
