@@ -6,7 +6,7 @@ export interface BackoffLimits {
 
 /** The delay after this many consecutive failures: `baseMs` after the first, doubling up to `maxMs`. */
 export function backoffMs(failures: number, limits: BackoffLimits): number {
-  // 2^30 is beyond any sensible limit; the cap keeps the power finite.
+  // Cap the exponent, so that the power stays finite. A factor of 2^30 already exceeds any sensible `maxMs`.
   return Math.min(limits.maxMs, limits.baseMs * 2 ** Math.min(30, Math.max(0, failures - 1)));
 }
 

@@ -37,7 +37,7 @@ function uptime(): string {
     const text = answer.toString("latin1", 0, readSync(file, answer, 0, answer.length, 0));
     if (/^\d+\.\d\d \d+\.\d\d\n$/.test(text)) return text;
   } catch {
-    // /proc/uptime is read again below, which throws if the error persists.
+    // Fall back to `readFileSync` below, which throws if /proc/uptime is still unreadable.
   }
   // Reopen /proc/uptime next time: if lxcfs provides it and was restarted, the old descriptor never works again.
   file = undefined;

@@ -276,7 +276,7 @@ const REASONS = {
 /** The machine-readable cause of an error, in CamelCase. */
 export type Reason = (typeof REASONS)[ErrorClass][number];
 
-/** A reason from another program (an API server, an agent of another release), with its class. */
+/** An error reason and its class, for reasons that come from the API server or an agent of another release. */
 export interface ExternalReason {
   readonly class: ErrorClass;
   readonly reason: string;

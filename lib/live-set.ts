@@ -1,6 +1,6 @@
 /**
- * An iterable set of weak references, for global registries of caches and queues. The simulator discards those without
- * stopping them, so an ordinary Set would leak memory.
+ * An iterable set of weak references, for the global registries of watch caches and work queues. The cluster simulator
+ * discards caches and queues without stopping them, so an ordinary Set would leak memory.
  */
 export class LiveSet<T extends object> implements Iterable<T> {
   readonly #refs = new Set<WeakRef<T>>();

@@ -2,7 +2,7 @@ import { type Clock, systemClock } from "./clock.ts";
 
 /** The resolution of the timestamps in a remote machine's replies, such as the HTTP Date header. */
 const RESOLUTION_MS = 1_000;
-/** A smaller offset from the remote clock is not corrected, so a host that NTP synchronizes keeps its own time. */
+/** Offsets from the remote clock up to this size are ignored, so a host that NTP synchronizes uses its own time. */
 const TOLERATED_MS = 2_000;
 const TRUSTED_MS = 600_000;
 

@@ -1,6 +1,6 @@
 /**
- * Shell completion. kubectl runs `kubectl_complete-quorate` with the words so far, and reads one choice a line, then a
- * directive of Cobra.
+ * Shell completion. kubectl runs `kubectl_complete-quorate` with the words typed so far. It expects one completion per
+ * line, and then a `ShellCompDirective` number of Cobra, its command-line library.
  */
 import type { Argument, Command, Option } from "commander";
 import { API_VERSION, CLUSTERS } from "../crds/index.ts";
@@ -12,10 +12,10 @@ const TIMEOUT_MS = 2_000;
 
 interface Place {
   readonly command: Command;
-  /** The arguments of the command so far. */
+  /** The positional arguments that the user has typed after the subcommand. */
   readonly given: readonly string[];
   readonly values: ReadonlyMap<string, string>;
-  /** The option whose value comes next. */
+  /** The option whose value is being completed, if any. */
   readonly option: Option | undefined;
 }
 

@@ -37,7 +37,8 @@ const PATIENCE_MS = 1_000;
 const PROBE_TIMEOUT_MS = 3_000;
 /**
  * Damps switching between API servers, which breaks all watches and so adds load when every server is slow. Each switch
- * within `recentMs` doubles the probe timeouts, except the first `free` ones (a startup and one lost host).
+ * within `recentMs` doubles the timeouts of the /readyz probes, up to `maxFactor`. The first `free` switches do not
+ * count: one is normal at startup, and one after the loss of a host.
  */
 const SWITCHES = { recentMs: 60_000, free: 2, maxFactor: 8 };
 
@@ -97,7 +98,7 @@ export class ApiServers {
     }
   }
 
-  /** Picks the first server that is ready, with a head start for the current one. Rejects if none is ready. */
+  /** Picks the first API server to pass /readyz, probing the current one before the others. Rejects if none does. */
   async #choose(factor: number, stop: AbortSignal): Promise<{ server: string | undefined }> {
     const { transport, clock } = this.#options;
     const chosen = new AbortController();
@@ -108,7 +109,7 @@ export class ApiServers {
       transport.text({ ...readiness, signal, via: { server } }).then(() => ({ server }));
     const present = transport.server === undefined ? [] : [probe(transport.server)];
     const askOthers = async () => {
-      // Probe the other servers only after the current one has failed, or its head start has passed.
+      // Probe the other API servers only once the current one's /readyz probe has failed, or is taking too long.
       const failed = Promise.any(present)
         .then(() => new Promise(() => {}))
         .catch(() => undefined);

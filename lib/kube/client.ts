@@ -21,7 +21,7 @@ import { eventOf, linesOf, type WatchEvent } from "./watch-stream.ts";
 export interface ClientOptions extends KubeconfigOptions {
   /** The default timeout of requests: 10 s. Lists get three times as long. */
   timeoutMs?: number;
-  /** What the server does with fields it does not know: warn (it is logged) or refuse. Default Warn. */
+  /** The `fieldValidation` of writes: an unknown field causes a logged warning (the default), or is rejected. */
   unknownFields?: "Warn" | "Strict";
   userAgent?: string;
   clock?: Clock;
@@ -37,7 +37,7 @@ export interface ListOptions extends CallOptions {
   namespace?: string | undefined;
   labelSelector?: string | undefined;
   fieldSelector?: string | undefined;
-  /** At most this many objects, without further pages. For callers that only want the resourceVersion. */
+  /** Lists only one page of this many objects, for callers that need just the list's resourceVersion. */
   atMost?: number;
 }
 
@@ -94,7 +94,8 @@ export class KubeClient {
   /** Fails over between API servers until the signal aborts, for long-running programs. See `ApiServers`. */
   async followServers(memory: ServerMemory, signal: AbortSignal): Promise<void> {
     const { server = "", proxyUrl, skipTLSVerify } = this.#credentials.cluster ?? {};
-    // Stay on the configured address if switching would bypass a proxy, or send credentials to an unverified server.
+    // Never switch to other API servers if that would bypass the kubeconfig's proxy, or send credentials to a server
+    // without verifying its TLS certificate.
     if (!server.startsWith("https:") || proxyUrl || skipTLSVerify) return;
     await new ApiServers({ transport: this.#transport, memory, clock: this.#clock, log: this.#log }).follow(signal);
   }
@@ -330,7 +331,7 @@ export class KubeClient {
    * @param service its name is `NAME:PORT`
    */
   async webSocket(service: Required<ObjectKey>, path: string, options: CallOptions = {}): Promise<WebSocket> {
-    // Imported lazily, because most processes never open a WebSocket.
+    // Load the `ws` library lazily, because most processes never open a WebSocket.
     const { openWebSocket } = await import("./web-socket.ts");
     const proxied = `${pathOf(SERVICES, service.namespace, service.name, {}, "proxy")}${path}`;
     const doing = `connect to Service ${formatKey(service)}`;

@@ -5,7 +5,7 @@ export interface Lease extends KubeObject {
   spec?: {
     holderIdentity?: string;
     leaseDurationSeconds?: number;
-    /** MicroTime: six digits after the second. */
+    /** When the holder acquired the Lease, as a MicroTime: RFC 3339 with six fractional digits. */
     acquireTime?: string;
     renewTime?: string;
     leaseTransitions?: number;

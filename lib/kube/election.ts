@@ -39,16 +39,15 @@ const changes = counter("quorate_leader_changes_total", "Times this process bega
 const CLOCK_ERROR = 0.1;
 
 /**
- * Leader election on a Lease. At most one process leads. The leader's signal aborts `renewDeadlineMs` after it sent the
- * last renewal that is known to have succeeded, on a clock that counts suspend. A candidate waits `leaseMs` from the
- * moment it saw that renewal, and then replaces exactly the revision that it saw. Times written by other hosts are not
- * used.
+ * Leader election on a Lease. At most one process leads. The leader's abort signal fires `renewDeadlineMs` after it
+ * sent its last confirmed renewal, on a clock that counts suspend. A candidate waits `leaseMs` from the moment it saw
+ * that renewal, and then replaces exactly the revision that it saw. Timestamps from other hosts are not used.
  *
- * One case breaks this, until the holder notices (`renewMs`): somebody deletes the Lease or restores a backup in which
- * another process or nobody held it, and a new process joins that never saw the present holder.
+ * Two processes can lead in one case, until the holder's next renewal (`renewMs`): the Lease is deleted, or a restore
+ * of etcd changes or clears its holder, and a new process starts that never saw the present holder.
  *
- * A process that was frozen may wake up after its term has ended. Code that must not act then asks `isLeading()` right
- * before it acts.
+ * A frozen process may wake up after its leadership has ended, so call `isLeading()` right before any action that only
+ * the leader may take.
  */
 export class LeaderElection {
   /** This process's `holderIdentity` in the Lease. */
@@ -170,7 +169,8 @@ export class LeaderElection {
     const onStop = () => wake.resolve();
     stop.addEventListener("abort", onStop, { once: true });
     try {
-      // Wait only briefly for the watch cache, whose first list may hang for 30 s. A direct read precedes any takeover.
+      // Wait only briefly for the Lease's watch cache, whose first list may hang for 30 s. Continuing without the cache
+      // is safe, because `#take` reads the Lease from the API server before acquiring it.
       await this.#sleepOr(this.#deadlineMs / 3, Promise.race([cache.start().catch(() => {}), wake.promise]));
       while (!stop.aborted) {
         wake = Promise.withResolvers<void>();
@@ -213,7 +213,8 @@ export class LeaderElection {
     try {
       const lease = await client.get(LEASES, { namespace, name }, call);
       rival.read(lease);
-      // The Lease just read may still be valid: the watch lagged, another candidate won, or etcd was restored.
+      // The Lease seemed expired, but this fresh read may show a live holder: the watch was lagging, another candidate
+      // won, or etcd was restored.
       if (rival.leftMs() > 0) return false;
       const seen = lease === undefined ? {} : { seen: lease };
       const mayTake = () => lease !== undefined;

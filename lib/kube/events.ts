@@ -14,11 +14,11 @@ export interface EventInput {
   /** The object the event is about; it is shown by `kubectl describe` of it. */
   regarding: KubeObject | ObjectReference;
   type: "Normal" | "Warning";
-  /** CamelCase, one of a fixed set: people and alerts match on it. */
+  /** The Event's reason, in CamelCase. Use a fixed set of values, because users' filters and alerts match on it. */
   reason: string;
   /** What was done or tried, CamelCase: `Fence`, `Start`. */
   action: string;
-  /** For humans: names the objects, what happened, what to do. At most 1024 characters are kept. Never a secret. */
+  /** The Event's message: the objects, what happened, and what to do. Cut to 1024 characters. Never a secret. */
   note: string;
   related?: KubeObject | ObjectReference;
 }
@@ -159,13 +159,13 @@ export class EventRecorder {
 
   #build(input: EventInput, time: string): Event {
     const regarding = referenceOf(input.regarding);
-    // The name must stay a DNS name, which ends in a letter or digit before each dot.
+    // The Event's name is `OBJECT.SUFFIX`. For a valid DNS name, the truncated OBJECT must end in a letter or digit.
     const name = (regarding.name ?? "unknown").slice(0, 200).replace(/[^a-z0-9]+$/, "");
     return {
       apiVersion: EVENTS.apiVersion,
       kind: EVENTS.kind,
       metadata: {
-        // `kubectl describe` shows events in name order, so a timestamp follows the object's name.
+        // Put a timestamp in the Event's name, because `kubectl describe` shows Events in name order.
         name: `${name}.${Date.parse(time).toString(16)}${time.slice(-4, -1)}${randomBytes(4).toString("hex")}`,
         namespace: regarding.namespace ?? "default",
       },
@@ -221,7 +221,7 @@ export class EventRecorder {
         if (!open) break;
       }
     } catch {
-      // The recorder was stopped.
+      // `EventRecorder.stop()` has aborted the sleep.
     } finally {
       this.#flusher = undefined;
     }
@@ -269,7 +269,7 @@ export class EventRecorder {
     const repeated = count > 1 ? { series: { count, lastObservedTime } } : {};
     if (!series.created) {
       await client.create(EVENTS, { ...event, ...repeated }).catch((error: unknown) => {
-        // The name is random, so an existing Event is from an earlier attempt whose response was lost.
+        // Event names are random, so AlreadyExists means that an earlier attempt succeeded, but its response was lost.
         if (classify(error).reason !== "AlreadyExists") throw error;
       });
       return;

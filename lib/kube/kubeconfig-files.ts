@@ -113,7 +113,7 @@ export function selectContext(files: readonly string[], wanted: string | undefin
   const cluster = merged.cluster.get(context.cluster ?? "");
   if (!/^https?:\/\//i.test(cluster?.server ?? ""))
     throw invalid(`has no cluster with a server URL for context "${name}": correct that context, or choose another`);
-  // Default to an empty user, because @kubernetes/client-node ignores the cluster's CA without one.
+  // Give a context without a user an empty one. Otherwise @kubernetes/client-node ignores the cluster's CA.
   const user = merged.user.get(context.user ?? "") ?? {};
   const { tokenFile } = user;
   const fromFile = tokenFile && { token: undefined, "auth-provider": { name: "tokenFile", config: { tokenFile } } };

@@ -14,7 +14,7 @@ export function standInFor(specifier: string, importer: string): string | undefi
 
 let load: NodeJS.Require;
 
-/** Sets the `require` with which the stubs load real modules. It must resolve from the client library's config.js. */
+/** Sets the `require` for the deferred imports of @kubernetes/client-node. It must resolve from its config.js. */
 export function loadWith(require: NodeJS.Require): void {
   load = require;
 }

@@ -3,8 +3,9 @@ import type { Lease } from "./core-types.ts";
 import { leaseEpoch, leaseHolder } from "./leases.ts";
 
 /**
- * Tracks how long another process's Lease has been unchanged, on the local clock. Only continuous observation counts:
- * during a gap, another process may have led, and a restore of etcd may have brought the old Lease back.
+ * Tracks, for an election's candidate, how long the leader's Lease has been unchanged on the local clock. The count
+ * restarts after a gap in observation, even if the Lease looks the same: another process may have become the leader
+ * meanwhile, and a restore of etcd may then have brought the old Lease back.
  */
 export class LeaseHolderObserver {
   readonly #clock: Clock;
@@ -36,7 +37,7 @@ export class LeaseHolderObserver {
     return this.#holder;
   }
 
-  /** Records a watch event, unless a direct read has already returned that revision or a newer one. */
+  /** Records the Lease from a watch event, unless that resourceVersion or a newer one is already known. */
   observe(lease: Lease | undefined): void {
     if (lease === undefined && this.#lease === undefined) return;
     if (lease !== undefined && this.#lease !== undefined && revision(lease) <= revision(this.#lease)) return;
@@ -71,7 +72,7 @@ export class LeaseHolderObserver {
     return Math.max(0, untilMs - this.#clock.elapsedMs());
   }
 
-  /** Whether the Lease is unchanged. The resourceVersion is not enough, because a restored etcd reuses them. */
+  /** Whether the Lease is as last seen. Compares its content too, because a restored etcd reuses resourceVersions. */
   #isAsSeen(lease: Lease): boolean {
     const seen = this.#lease;
     return (
@@ -86,7 +87,7 @@ export class LeaseHolderObserver {
   #know(lease: Lease | undefined): void {
     this.#lease = lease;
     this.#sinceMs = this.#clock.elapsedMs();
-    // Remember the holder of a deleted Lease: it may keep leading until its next renewal.
+    // Remember the holder of a deleted Lease: that process keeps leading until its next renewal fails.
     if (lease === undefined) return;
     this.#holder = leaseHolder(lease);
     this.#holderLeaseMs = (lease.spec?.leaseDurationSeconds ?? 0) * 1000;

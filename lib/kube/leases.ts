@@ -131,7 +131,7 @@ export class LeaseLostError extends QuorateError {
 export interface HeldLeaseOptions {
   client: LeaseApi;
   key: Required<ObjectKey>;
-  /** Must be unique to this process instance or host boot, so that no two can share a Lease. */
+  /** The `holderIdentity`. It must be unique to this process or host boot, or two could hold the Lease at once. */
   holder: string;
   durationSeconds: number;
   /** Labels and owner references are set only when the Lease is created. */

@@ -47,8 +47,8 @@ export class ObjectStore<T extends KubeObject> {
   }
 
   /**
-   * @param wentBack etcd was restored, so a known resourceVersion may have different content
-   * @returns false if this revision of the object is already stored
+   * Stores an object. Returns false if it is already stored with this resourceVersion.
+   * @param wentBack store it regardless: etcd was restored, so the same resourceVersion may have different content
    */
   put(object: T, nowMs: number, wentBack = false): boolean {
     const key = keyOf(object);

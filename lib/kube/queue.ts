@@ -79,7 +79,7 @@ export class WorkQueue {
   readonly #again = new Set<string>();
   /** When each key that was delayed with `addAfter` is due, in `Clock.elapsedMs` time. */
   readonly #asked = new Map<string, number>();
-  /** When each key is due again after a failure or `requeueAfterMs`. An earlier reconcile removes the entry. */
+  /** When to reconcile each key again after a failure or `requeueAfterMs`. Cleared if the key is reconciled sooner. */
   readonly #retry = new Map<string, number>();
   #fingerprints: ReadonlyMap<string, string> = new Map();
   #alarm: { atMs: number; cancel: AbortController } | undefined;
@@ -191,7 +191,7 @@ export class WorkQueue {
   }
 
   #ended(key: string, { abort, error, failures, retryAt }: Task): void {
-    // Drop the finished task's entry. Only failed keys need to be remembered, for their backoff.
+    // After a successful reconcile, remove the key from the TaskRunner. Only failed keys stay, for their backoff.
     if (error === undefined) void this.#tasks.cancel(key);
     else if (!abort.signal.aborted) this.#failed(key, error, failures, retryAt - this.#clock.elapsedMs());
     if (this.#again.delete(key)) this.#enqueue(key);

@@ -15,7 +15,7 @@ export interface TaskRunnerOptions {
 
 /** The running or most recent task of one key. Times are in `Clock.elapsedMs` time. */
 export interface Task {
-  /** A string that identifies the task's input. With a different input, the key is due again without backoff. */
+  /** Identifies the task's input. A task for the same key with a different input may start without backoff. */
   readonly fingerprint: string;
   readonly abort: AbortController;
   readonly startedAt: number;
@@ -101,7 +101,7 @@ export class TaskRunner {
     await Promise.all(chosen.map(([key]) => this.cancel(key)));
   }
 
-  /** Resolves when nothing runs. */
+  /** Resolves when no task is running. */
   async idle(): Promise<void> {
     while (this.#running.size > 0) await Promise.all([...this.#running].map(({ done }) => done));
   }

@@ -17,7 +17,7 @@ export interface ApiRequest {
   path: string;
   body?: string;
   contentType?: string;
-  /** Covers the whole request, including retries. For a stream, it applies only until the response headers. */
+  /** The timeout of the whole request, including retries. For a stream, it applies only until the response headers. */
   timeoutMs: number;
   signal?: AbortSignal;
   /** The request is idempotent. So it is repeated at once when the connection breaks before the answer. */
@@ -222,7 +222,7 @@ class Attempt {
     );
     this.#answer = new Promise((resolve) => {
       request.on("response", (answer) => {
-        // Errors after the headers are emitted on the response, where its reader also sees them.
+        // Once the headers have arrived, Node emits connection errors on the response, not only on the request.
         answer.on("error", (cause) => failure.reject(new BrokenConnection(cause.message, false, false, cause)));
         resolve(answer);
       });

@@ -59,9 +59,7 @@ gauge("quorate_watch_objects", "Objects held.", ["cache"], (g) => {
     );
 });
 
-/**
- * Each watch cache's staleness: milliseconds since its last list, event or bookmark. Equal names report the maximum.
- */
+/** For each watch cache name, the milliseconds since the last list, event or bookmark of its stalest cache. */
 export function cacheAges(): Map<string, number> {
   return new Map(
     [...runningByName()].map(([cache, all]) => [cache, Math.max(...all.map((one) => one.lastSeenAgeMs()))]),
@@ -128,7 +126,7 @@ export class WatchCache<T extends KubeObject> {
     return this.#synced.promise;
   }
 
-  /** From this call on no handler runs. Resolves when the connection is closed. */
+  /** Stops watching; `onChange` is never called after this. Resolves when the watch's connection is closed. */
   async stop(): Promise<void> {
     this.#stopping.abort(new QuorateError("CacheStopped", `the cache of ${this.name} was stopped`));
     this.#synced.reject(this.#stopping.signal.reason);
@@ -186,9 +184,9 @@ export class WatchCache<T extends KubeObject> {
   }
 
   /**
-   * How long ago the last list, event or bookmark came. The opening of a stream does not count: earlier changes may
-   * still arrive much later. A quiet stream ends after `watchSeconds`, often without a bookmark. Then a list brings the
-   * cache up to date.
+   * How stale the cache may be: the time since its last list, watch event or bookmark. Opening a watch does not reset
+   * it, because earlier changes may still arrive much later. Without changes, it grows to about `watchSeconds`: then
+   * the watch ends, and a bookmark or a new list resets it.
    */
   lastSeenAgeMs(): number {
     return this.#clock.elapsedMs() - this.#lastSeenMs;
@@ -215,7 +213,7 @@ export class WatchCache<T extends KubeObject> {
         if (stop.aborted) return;
         const { reason } = classify(error);
         if (reason === "ListAgain") continue;
-        // Relist after a watch that outlasted its timeout, because the server may also have stopped sending changes.
+        // Relist if the API server failed to end the watch at its timeout: it may have failed to send changes too.
         this.#endedWithoutEvent ||= reason === "WatchOverdue";
         failures = this.#worked() ? 1 : failures + 1;
         this.#note(error, failures);
@@ -292,7 +290,7 @@ export class WatchCache<T extends KubeObject> {
     return isEarlierVersion(resourceVersion, this.#place);
   }
 
-  /** After a restore of etcd, relists this client's other caches that are ahead of this resourceVersion. */
+  /** After etcd was restored to resourceVersion `place`, relists this client's other caches that saw a later one. */
   #notifyOthers(place: string): void {
     this.#log.warn({ place }, "etcd went back in time, as after a restore: everything is listed again");
     for (const other of [...running] as unknown as WatchCache<T>[])
@@ -304,8 +302,8 @@ export class WatchCache<T extends KubeObject> {
     const { client, type, namespace, labelSelector, fieldSelector } = this.#options;
     if (this.#waiting.length > 0) return;
     const { watchSeconds = 30 } = this.#options;
-    // Subtract the time since the last event from the watch's timeout. A silent watch is followed by a full list, which
-    // must not come much later than `watchSeconds` after that event.
+    // Shorten the watch's timeout by the time since the last event. A watch that ends without events triggers a full
+    // list, so the cache never goes unconfirmed for much longer than `watchSeconds`.
     const limitSeconds = Math.max(
       Math.min(watchSeconds, SHORTEST_WATCH_SECONDS),
       watchSeconds - this.lastSeenAgeMs() / 1000,

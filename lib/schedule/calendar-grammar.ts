@@ -8,9 +8,9 @@ import { QuorateError } from "../errors.ts";
 /** A parsed schedule. It fires when every field of the local time is in its list. Lists are sorted and unique. */
 export interface Schedule {
   readonly text: string;
-  /** 0 is Sunday. */
+  /** The days of the week on which the schedule fires; 0 is Sunday. */
   readonly weekdays: readonly number[];
-  /** Undefined: every year. */
+  /** The years in which the schedule fires; undefined means every year. */
   readonly years: readonly number[] | undefined;
   readonly months: readonly number[];
   readonly days: readonly number[];
@@ -23,7 +23,7 @@ export interface Schedule {
   readonly warnings: readonly string[];
 }
 
-/** @throws QuorateError `InvalidSchedule`: what is wrong, where, and what to write instead. */
+/** Parses a calendar event such as `mon 02:00`. @throws QuorateError InvalidSchedule, with position and remedy */
 export function parseSchedule(text: string): Schedule {
   const warnings: string[] = [];
   const refuse: Refuse = (position, problem, instead) => {
@@ -187,7 +187,8 @@ function parseField(field: Word, limits: FieldRange, refuse: Refuse, warnings: s
 }
 
 /**
- * The first and last value of `*`, `a` or `a..b`. With a step, as in `a/n` or `/n`, the last is the field's maximum.
+ * Parses `*`, `a` or `a..b` in a schedule field, such as the hour, into its first and last value.
+ * @param repeats a step `/n` follows, so a single value `a` extends to the field's maximum
  */
 function parseBase(base: Word, repeats: boolean, limits: FieldRange, refuse: Refuse): [number, number] {
   if (base.text === "*" || (base.text === "" && repeats)) return [limits.min, limits.max];

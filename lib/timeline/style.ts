@@ -18,7 +18,7 @@ const TONES: Readonly<Record<Exclude<Tone, `place${number}`>, Colours>> = {
   gap: ["#ffffff", "#b3261e", "#0d1117", "#ff8f87"],
 };
 
-/** Colours for the host that a guest runs on. They are pale, so that the state bar above stands out. */
+/** One colour per host, for the thin bar that shows where a guest runs. Pale, so that its state bar stands out. */
 const PLACES: readonly Colours[] = [
   ["#b3cde3", "#222222", "#31506a", "#e6edf3"],
   ["#fddaec", "#222222", "#6b3a55", "#e6edf3"],

@@ -19,10 +19,10 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
 
 /**
- * Lets the Cluster take over hosts that already run corosync, as its condition `Adopted` proposes. The consent is an
+ * Allows a Cluster that waits with `Adopted=False` to manage hosts that already run corosync. The consent is an
  * annotation with the Cluster's uid, so it does not carry over to a recreated Cluster.
  * @returns the message for the user
- * @throws QuorateError NoCluster, NothingToAdopt, or the condition's reason if the takeover is blocked
+ * @throws QuorateError NoCluster, NothingToAdopt, or the reason of `Adopted` if more than consent is missing
  */
 export async function adopt(client: Api, namespace: string): Promise<string> {
   const { items } = await client.list(CLUSTERS, { namespace });
@@ -87,7 +87,8 @@ export async function adoptGuest(
     );
   if (node !== undefined) await requireDisksOn(client, guest, node);
   const decided = asNew ? startAsNew(uid) : node === undefined ? uid : adoptOn(uid, node);
-  // A Guest from an export has an annotation that forbids empty disks. Remove it if the user asks for new disks.
+  // `quorate.dev/provisioned`, as on a Guest from `kubectl quorate export`, forbids creating empty disks for the guest.
+  // Remove that annotation if the user asks for new disks.
   const isMarked = guest.metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined;
   const unmarked = asNew && isMarked && { [PROVISIONED_ANNOTATION]: null };
   await client.mergePatch(

@@ -4,8 +4,8 @@ import type { Connection } from "../shared/connection.ts";
 import { type Waiter, waitForObject } from "../shared/waiting.ts";
 
 /**
- * Waits for `kubectl quorate adopt` to take effect: `guest` is bound to a node, `host` has joined or, with neither, the
- * Cluster has taken over its hosts. Returns the message for the user.
+ * Waits for `kubectl quorate adopt` to take effect: until `guest` is bound to a node, or `host` has joined the cluster.
+ * If neither is given, waits until the Cluster manages its hosts' existing corosync. Returns the message for the user.
  */
 export async function waitForAdoption(
   at: Connection,

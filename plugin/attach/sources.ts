@@ -16,7 +16,7 @@ import { type AttachFlags, attach } from "./attach.ts";
 
 export type { AttachFlags };
 
-/** @param conflicts options that cannot be combined with `--attach-to` */
+/** Adds `--attach-to` and its related flags. @param conflicts options that cannot be combined with `--attach-to` */
 export function addAttachFlags(command: Command, conflicts: string[] = []): Command {
   const to = new Option("--attach-to <guest>", "add a copy of one volume to this guest, to get files back");
   command
@@ -59,7 +59,7 @@ export async function attachSnapshot(at: Connection, snapshot: GuestSnapshot, fl
   if (snapshotName === undefined)
     throw new QuorateError("DataMissing", `${what} has not been taken yet; see kubectl quorate snapshot list`);
   const spec = definitionOf(snapshot);
-  // Exclude the UEFI and TPM state volumes.
+  // Offer only the snapshot's volumes that are in `spec.volumes`, which excludes the UEFI and TPM state volumes.
   const disks = volumes.filter((each) => spec?.volumes?.some(({ name }) => name === each.name) !== false);
   const volume = flags.volume ?? onlyVolume(what, disks);
   requireVolume(what, volume, disks);

@@ -69,8 +69,8 @@ export function newVolume(
       "StorageMissing",
       `${node} has no storage "${storageName}" that ${subject} can use; choose one with --storage: ${usable.join(", ")}`,
     );
-  // Put a machine's new disk on the bus of its first disk, for which it surely has a driver. An unknown size starts as
-  // 1Mi, and is raised when the agent reports the size that it needs.
+  // Put a machine's new disk on the bus of its first disk, for which the guest OS surely has a driver. If the source
+  // volume's size is unknown, start with 1Mi: `awaitFill` raises it when the agent reports the required size.
   const place = container === undefined ? first?.bus && { bus: first.bus } : { mountPath };
   const replicate = volumes.some((each) => each.replicate);
   return { name, storageName, size: sizeOf(offer) ?? "1Mi", replicate, source: offer.source, ...place };
@@ -117,7 +117,7 @@ function nameOf({ metadata, spec, status }: Guest, { volume }: SourceVolume, { v
     const message = `Guest "${metadata.name}" has or had a volume "${volumeName}"; choose another --volume-name`;
     throw new QuorateError("NameTaken", message);
   }
-  // Keep a generated volume name within 20 characters: they become the disk's serial number, which must be unique.
+  // Limit the name to 20 characters. Only the first 20 become the disk's serial number, which must be unique.
   for (let number = 1; ; number++) {
     const suffix = number === 1 ? "" : `-${number}`;
     const name = `restored-${volume}`.slice(0, 20 - suffix.length).replace(/-+$/, "") + suffix;

@@ -44,7 +44,7 @@ async function addMachineTypes({ client, namespace }: Connection, answers: Map<s
         answers.set(name, { ...answer, findings: [...answer.findings, ...checkMachineTypes(node, guests)] });
     }
   } catch (error) {
-    // Skip the check of guests' machine types if RBAC forbids it. The other host checks need no such access.
+    // If the user may not list Guests or ClusterNodes, skip only the check for outdated QEMU machine types.
     if (!(error instanceof ForbiddenError)) throw error;
   }
 }

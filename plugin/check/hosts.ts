@@ -9,8 +9,8 @@ import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 
 const AT_ONCE = 8;
 /**
- * Added to a host check's timeout for each storage. Testing a storage may wait for several commits of a busy pool, and
- * for a test of it that the agent is already running.
+ * Added to the timeout of `quorate check` for each storage that it tests. A test may wait for several transaction
+ * commits of a busy pool, and for the agent to finish its own test of the same storage.
  */
 const TRIAL_MS = 120_000;
 

@@ -60,7 +60,7 @@ function onLink(host: HostCheck, { number, network, optional }: ClusterLink, ind
 /** The networks in which each host has an address of its own. */
 export function sharedNetworks(all: readonly HostCheck[]): string[] {
   return [...new Set(all[0]?.addresses.map(networkOf))].filter((network) => {
-    // Require distinct addresses, to exclude host-local networks such as Docker's bridge.
+    // Skip a network in which hosts have the same address: it is local to each host, like Docker's bridge.
     const found = all.map((each) => addressesIn(each, network)[0]);
     return !found.includes(undefined) && new Set(found).size === all.length;
   });

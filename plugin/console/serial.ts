@@ -48,7 +48,7 @@ export async function serialConsole(
 
 type Attach = (tunnel: Duplex) => Promise<unknown>;
 
-/** Forwards keystrokes to the guest's console. It drops them while disconnected, as their prompt may be gone. */
+/** Forwards keystrokes to the guest's console. Drops them while disconnected: later, they could hit another prompt. */
 function fromTerminal(leave: AbortController): Attach {
   let current: Duplex | undefined;
   process.stdin.setRawMode(true).on("end", () => leave.abort());

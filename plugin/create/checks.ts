@@ -43,8 +43,8 @@ export function check(request: Request, context: CreateContext): Verdict {
     isSelected(spec.guestSelector, { metadata: { labels: { [GUEST_LABEL]: name } } });
   const policy = context.replicationPolicies.find(selectsIt)?.metadata.name;
   if (copies > 0) checkCopies(copies, storage, context.nodes);
-  // `--copies` conflicts with a ReplicationPolicy that already selects the guest. If that policy has the guest's name,
-  // the later dry run reports it as a name conflict instead.
+  // `--copies` creates a ReplicationPolicy named after the guest, so refuse it if another policy already selects the
+  // guest. An existing policy of that very name is reported later, by the server-side dry run.
   if (copies > 0 && policy !== undefined && policy !== name)
     throw usageError(`ReplicationPolicy "${policy}" selects ${name} and decides on its copies; leave out --copies`);
   const starts = request.ha === true || context.haPolicies.some(selectsIt);
@@ -74,7 +74,7 @@ function nodesWith({ nodeNames }: ClusterStorage, nodes: readonly ClusterNode[])
   return namesOf(nodes).filter((name) => nodeNames?.includes(name) !== false);
 }
 
-/** Checks `--address` against the template. The API server would reject it only later, when the template is applied. */
+/** Checks `--address` against the GuestTemplate. A mismatch would otherwise show only after the Guest is created. */
 function checkTemplate({ template, address }: Request): void {
   if (template === undefined) return;
   const [card] = (template.spec.machine ?? template.spec.container)?.networks ?? [];
@@ -97,7 +97,7 @@ function storageOf({ storage }: Request, storages: readonly ClusterStorage[]): C
 
 function checkContainer({ name, type }: ClusterStorage, nodes: readonly ClusterNode[]): void {
   if (type === "Directory") throw usageError(`storage "${name}" is a Directory; a container needs ZFS or Btrfs`);
-  // Refuse a container only if every node has reported that it lacks LXC. A node without a status may have it.
+  // Refuse a container only if every node reports that it lacks LXC. A node that has not reported yet may have LXC.
   if (
     nodes.length > 0 &&
     nodes.every(({ status }) => status?.machines !== undefined && status.containers === undefined)

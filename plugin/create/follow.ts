@@ -11,9 +11,12 @@ type Api = Pick<KubeApi, "get" | "list">;
 
 /** How long a new guest may wait to be bound to a node. It allows for a new cluster's nodes to come online. */
 const PLACEMENT_TIMEOUT_MS = 120_000;
-/** Delays the generic timeout error, so that at `--timeout` a guest that only lacks an IP address can still succeed. */
+/**
+ * Added to `--timeout` for `waitFor`, so that `follow` reaches the timeout first, and can still report success for a
+ * running guest that only lacks an IP address.
+ */
 const MARGIN_MS = 5_000;
-/** How long to wait for an IP address before succeeding without one. Many images have no guest agent. */
+/** How long `create` waits for a guest's IP address before succeeding without. Many images lack qemu-guest-agent. */
 const ADDRESS_TIMEOUT_MS = 300_000;
 
 /**

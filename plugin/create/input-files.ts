@@ -6,8 +6,8 @@ import { usageError } from "../shared/failures.ts";
 const MAX_BYTES = 256 << 10;
 
 /**
- * The text with LF as line end, from UTF-8 or from the UTF-16 that PowerShell writes.
- * @param name what messages call the input
+ * Reads a stream as text with LF line endings. Accepts UTF-8, and the UTF-16 that PowerShell writes.
+ * @param name the input's name in error messages
  * @throws QuorateError Usage
  */
 export async function readText(input: Readable, name: string): Promise<string> {

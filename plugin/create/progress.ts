@@ -18,7 +18,7 @@ export interface Step {
   readonly text: string;
 }
 
-/** Failed replication runs before giving up. The first run may fail because the disks do not exist yet. */
+/** `create` gives up after this many failed replication runs. The first may fail because no disks exist yet. */
 const FAILED_RUNS = 3;
 
 /** The steps of creating a guest, in order of completion. */
@@ -44,7 +44,7 @@ function image({ metadata, status }: GuestImage, guest: Guest): Step {
   const here = status?.nodes?.find(
     ({ name, observedGeneration }) => name === guest.status?.nodeName && observedGeneration === metadata.generation,
   );
-  // Existing disks also prove that the image was fetched: the node may delete it once it has created them.
+  // If the guest has disks, its image was fetched, even if the node has since deleted its copy of the image.
   if (here?.state === "Ready" || hasDisks(guest)) return { name: "image", state: "Done", text: metadata.name };
   const text = `${metadata.name}: ${here?.message ?? here?.state ?? "waiting for the node"}`;
   return { name: "image", state: here?.state === "Failed" ? "Failed" : "Waiting", text };
@@ -67,7 +67,7 @@ function start(seen: Seen): Step {
 function trouble({ guest, resource }: Seen): Step | undefined {
   const { state, message, result } = resource?.status ?? {};
   if (state === "Error") return { name: "start", state: "Failed", text: message ?? result?.message ?? state };
-  // Omit a wait for the GuestImage here, because the image has its own progress line.
+  // Do not show ImageNotReady as blocking the start, because fetching the GuestImage has its own progress line.
   const text = findCondition(guest, "Ready")?.reason === "ImageNotReady" ? undefined : obstacleOf(guest);
   return text === undefined ? undefined : { name: "start", state: "Waiting", text };
 }

@@ -1,4 +1,7 @@
-/** Removes a guest with all its data. Objects go first, so an interruption leaves disks that a new Guest can reuse. */
+/**
+ * Removes a guest with all its data. Its Kubernetes objects are deleted before its disks, so an interrupted removal
+ * leaves disks that a new Guest can reuse.
+ */
 
 import {
   BACKUP_POLICIES,
@@ -70,15 +73,15 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   requireUnused(vmid, others);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
   const listed = listDisks(inventories, [guest]).filter((disk) => disk.vmid === vmid);
-  // An agent destroys a vmid's disks that record no Guest uid either all or not at all. Find the nodes where some of
-  // them are not this guest's: there, they must all stay.
+  // A removal request selects disks by vmid and Guest uid, so it cannot distinguish a vmid's disks that record no uid.
+  // Find the nodes where such a disk is not this guest's: there, all of the vmid's disks without a uid must stay.
   const mixed = new Set(listed.flatMap(({ uid, guestName, nodeName }) => (uid || guestName ? [] : nodeName)));
   const staying = listed.filter(({ uid, nodeName, role }) => !uid && mixed.has(nodeName) && role !== "Missing");
   const disks = listed.filter((disk) => disk.guestName === name && (disk.uid || !mixed.has(disk.nodeName)));
   requireConfirmed(name, disks, removal);
   const shared = await sharedFolders(guest, removal);
 
-  // Delete the Guest before its ReplicationJobs, which then disappear without waiting for their copies to be removed.
+  // Delete the Guest first: while it exists, the deletion of a ReplicationJob waits until the job's copy is removed.
   const { items: jobs } = await client.list(REPLICATION_JOBS, { namespace });
   await deleteAll(client, [
     remove(GUESTS, guest),
@@ -91,8 +94,8 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
     printer.line(`${nodeName}: vm-${vmid}-${volume} in storage "${storageName}" names no Guest, and stays`);
   for (const folder of shared) printer.line(`${folder} is on a shared storage, and stays; remove it by hand`);
   if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
-  // Ask every node to destroy the disks that record this Guest's uid, in case some are unreported. Disks without a uid
-  // are destroyed only on the nodes that reported one for this guest.
+  // Ask every node to destroy the disks that record this Guest's uid, even if its DiskInventory lists none. Disks
+  // without a uid are destroyed only on the nodes that list one for this guest.
   const uidsOn = (node: string) =>
     uidsOf(guest).filter((uid) => uid !== undefined || disks.some((disk) => disk.nodeName === node && !disk.uid));
   await destroy(vmid, uidsOn, removal);
@@ -203,7 +206,7 @@ async function sharedFolders(guest: Guest, { client, namespace }: Removal): Prom
   });
 }
 
-/** Asks all nodes to destroy the vmid's disks, and waits for the reachable ones. The others do so on their return. */
+/** Asks all nodes to destroy the vmid's disks, and waits. Unreachable nodes are not awaited, and act when back. */
 async function destroy(
   vmid: number,
   uidsOn: (node: string) => (string | undefined)[],
@@ -270,7 +273,7 @@ async function finishOn(node: string, vmid: number, removal: Removal): Promise<v
   printer.line(`${node}: nothing of it is left`);
 }
 
-/** Sets the vmid's requests to destroy disks in a node's DiskInventory. Returns false if that does not exist. */
+/** Replaces the vmid's entries in a node's `DiskInventory.spec.remove`. False if the node has no DiskInventory. */
 async function replaceRemovals(
   name: string,
   vmid: number,

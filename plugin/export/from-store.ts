@@ -1,4 +1,4 @@
-/** Reads a cluster's exported objects from a BackupStore, through an agent's pod, which has restic and access. */
+/** Reads a cluster's exported objects from a BackupStore, by running restic in an agent's pod. */
 import type { ExportRequest } from "../../agent/protection/backups/index.ts";
 import { reachesStore } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -10,7 +10,7 @@ import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
 import { requireStore } from "./objects.ts";
 
-/** How many hosts may try to read the BackupStore. One may have lost access, but more suggest a common cause. */
+/** On how many hosts to try reading the BackupStore. If that many fail, the others would probably fail too. */
 const MOST_HOSTS = 3;
 
 /** Reads a cluster's exported objects from a BackupStore. @param beforeMs use only an export from before this time */

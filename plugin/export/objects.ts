@@ -1,4 +1,4 @@
-/** Reads the objects of an export from the API server. */
+/** Reads a cluster's Kubernetes objects from the API server, for `kubectl quorate export`. */
 import {
   BACKUP_STORES,
   type BackupStore,
@@ -35,7 +35,7 @@ export async function storeObjects(at: Connection, name: string): Promise<Export
   return [{ ...headOf(BACKUP_STORES, store, exportedStateOf(store)), spec: store.spec }];
 }
 
-/** Prepends the Secrets and ConfigMaps that the objects refer to, skipping any that do not exist. */
+/** Returns the exported objects, preceded by the Secrets and ConfigMaps that they refer to, where those exist. */
 export async function withReferences(
   { client, namespace }: Connection,
   objects: readonly ExportedObject[],

@@ -105,7 +105,8 @@ function resetOf({ evidence, timings }: FenceProof, witnesses: readonly Witness[
   if (timings === undefined) return undefined;
   const { quorumProofAgeMilliseconds: f, watchdogMilliseconds: w } = timings;
   const isSilence = evidence === "Silence";
-  // Count from the last surviving node to lose the host: until then, the host may have had quorum through that node.
+  // Count from when the last surviving node dropped the fenced host from its corosync membership. Until then, the host
+  // may have had quorum with that node, and kept petting its watchdog.
   const from = isSilence ? beganMs : Math.max(...witnesses.map(({ withoutMs }) => withoutMs));
   const lastPetMs = from + (isSilence ? timings.contactAgeMilliseconds : timings.membershipChangeMilliseconds) + f;
   return { lastPetMs, offMs: lastPetMs + w };
@@ -134,7 +135,8 @@ function movedGuest(
   const ordered = first("Recovered", fencedMs);
   const orderedMs = ordered ?? fencedMs;
   const recordedMs = startTime === undefined ? undefined : Math.max(orderedMs, Date.parse(startTime));
-  // The Started event is timed by the agent's clock, so ignore it if it is later than the start time in the status.
+  // Ignore a Started Event that is later than the start time in the HAResource's status. The Event's time comes from
+  // the agent's clock, which may be ahead.
   const started = first("Started", orderedMs, recordedMs === undefined ? undefined : recordedMs + 1_000);
   const isExact = ordered !== undefined && (started !== undefined || recordedMs === undefined);
   return { name, target, orderedMs, runsMs: started ?? recordedMs, isExact };

@@ -3,7 +3,7 @@ import type { Lane, Mark, Picture, Span, Tone } from "../../lib/timeline/index.t
 import type { FailoverFacts, MovedGuest, Witness } from "./facts.ts";
 
 const WIDTH = 960;
-/** The maximum number of surviving hosts to draw. More lanes would add no information. */
+/** The maximum number of surviving hosts that get a row in a failover's timeline. */
 const MOST_WITNESSES = 6;
 const MOST_GUESTS = 20;
 

@@ -195,7 +195,7 @@ const OF_REPORT: readonly (keyof ProofReport)[] = [
   "silentMilliseconds",
 ];
 
-/** Lists a fence proof's missing or invalid numbers, with which a proof read from a file could wrongly pass. */
+/** Lists a fence proof's missing or invalid numeric fields. They could let a proof from a file pass wrongly. */
 function missingIn(proof: FenceProof, by: string): string[] {
   const { lease, timings, memberships, totalVotes, qdeviceVotes = 0 } = proof;
   const numbers: [string, unknown][] = [];

@@ -7,7 +7,7 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 
 type Api = Pick<KubeApi, "get" | "mergePatch">;
 
-/** How long to watch the Lease for a sign of life. It exceeds the agent's renewal interval. */
+/** How long to check that a supposedly dead host does not renew its Lease. Longer than an agent's renewal interval. */
 const LISTEN_MS = 5_000;
 
 /**

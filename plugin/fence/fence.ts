@@ -19,7 +19,7 @@ export interface FenceRequest {
   readonly namespace: string;
   readonly node: string;
   readonly reason: string;
-  /** The user has confirmed with `--yes` that the guests will lose power. */
+  /** The user has confirmed with `--yes` that the host is to be powered off, with any guests that run on it. */
   readonly isSure: boolean;
 }
 

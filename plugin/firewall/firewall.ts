@@ -16,18 +16,18 @@ export interface FirewallInput {
   readonly nodes: readonly ClusterNode[];
   /** The cluster is paired with another site, so the port for mirrors must be opened too. */
   readonly hasPeers?: boolean;
-  /** Print only accept rules, for the host's own chain, instead of a table that also blocks other sources. */
+  /** Print only accept rules, for an existing firewall, instead of an nftables table that also drops other sources. */
   readonly rulesOnly: boolean;
 }
 
 /**
- * Renders an idempotent file for `nft -f`, identical for all hosts. A separate table cannot accept what another table
- * drops, so a host with its own firewall must include the rules there.
+ * Renders an idempotent file for `nft -f`, identical for all hosts. One nftables table cannot accept what another
+ * drops, so a host that already has a firewall must include the `rulesOnly` output in that firewall's table.
  */
 export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallInput): string {
   const { name, namespace } = cluster.metadata;
   const incoming = (cluster.status?.requiredPorts ?? []).filter(({ to }) => to === "nodes" || isNetwork(to));
-  // A port may be open for several networks, so its drop rule must follow the last of them.
+  // A port may have accept rules for several networks. The rule that drops other sources must follow the last one.
   const isLast = (port: RequiredPort) =>
     incoming.findLast(({ protocol, ports }) => protocol === port.protocol && ports === port.ports) === port;
   const rules = incoming.flatMap((port) => rulesFor(port, nodes, !rulesOnly && isLast(port)));
@@ -42,7 +42,7 @@ export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallI
   if (rulesOnly) return lines([...head, ...rules]);
   return lines([
     ...head,
-    // Create and delete the table first, so that reloading the file replaces it.
+    // Delete the old nftables table on a reload. Declare it first, because deleting a missing table is an error.
     "table inet quorate",
     "delete table inet quorate",
     "table inet quorate {",
@@ -92,7 +92,7 @@ function addressesIn(from: string, nodes: readonly ClusterNode[]): string[] {
   if (!isNetwork(from)) return valid;
   const onLinks = valid.filter((address) => isInNetwork(address, from));
   if (onLinks.length > 0) return onLinks;
-  // No corosync link is in the network, as with a dedicated replication network. Search all host addresses.
+  // `from` contains no corosync link address, as with a dedicated replication network. Search all host addresses.
   const others = nodes.flatMap(({ status }) =>
     (status?.addresses ?? []).map(({ address }) => address.split("/")[0] ?? ""),
   );

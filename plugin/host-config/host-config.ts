@@ -1,4 +1,4 @@
-/** Creates the kubeconfig for an agent outside Kubernetes. Imported lazily, because of the X.509 library. */
+/** Creates the kubeconfig for an agent outside Kubernetes. Import it lazily: its X.509 library is slow to load. */
 
 import { randomBytes, webcrypto, X509Certificate } from "node:crypto";
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -24,7 +24,8 @@ export interface HostConfigRequest {
 }
 
 /**
- * Generates a key, has Kubernetes sign its certificate, and writes both to a new file, which a failure removes.
+ * Writes a new kubeconfig for an agent, with a new key and a client certificate that Kubernetes signs. On a failure,
+ * the file is removed.
  * @returns the message for the user, with the next steps
  */
 export async function writeHostConfig(
@@ -37,7 +38,7 @@ export async function writeHostConfig(
   const isDeclared = (await client.get(CLUSTER_NODES, { namespace, name: node })) !== undefined;
   const user = `quorate:agent:${namespace}:${node}`;
   const cluster = clusterOf(connection, request.server);
-  // Create the file first: a certificate cannot be revoked, so none is issued unless it can be stored.
+  // Create the kubeconfig file first. Kubernetes cannot revoke a certificate, so request none that cannot be saved.
   const output = newFile(file);
   try {
     const keys = await webcrypto.subtle.generateKey(CURVE, true, ["sign", "verify"]);
@@ -119,7 +120,7 @@ async function signed(client: KubeApi, pem: string, request: HostConfigRequest, 
   } catch (error) {
     await client.delete(CERTIFICATE_SIGNING_REQUESTS, key).catch(() => undefined);
     if (!(error instanceof ForbiddenError)) throw error;
-    // Replace the usual advice to bind a Quorate role, because none of them allows issuing certificates.
+    // A ForbiddenError is printed with advice to bind a Quorate role, but no such role allows issuing certificates.
     throw new QuorateError("Forbidden", `${error.message}\nYou need cluster-admin to issue a host's certificate.`);
   }
 }

@@ -76,7 +76,7 @@ export async function sendImage(
     );
 }
 
-/** `Debian_13.qcow2.xz` gives `debian-13`. */
+/** Derives a GuestImage's name from a file name: `Debian_13.qcow2.xz` gives `debian-13`. */
 export function nameOf(file: string): string {
   const words = basename(file)
     .toLowerCase()

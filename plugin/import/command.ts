@@ -97,7 +97,7 @@ function timeZoneOf(text: string): string {
     if (/^(UTC|[A-Za-z]+(\/[\w+-]+)+)$/.test(timeZone))
       return timeZone.toLowerCase() === text.toLowerCase() || !text.includes("/") ? timeZone : text;
   } catch {
-    // An unknown time zone gets the usage error below.
+    // Intl throws a RangeError for an unknown time zone. Report it as the invalid argument below.
   }
   throw new InvalidArgumentError("use the name that timedatectl shows on a host, such as Europe/Berlin.");
 }

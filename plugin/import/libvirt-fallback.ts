@@ -5,8 +5,8 @@ const TUNING = ["commandline", "override", "cputune", "numatune", "memoryBacking
 const DEVICES = ["smartcard", "vsock", "memory", "iommu"];
 
 /**
- * Finds the XML elements that a Guest's fields cannot express, such as host devices. Pass a separately parsed domain:
- * visited elements count as imported, which would suppress the warnings about them.
+ * Finds the elements of a libvirt domain that a Guest's fields cannot express, such as host devices.
+ * @param domain a separate parse of the XML: reading an element marks it as imported, which suppresses its warning
  */
 export function beyondFields(domain: Element): { readonly ofHost: Element[]; readonly others: Element[] } {
   const devices = domain.one("devices") ?? domain;

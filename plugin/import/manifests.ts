@@ -3,7 +3,10 @@ import { dump } from "js-yaml";
 import { API_VERSION } from "../../crds/index.ts";
 
 const NOTES_ANNOTATION = "quorate.dev/notes";
-/** The limit on an imported description. An object's annotations may total 256 KiB, and kubectl apply doubles them. */
+/**
+ * The size limit of an imported guest's description, which becomes an annotation. An object's annotations may total 256
+ * KiB, and `kubectl apply` repeats them in `last-applied-configuration`.
+ */
 const MAX_NOTES_BYTES = 32 << 10;
 
 export interface Manifest {

@@ -19,7 +19,10 @@ export interface Naming {
   readonly suffix?: string;
 }
 
-/** Assigns each item a unique name. In a collision, a name that was already valid wins, and then the earlier item. */
+/**
+ * Assigns each item a unique Kubernetes name. In a collision, an item whose original name was already valid keeps it,
+ * or else the earliest item does. The others get a suffix.
+ */
 export function uniqueNames<T>(all: readonly T[], maxLength: number, naming: (item: T) => Naming): Map<T, string> {
   const candidates = all.map((item) => {
     const { wanted, fallback, suffix } = naming(item);

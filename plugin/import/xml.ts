@@ -1,4 +1,4 @@
-/** Parses XML into elements that track their line and their use, so that an import can warn of unused ones. Pure. */
+/** Parses XML. Elements record their line and whether they were read, so imports can warn of unread ones. Pure. */
 import { XMLParser, XMLValidator } from "fast-xml-parser";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { SourceLocation } from "./manifests.ts";

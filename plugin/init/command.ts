@@ -131,7 +131,8 @@ function waitForQuorum(connection: Connection, flags: WaitFlags): Promise<true> 
   return waitForObject(connection, goal, waiterOf(flags), (cluster, report) => {
     const { status, message } = findCondition(cluster, "Ready") ?? {};
     if (status === "True") return true;
-    // Hide the condition's message: its advice for a lost quorum would be dangerous for a cluster that is forming.
+    // Without quorum, hide the Ready condition's message. It advises on recovering from a lost quorum, which would be
+    // dangerous for a cluster that is still forming.
     if (findCondition(cluster, "Quorate")?.status === "False") report("waiting for corosync to reach quorum");
     else report(message ?? "waiting for the controllers");
     return undefined;

@@ -19,7 +19,8 @@ export function conflictOf(
       configured &&
       `${configured} is configured for the cluster "${clusterName}", and may have its guests; restore that cluster's objects (docs/how-to/disaster-recovery.md), or name other hosts`
     );
-  // A corosync configuration shows that the cluster has formed. Its Ready condition would not: a failed host clears it.
+  // The cluster has formed once it has a corosync configuration. The Cluster's Ready condition cannot show that,
+  // because it is also False when a host of a formed cluster fails.
   const hasFormed = configured !== undefined || cluster.status?.config?.version !== undefined;
   const addsHosts = [...hosts.keys()].some((name) => !nodes.includes(name));
   const exists = `namespace ${namespace} has a Cluster already`;

@@ -90,7 +90,7 @@ function failsOverFast(hosts: readonly HostCheck[], { failover }: Choices): bool
 
 function networksOf(hosts: readonly HostCheck[]): string[] {
   const all = sharedNetworks(hosts).sort();
-  // Prefer IPv4: an additional IPv6 network usually shares the same cable, and adds no redundancy.
+  // Prefer IPv4 for corosync links: an additional IPv6 network usually shares the same cable, and adds no redundancy.
   const ipv4 = all.filter((network) => !network.includes(":"));
   const networks = ipv4.length > 0 ? ipv4 : all;
   if (networks.length === 0)
@@ -116,7 +116,7 @@ function storagesOf(hosts: readonly HostCheck[], { dataset, btrfs }: Choices): S
   throw usageError(`the hosts have btrfs at ${mounts.join(", ")}; name the folder for guests with --btrfs`);
 }
 
-/** Builds storages named after their pools and folders. Duplicate names get a number. */
+/** Builds `Cluster.spec.storages`, each named after its ZFS pool or btrfs folder. Duplicate names get a number. */
 function named(datasets: readonly string[], paths: readonly string[]): Storage[] {
   const storages: Storage[] = [
     ...datasets.map((dataset) => ({ name: dataset.split("/")[0] ?? "", type: "ZFS" as const, dataset })),

@@ -44,7 +44,7 @@ export async function createMigration(client: Api, request: MigrateRequest): Pro
       `Guest "${guest}" is not a virtual machine, so it cannot migrate live; use --relocate to stop, move and start it`,
     );
   const name = `${guest}-${randomBytes(4).toString("hex")}`;
-  // The API server applies defaults to the omitted fields.
+  // The API server fills the omitted fields of the Migration's spec with the CRD's defaults.
   const spec = {
     guestName: guest,
     targetNodeName: target,
@@ -132,7 +132,7 @@ export async function watchMigration(
   printer.line(result);
 }
 
-/** Waits until the guest's cancelled Migrations are cleaned up. */
+/** Waits until the guest's cancelled Migrations have been rolled back, and their objects are gone. */
 export async function waitForCancelled(
   client: Pick<KubeApi, "list">,
   namespace: string,

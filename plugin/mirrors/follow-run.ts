@@ -7,7 +7,8 @@ import type { Connection } from "../shared/connection.ts";
 import { type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
 
 /**
- * The Ready condition reasons that block a mirror's transfer if they last. They also occur while the sites negotiate.
+ * The reasons of a GuestMirror's Ready condition that block its transfer. They also appear briefly while the two sites
+ * set a mirror up, so they count as a failure only after `OBSTACLE_LASTS_MS`.
  */
 const OBSTACLES =
   /^(NotAtPeer|RefusedByPeer|NotAccepted|Peer(Missing|NotConnected)|InvalidSchedule|NoNodeFits|NoDisks|NameTaken)$/;
@@ -59,7 +60,8 @@ function outcomeOf(
 ): Outcome | undefined {
   const { role, sent, transfer, dataTime = "" } = status;
   if (role === "Standby") {
-    // The standby site sees a finished transfer only by its copy's new timestamp, which is cut to whole seconds.
+    // At the standby site, the only sign of a finished transfer is a new `status.dataTime`. That time is rounded down
+    // to whole seconds, so it may be up to a second before the request.
     const isNew = dataTime !== before?.dataTime && Date.parse(dataTime) > Date.parse(runNow) - 1000;
     return isNew ? { isSent: true, text: `received from ${spec.peerName}` } : undefined;
   }

@@ -52,7 +52,8 @@ interface Wanted {
 }
 
 /**
- * Pairs two sites using the credentials of both. Both ClusterPeers get a matching `accept`, so guests can fail back.
+ * Pairs two sites using the Kubernetes credentials of both. Each ClusterPeer gets a `spec.accept` for the other site's
+ * guests, so that mirroring also works in reverse after a promotion.
  */
 export async function pairBoth(here: Side, other: Connection, flags: PairFlags): Promise<void> {
   const [ours, theirs] = await Promise.all([clusterOf(here), clusterOf(other)]);
@@ -84,7 +85,10 @@ export async function pairBoth(here: Side, other: Connection, flags: PairFlags):
   if (flags.wait) for (const side of [here, there]) await untilConnected(side, flags);
 }
 
-/** Pairs without the peer's credentials, by exchanging tokens with CA certificates: trusts the peer's, prints ours. */
+/**
+ * Pairs two sites without the peer's Kubernetes credentials. Trusts the CA certificates in the peer's pairing token, if
+ * given, and prints this site's token for the peer's administrator.
+ */
 export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
   const { token } = flags;
   const cluster = await clusterOf(here);
@@ -95,7 +99,7 @@ export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
   await check(here, wanted, flags.replace);
   await put(here, wanted);
   if (token !== undefined) print(`ClusterPeer ${here.name} trusts ${fingerprintText(token.trustRoots)}\n`);
-  // Print this site's pairing token, unless this call completes an exchange whose first call already printed it.
+  // Print this site's pairing token, unless an earlier `peer pair` did so, and this one only adds the peer's token.
   if (token === undefined || isNew) printToken(await localRoots(here, flags), flags.address ?? [], "");
   else if (flags.wait) await untilConnected(here, flags);
 }
@@ -109,7 +113,8 @@ export async function rotate(here: Side, other: Connection | undefined, flags: W
   if (other !== undefined && partner === undefined)
     throw new QuorateError("OtherCluster", `the other site has no ClusterPeer that trusts this one; run "peer pair"`);
   const there = other && partner && { ...other, name: partner.metadata.name };
-  // Check the user's permissions at the peer first: if it cannot be given the new CA, the sites stay disconnected.
+  // Before replacing this site's CA, check that the user may update the peer site's objects. If the peer could not be
+  // made to trust the new CA, the sites would stay disconnected.
   if (there !== undefined) {
     await check(there, {}, true);
     await there.client.mergePatch(CLUSTERS, (await clusterOf(there)).metadata, {}, AS_PLUGIN);
@@ -192,7 +197,8 @@ function draftOf({ namespace, name }: Side, wanted: Wanted): ClusterPeer {
 async function put(side: Side, spec: Wanted): Promise<void> {
   const { client, namespace, name } = side;
   const before = await find(side);
-  // Revoke the peer's old CA certificates first: once they are gone from the spec, a retry could not find them.
+  // Revoke the peer's old CA certificates before replacing them in `ClusterPeer.spec.trustRoots`. In the opposite
+  // order, a rerun of an interrupted command could not find which ones to revoke.
   if (spec.trustRoots !== undefined) await recordTrust(side, before?.spec.trustRoots ?? [], spec.trustRoots);
   if (before === undefined) await client.create(CLUSTER_PEERS, draftOf(side, spec), AS_PLUGIN);
   else await client.mergePatch(CLUSTER_PEERS, { namespace, name }, { spec }, AS_PLUGIN);

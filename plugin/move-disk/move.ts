@@ -62,7 +62,10 @@ export async function moveDisks(at: Connection, order: Order, waiter: Waiter, on
     waiter.printer.line(`before you remove ${order.from}, repeat this command: it lists what remains there`);
 }
 
-/** Lists what stays on the source storage: removed volumes, their copies, and recovery points are never moved. */
+/**
+ * Prints what `move-disk` leaves on the source storage: the disks of volumes that were removed from a Guest's spec, the
+ * copies of those disks, and recovery points.
+ */
 async function showRemains({ client, namespace }: Connection, { from, guest }: Order, { printer, clock }: Waiter) {
   const [inventories, guests] = await Promise.all([
     client.list(DISK_INVENTORIES, { namespace }),
@@ -156,8 +159,8 @@ function follow(
     const lost = volumes.find((one) => (targetOf(one) ?? storageOf(one)) !== to);
     if (lost !== undefined)
       throw new QuorateError("Aborted", `${name}: the move of volume "${lost}" was cancelled by a change of the spec`);
-    // A move cancelled right after its request may be running without being in `status.volumeMoves` yet. So also wait
-    // while the condition VolumesMoved is False for an earlier generation of the spec.
+    // If a volume move was cancelled right after its request, the agent may have begun it without listing it in
+    // `status.volumeMoves` yet. So also wait while the Guest has VolumesMoved=False with an old `observedGeneration`.
     const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
     const isStale = status === "False" && observedGeneration !== guest.metadata.generation;
     const left = volumes.filter(

@@ -1,4 +1,4 @@
-/** The conditions of a rolling reboot. Each check returns a message on what is missing, or undefined. Pure. */
+/** The checks between the steps of a rolling reboot of hosts. Each returns a reason not to proceed, if any. Pure. */
 import { remainingOn, remainingText } from "../../controllers/drain/index.ts";
 import {
   type ClusterNode,
@@ -55,7 +55,7 @@ export function untilEmpty(view: ClusterView, name: string): string | undefined 
   return nodeIn(view, name).status?.state === "Maintenance" ? undefined : "the maintenance has not begun";
 }
 
-/** What a rebooted host still lacks to be as healthy as it was `before` the reboot; undefined once it is back. */
+/** Why a rebooted host is not yet as healthy as it was `before` the reboot; undefined once it is. */
 export function untilBack(view: ClusterView, name: string, before: ClusterView): string | undefined {
   const [node, old] = [nodeIn(view, name), nodeIn(before, name)];
   if (node.status?.agent?.bootId === old.status?.agent?.bootId) return "it has not booted again";
@@ -72,7 +72,7 @@ function servesApi({ cluster }: ClusterView, name: string): boolean {
   return cluster.status?.controlPlaneNodes?.find((node) => node.name === name)?.ready === true;
 }
 
-/** The jobs that keep a copy on the host. A guest that never ran has nothing to copy. */
+/** The active ReplicationJobs that target the host, except for guests that have no disks to replicate yet. */
 export function jobsTo({ jobs, guests }: ClusterView, name: string): ReplicationJob[] {
   const withDisks = new Set(guests.filter((guest) => hadDisks(guest)).map(({ metadata }) => metadata.name));
   return jobs
@@ -85,7 +85,7 @@ export function jobsTo({ jobs, guests }: ClusterView, name: string): Replication
 
 const MOVING = new Set<HAState | undefined>(["Migrate", "Relocate", "RequestStartBalance", "RequestStart", "Starting"]);
 
-/** What is still pending after maintenance, until the node is online and its returning guests have arrived. */
+/** Why a node has not settled after maintenance: it is not Online, or guests are still moving. Else undefined. */
 export function untilSettled(view: ClusterView, name: string): string | undefined {
   const node = nodeIn(view, name);
   if (!wantsMaintenance(node) && node.status?.state !== "Online") return "the maintenance has not ended";

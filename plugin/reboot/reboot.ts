@@ -80,7 +80,8 @@ async function rebootHost(name: string, rebooting: Rebooting): Promise<void> {
 async function restart(name: string, before: ClusterView, rebooting: Rebooting): Promise<void> {
   const { namespace, timeout, printer } = rebooting;
   const bootId = nodeIn(before, name).status?.agent?.bootId;
-  // Date the reboot request by the agent's last Lease renewal: the agent ignores requests that are old by its clock.
+  // The agent ignores a reboot request that is old by its own clock. So take the request's timestamp from the agent's
+  // last Lease renewal, which comes from that clock.
   const hostTime = leaseOfNode(before, name)?.spec?.renewTime ?? new Date(before.nowMs).toISOString();
   await annotate(name, `${bootId}/${hostTime}`, rebooting);
   printer.line(`${name}: rebooting`);
@@ -122,7 +123,10 @@ async function annotate(name: string, value: string | null, { client, namespace 
   await client.mergePatch(CLUSTER_NODES, { namespace, name }, change, AS_PLUGIN);
 }
 
-/** Polls until `missing` returns undefined. It tolerates an outage of an API server on the rebooting host. */
+/**
+ * Waits for one step of a host's reboot, until `missing` returns no more reason to wait. It tolerates an unreachable
+ * API server, which may run on the rebooting host.
+ */
 async function step(
   name: string,
   what: string,

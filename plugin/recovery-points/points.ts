@@ -63,7 +63,10 @@ export async function request(at: PointAt, spec: Partial<RecoveryPointSpec>): Pr
   return setSpec(at, spec);
 }
 
-/** Replaces the guest's disk by the recovery point, then resets `spec.state` to Kept. Returns the agent's message. */
+/**
+ * Has the agent replace the guest's disk with the recovery point's data, and returns the agent's message. The request,
+ * `RecoveryPoint.spec.state: Promoted`, is reset to Kept afterwards, even on a failure.
+ */
 export async function promote(at: PointAt): Promise<string> {
   await ask(at, { state: "Inspected" });
   try {
@@ -117,7 +120,7 @@ export async function pointsOfCopy(
   );
 }
 
-/** Patches the RecoveryPoint without checking its agent, so it also works while the node is unreachable. */
+/** Patches a RecoveryPoint's spec. Unlike `request`, it also works while the node's agent is unreachable. */
 export function setSpec(
   { client, namespace, name }: PointAt,
   spec: Partial<RecoveryPointSpec>,

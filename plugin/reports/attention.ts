@@ -2,7 +2,10 @@ import { findCondition, findProblems, type Problem } from "../../crds/index.ts";
 import { duration } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "../shared/cluster-view.ts";
 
-/** If an agent still shows as ready this long after its last Lease renewal, the controllers are probably down. */
+/**
+ * The controllers mark an agent as not ready when it stops renewing its Lease. If they have not done so this long after
+ * its last renewal, they are probably down.
+ */
 const UNNOTICED_MS = 30_000;
 
 export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]): Problem[] {

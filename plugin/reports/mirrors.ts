@@ -21,7 +21,7 @@ export interface PeerReport {
   readonly fingerprints: readonly string[];
   readonly guests: number;
   readonly lastContactTime: string | undefined;
-  /** Why the peer is not connected or, if it is, the last refusal that a node reported. */
+  /** Why the ClusterPeer is not Ready. If it is Ready, the first message in its `status.nodes`, if any. */
   readonly message: string | undefined;
 }
 

@@ -64,7 +64,7 @@ export interface NodeReport {
   readonly name: string;
   readonly nodeId: number | undefined;
   readonly votes: number;
-  /** The node's HA state; undefined if it has not joined. */
+  /** `ClusterNode.status.state`, such as Online; undefined if the node has not joined the cluster. */
   readonly state: string | undefined;
   /** The requested availability: Active or Maintenance. */
   readonly availability: string;

@@ -8,7 +8,7 @@ const MOST_OUTPUT_BYTES = 256 * 2 ** 20;
 export interface AgentOutput {
   readonly stdout: string;
   readonly stderr: string;
-  /** Why the command has failed, if it has. */
+  /** Why `kubectl exec`, or the command in the agent's pod, failed; undefined on success. */
   readonly failure: string | undefined;
 }
 

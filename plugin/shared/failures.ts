@@ -43,7 +43,7 @@ function adviceFor(error: QuorateError): string {
     return 'You need the role "quorate-view" to read, "quorate-operator" for the daily work, and "quorate-admin" for the rest: kubectl create rolebinding NAME -n NAMESPACE --clusterrole=ROLE --user=YOU';
   if (error instanceof UnreachableError && error.status === 0)
     return "The API server does not answer: check --kubeconfig, --context and the network. Guests keep running without it.";
-  // Add no advice to a timeout error: its message already says whether the operation continues.
+  // Do not advise a retry after `--timeout` has expired: the error already states whether the operation continues.
   if (error.reason === "NotInTime") return "";
   return CLASS_ADVICE[error.class] ?? "";
 }

@@ -1,13 +1,13 @@
 import stringWidth from "string-width";
 import type { Style } from "./palette.ts";
 
-/** A cell: its text, and how it is painted, kept apart so that colour does not count as width. */
+/** A table cell. Its colour is separate from its text, so that ANSI escape codes do not count towards its width. */
 export type Cell = string | { readonly text: string; readonly paint: (text: string) => string };
 
 const GAP = 3;
 
 /**
- * Columns without lines, as kubectl prints them. Empty cells are shown as `-`, and the last column is cut to fit.
+ * Renders a borderless table, like kubectl's. Empty cells show `-`, and the last column is cut to fit the terminal.
  * @param all the headings; one that begins with `+` is shown only with `-o wide`
  */
 export function table(all: readonly string[], rows: readonly (readonly Cell[])[], style: Style): string {

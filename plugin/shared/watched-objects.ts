@@ -48,14 +48,15 @@ export class WatchedObjects {
     void this.#probe();
   }
 
-  /** Why the objects may be out of date. Undefined while all watches work. */
+  /** The error of a failing watch or API server probe, which means that the cached objects may be stale. */
   get lost(): string | undefined {
     const failures = [this.#silence, ...this.#readable().map(({ failure }) => failure)];
     return failures.find((each) => each && this.#clock.elapsedMs() - each.sinceMs >= GRACE_MS)?.error.message;
   }
 
   /**
-   * Lists objects from the watch cache, ignoring selectors. @throws ApiError if listing is forbidden, or never worked
+   * Lists objects from the kind's watch cache. Label and field selectors are ignored.
+   * @throws ApiError if the user may not list the kind, or the cache's first list has not succeeded
    */
   readonly list: Api["list"] = async <T extends KubeObject>(
     type: ResourceType<T>,

@@ -20,7 +20,7 @@ export function lostTargets(
     if (!job || status?.state !== "Running" || whyNotSynchronous({ spec })) return [];
     const guestOutcome = outcomes.find((each) => each.guest === guest);
     const target = job.status?.targetNodeName ?? job.spec.targetNodeName;
-    // If the guest would move to its replication target, the job reverses, and the guest's old node holds the copy.
+    // If the guest would move to its ReplicationJob's target, the job would reverse, and replicate to the old node.
     const node = guestOutcome?.to === target ? guestOutcome.from : target;
     const paused = job.spec.onTargetFailure === "Pause";
     const isAffected = guestOutcome?.outcome !== "Down" && (lose.includes(node) || (paused && drain.includes(node)));

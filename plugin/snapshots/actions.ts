@@ -63,7 +63,7 @@ export async function createSnapshot(
       report(`${name}: ${ready?.message ?? "taking the snapshot"}`);
       return requireAgent(at, guest.status?.nodeName);
     }
-    // Delete the refused GuestSnapshot, or the agent would take it unexpectedly later, once that becomes possible.
+    // The agent cannot take the snapshot now. Delete the GuestSnapshot, or a retry would take it at an unexpected time.
     await client.delete(GUEST_SNAPSHOTS, { namespace, name });
     throw refused(name, ready);
   });
@@ -164,8 +164,8 @@ function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
 }
 
 /**
- * The Guest spec fields that restoring a snapshot reverts. It keeps whether the guest should run, and its volumes (also
- * those of UEFI and TPM), which can neither shrink nor be added back.
+ * The Guest spec fields that restoring a snapshot reverts. `runStrategy` is not among them. Nor are the volumes,
+ * including the UEFI and TPM state, because a volume can neither shrink nor be added back after its removal.
  */
 function hardwareOf({ machine, container, resources, readinessProbe }: GuestSpec): object {
   return { machine: machine && { ...machine, stateGeneration: undefined }, container, resources, readinessProbe };
@@ -180,7 +180,10 @@ function mergePatchOf(from: unknown, to: unknown): unknown {
   return Object.fromEntries(changed.map((key) => [key, mergePatchOf(from[key], to[key])]));
 }
 
-/** The Guest spec for cloning a snapshot. It names the volumes' current storages, since snapshots move with them. */
+/**
+ * The Guest spec for cloning a snapshot. It names each volume's current storage, not the one recorded in the snapshot,
+ * because a volume that moves to another storage takes its snapshots along.
+ */
 async function definitionForClone(at: Connection, snapshot: GuestSnapshot): Promise<GuestSpec> {
   const { guestName: name } = snapshot.spec;
   const spec = definitionOf(snapshot) ?? (await read(at, GUESTS, name)).spec;
@@ -207,7 +210,7 @@ export async function clone(
   return waitForObject(at, { type: GUESTS, name }, waiterOf(flags), (guest, report) => {
     const { source, nodeName } = guest.status ?? {};
     const ready = findCondition(guest, "Ready");
-    // A new clone always lacks a node briefly. Fail only if its Ready condition rejects the requested node.
+    // Every new Guest is briefly without a node. Fail only if the clone's Ready condition blames `initialNodeName`.
     if (nodeName === undefined && ready?.message.includes("spec.initialNodeName")) throw refused(name, ready);
     if (source?.state === "Failed") throw refused(name, source);
     if (hadDisks(guest)) return `${name}: made from ${snapshotName} on ${initialNodeName}`;

@@ -43,7 +43,8 @@ export async function waitForGuest(
     if (state === "Stopped" && nodeName === undefined) return `${name} is stopped`;
     if (resource.status?.state === "Error") throw new QuorateError("GuestInError", `${text}; ${see}`);
     if (parseRequest(guest) === undefined) {
-      // Stop waiting if the requested state has changed: by a user, or because a guest without auto-restart failed.
+      // Stop waiting if `HAResource.spec.state` is no longer the awaited state. A user has changed it, or it was reset
+      // because a guest without automatic restart failed.
       if (resource.spec.state !== state)
         throw new QuorateError("Aborted", `${text}. It failed, or its requested state was changed; ${see}`);
       if (hasReached(goal, guest, resource))
@@ -58,7 +59,8 @@ export async function waitForGuest(
 function hasReached({ state, awayFrom }: Goal, guest: Guest, { status }: HAResource): boolean {
   const { state: present = "Unknown", nodeName } = guest.status ?? {};
   if (state === "Stopped") return (status?.state ?? state) === state && ["Stopped", "Failed"].includes(present);
-  // Also require the agent's result for the Start command: in a restart, Running may still describe the old process.
+  // Also require the agent's result for the CRM's Start command. During a restart, the Guest's state may still be
+  // Running from before the stop.
   const { command, result } = status ?? {};
   const isAnswered = command?.action !== "Start" || (result?.uid === command.uid && result.outcome === "Ok");
   return status?.state === state && isAnswered && present === "Running" && nodeName !== awayFrom;

@@ -14,9 +14,9 @@ export function bundleName(namespace: string, wallMs: number): string {
 }
 
 /**
- * Writes the files as a compressed archive when `target` ends in .tar.gz or .tgz, else as a folder. Without a tar
- * program it is a folder in any case.
- * @returns where it is @throws QuorateError OutputExists, OutputNotWritten
+ * Writes a support bundle: as an archive if `target` ends in .tar.gz or .tgz and tar is installed, else as a folder.
+ * @returns the path of the archive or folder
+ * @throws QuorateError OutputExists, OutputNotWritten
  */
 export async function writeBundle(files: readonly BundleFile[], target: string): Promise<string> {
   const output = resolve(target);

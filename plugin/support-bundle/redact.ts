@@ -9,8 +9,8 @@ const NOT_SECRET = new Set(["secretRef", "tokenMilliseconds", "secretName", "ima
 const FREE_TEXT = /\/last-applied-configuration$|^quorate\.dev\/notes$/;
 
 /**
- * An object without managedFields, notes, copies of itself in annotations, and values under names that suggest a
- * secret.
+ * Copies a Kubernetes object for a support bundle. Drops managedFields, and redacts the annotations `quorate.dev/notes`
+ * and `last-applied-configuration`, and all fields whose names suggest a secret.
  */
 export function redactObject(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(redactObject);
@@ -47,7 +47,7 @@ const NOTES_IN_JSON = /("quorate\.dev\/notes":\s*")(?:[^"\\]|\\.)*/g;
 const ASSIGNMENT =
   /(passw(?:or)?d|secret|token(?!"?\s*[=:]\s*\d{1,6}\b)|(?:auth|api|access|[-_.])key)(["*]*\s*[=:]\**\s*"?)[^\s",;]+/gi;
 
-/** A text without private keys, bearer tokens, logins and queries of URLs, and values given as `password=…` and the like. */
+/** Redacts private keys, bearer tokens, the credentials and queries in URLs, and assignments such as `password=…`. */
 export function redactText(text: string): string {
   return text
     .replaceAll(/-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|$)/g, REMOVED)

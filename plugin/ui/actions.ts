@@ -101,7 +101,7 @@ const ACTIONS: Readonly<Record<Verb, Definition>> = {
   },
 };
 
-/** Describes an action's button. Undefined if the user lacks the permission, or `choices` is empty. */
+/** The web UI's button for an action. Undefined if RBAC forbids the action, or its list of `choices` is empty. */
 export async function offer(
   scene: Scene,
   verb: Verb,

@@ -21,7 +21,7 @@ const LIBRARIES = {
   ],
 };
 
-/** The content of each file, by URL path. */
+/** The contents of the web UI's static files, by URL path. */
 export function pageFiles(): Record<string, string> {
   const files: Record<string, string> = { "licenses.txt": "The page contains these libraries, unmodified.\n" };
   const plugin = join(import.meta.dirname, "..");

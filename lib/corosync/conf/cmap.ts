@@ -18,12 +18,12 @@ const TEXTS_OF_LINK = ["bindnetaddr", "mcastaddr", "broadcast", "knet_transport"
 interface Open {
   readonly kind: Kind;
   readonly path: string;
-  /** Settings buffered until the section ends, because their cmap keys contain its link number or logger name. */
+  /** An interface's or logger's settings, held until its section ends: their cmap keys need its number or name. */
   readonly own: Map<string, string>;
   readonly members: string[];
 }
 
-/** Builds the cmap from parsed lines. Each method returns why corosync would reject the line, or undefined. */
+/** Builds corosync's key-value store (cmap) line by line. Methods return corosync's error for a line, if any. */
 export class Cmap {
   readonly settings = new Map<string, string>();
   readonly #open: Open[] = [];
@@ -147,7 +147,7 @@ export class Cmap {
   #store(path: string, value: string): string | undefined {
     if (!/^[A-Za-z0-9._/:-]{3,}$/.test(path))
       return `${JSON.stringify(path)} is no name of a setting: it has 3 or more letters, digits, or . _ - / :`;
-    // Corosync truncates longer key names.
+    // Truncate an overlong setting name, as corosync does.
     this.settings.set(path.slice(0, LONGEST_NAME), value);
     return undefined;
   }

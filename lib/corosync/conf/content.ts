@@ -38,7 +38,7 @@ export function kindOf(path: string): Kind | undefined {
   return own(KINDS, path);
 }
 
-/** Looks up own properties only, because a name from a file could be an inherited one such as `constructor`. */
+/** `table[name]` without inherited properties, because a name in corosync.conf could be `constructor`. */
 export function own<T>(table: Readonly<Record<string, T>> | undefined, name: string): T | undefined {
   return table !== undefined && Object.hasOwn(table, name) ? table[name] : undefined;
 }

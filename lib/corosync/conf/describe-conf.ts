@@ -4,9 +4,9 @@ import type { Conf } from "./read-conf.ts";
 export interface ConfDescription {
   readonly clusterName?: string;
   readonly configVersion?: number;
-  /** `knet`, `udpu` or `udp`. */
+  /** Corosync's network transport: `knet`, `udpu` or `udp`. */
   readonly transport: string;
-  /** `passive`, `active` or `rr`. */
+  /** How corosync spreads traffic over several links (`totem.link_mode`): `passive`, `active` or `rr`. */
   readonly linkMode: string;
   readonly crypto: ConfCrypto;
   readonly tokenMilliseconds: number;
@@ -27,7 +27,7 @@ export interface ConfDescription {
 }
 
 export interface ConfCrypto {
-  /** `none`: everything is sent in the clear, and any host of the network can join. */
+  /** The cipher of corosync's traffic. With `none`, it is unencrypted, and any host of the network can join. */
   readonly cipher: string;
   readonly hash: string;
   /** The path of corosync's authentication key, if it is not /etc/corosync/authkey. */
@@ -139,7 +139,7 @@ class Reading {
 
   readonly number = (path: string): number | undefined => {
     const value = this.#settings.get(path);
-    // Corosync's parser lets some non-numeric values through. They are left for `ConfDescription.unknown`.
+    // Corosync accepts text for some numeric settings. Leave those unread, to be listed in `ConfDescription.unknown`.
     if (value === undefined || !/^\d+$/.test(value)) return undefined;
     this.#left.delete(path);
     return Number(value);

@@ -1,4 +1,4 @@
-/** Settings by their names in corosync's map, such as `totem.max_messages`. */
+/** Corosync settings, by the names that `corosync-cmapctl` shows, such as `totem.max_messages`. */
 export type Tuning = Readonly<Record<string, string>>;
 
 const matching = (pattern: RegExp) => (text: string) => pattern.test(text);

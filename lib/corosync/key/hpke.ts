@@ -54,7 +54,7 @@ export async function open(sealed: string, recipient: Recipient, { info, aad }: 
   }
 }
 
-/** Copies bytes into a dedicated ArrayBuffer, because a small Buffer is a view of a shared pool. */
+/** Copies bytes into an ArrayBuffer for the HPKE library. A small Buffer's `.buffer` would be Node's whole pool. */
 function own(bytes: Uint8Array | string): ArrayBuffer {
   return new Uint8Array(typeof bytes === "string" ? Buffer.from(bytes) : bytes).buffer;
 }

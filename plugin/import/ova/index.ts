@@ -73,7 +73,7 @@ const ALGORITHMS: Readonly<Record<number, string>> = {
   128: "sha512",
 };
 
-/** Parses checksum lines in the formats of OpenSSL 1 and 3, BSD and sha256sum. The length identifies the algorithm. */
+/** Parses an OVA's .mf checksums, in OpenSSL, BSD or sha256sum format. A digest's length identifies its algorithm. */
 function checksumsOf(manifest: string): { name: string; algorithm: string; expected: string }[] {
   return manifest.split(/[\r\n]+/).flatMap((line) => {
     const tagged = /^(?:MD5|SHA(?:2?-)?(?:1|224|256|384|512)) *\((?<name>.+)\) *= *(?<expected>[0-9a-f]+)$/i;

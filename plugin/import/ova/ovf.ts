@@ -15,7 +15,7 @@ import { type Manifest, type Notices, quantityOf, quoted } from "../manifests.ts
 import { labelOf } from "../names.ts";
 import { type Element, parseXml } from "../xml.ts";
 
-/** ResourceType of CIM_ResourceAllocationSettingData. */
+/** The device type codes of OVF hardware items: `ResourceType` in CIM_ResourceAllocationSettingData. */
 const TYPE = { cpu: "3", memory: "4", scsi: "6", network: "10", disk: "17" };
 const CD_TYPES = ["15", "16"];
 /** The OVF device types that are skipped without a warning: controllers, floppy drives and graphics cards. */
@@ -93,7 +93,7 @@ export function applianceOf(file: string, text: string, options: OvfOptions, not
   return { template: { kind: "GuestTemplate", name, notes, spec: { resources, volumes, machine } }, images };
 }
 
-/** Finds the appliance's only machine, also inside a collection, as VMware Cloud Director exports it. */
+/** Finds the OVF's only VirtualSystem, which VMware Cloud Director nests in a VirtualSystemCollection. */
 function machineOf(envelope: Element): { system: Element; hardware: Element; collections: Element[] } {
   if (envelope.attributes.version === "0.9" || envelope.one("Content") !== undefined)
     throw refusal(envelope, "it is OVF 0.9, and only versions 1 and 2 are read; convert it with VMware's ovftool");
@@ -140,7 +140,7 @@ function byAddress(devices: readonly Element[], items: readonly Element[]): Elem
   );
 }
 
-/** Whether an OVF network card or CD drive is connected. If not, which may be deliberate, it warns of its omission. */
+/** Whether an OVF network card or CD drive is connected. If not, warns that the import leaves the device out. */
 function isConnected(item: Element, notices: Notices): boolean {
   if (!/^(false|0)$/i.test(value(item, "AutomaticAllocation"))) return true;
   const [what, field] = value(item, "ResourceType") === TYPE.network ? ["card", "networks"] : ["CD", "cdDrives"];
@@ -148,7 +148,7 @@ function isConnected(item: Element, notices: Notices): boolean {
   return false;
 }
 
-/** The drives of VMware's BootOrderSections, always including a disk. Empty means the default boot order. */
+/** The drives in the order of VMware's BootOrderSections, plus the first disk if they name only CDs. May be empty. */
 function bootOrderOf(system: Element, disks: readonly Element[], cds: readonly Element[], notices: Notices): Element[] {
   const named = system.all("BootOrderSection").flatMap(({ attributes: { instanceId, type }, place }, index) => {
     const kind = type === "disk" ? disks : type === "cdrom" ? cds : [];
@@ -185,7 +185,7 @@ function value(item: Element | undefined, name: string): string {
   return item?.one(name)?.text ?? "";
 }
 
-/** The ID in an item's HostResource, which is `ovf:/disk/ID` or `/file/ID`. */
+/** The ID of the disk or file behind an OVF drive, from its HostResource: `ovf:/disk/ID` or `/file/ID`. */
 function referenceOf(item: Element): string | undefined {
   return value(item, "HostResource").split("/").at(-1);
 }
@@ -222,7 +222,7 @@ function resourcesOf(cpus: Element | undefined, memory: Element | undefined): ob
   return { cpu, memory: quantityOf(bytes) };
 }
 
-/** The bus for a controller's disks. SATA unless it is virtio, because an appliance may lack virtio drivers. */
+/** The bus for an OVF disk controller: SCSI for a virtio one, else SATA, as the appliance may lack virtio drivers. */
 function busOf(controller: Element | undefined, notices: Notices): string {
   const kind = value(controller, "ResourceSubType");
   if (/virtio/i.test(kind)) return "SCSI";
@@ -263,7 +263,7 @@ function systemOf(system: Element, hardware: Element, tpm: Element | undefined, 
   };
 }
 
-/** Adds notices for OVF properties and licence agreements. @param parents the machine and its collections */
+/** Warns of OVF properties and licence agreements. @param parents the VirtualSystem and the collections around it */
 function reportTerms(parents: readonly Element[], notices: Notices): void {
   const sections = (name: string) => parents.flatMap((parent) => parent.all(name));
   const [property] = sections("ProductSection").flatMap((section) => section.all("Property"));

@@ -56,8 +56,8 @@ export interface Container {
 }
 
 /**
- * Converts a Proxmox VE container to a Guest spec, or returns why it cannot be imported. `finishContainer` warns of
- * unused settings later, after the HA import has read those that it needs.
+ * Converts a Proxmox VE container to a Guest spec, or returns why it cannot be imported. Warnings about unused settings
+ * are left to `finishContainer`, because the import of HA resources may still use `startup`.
  */
 export function containerOf(
   owner: Owner & { readonly raw: readonly Entry[] },

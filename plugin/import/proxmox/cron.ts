@@ -49,7 +49,10 @@ function optionsOf(words: readonly string[]): [string, string][] {
   return vmids.length === 0 ? options : [...options, ["vmid", vmids.join()]];
 }
 
-/** Converts cron fields to a calendar event. Undefined if day and weekday are both set: cron ORs them, not ANDs. */
+/**
+ * Converts cron fields to a calendar event. Undefined if both the day of the month and the weekday are set: cron fires
+ * when either matches, but a calendar event only when both do.
+ */
 function scheduleOf(fields: readonly string[]): string | undefined {
   const [minute, hour, day, month, weekday] = fields.map((field) => field.replaceAll("-", ".."));
   if (weekday === undefined || (day !== "*" && weekday !== "*")) return undefined;

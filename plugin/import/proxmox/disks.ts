@@ -150,7 +150,10 @@ function bootOrderOf(settings: Settings, disks: readonly Drive[], cds: readonly 
   return known;
 }
 
-/** The storage for a disk: its current one if the Cluster can use that, or else the best one on its node. */
+/**
+ * The storage for an imported disk: its Proxmox VE storage, if that is imported as one of `types`. Otherwise another
+ * storage on the guest's node, preferably ZFS or Btrfs.
+ */
 export function storageFor(
   { file, options }: Pick<Drive, "file" | "options">,
   { node }: Owner,
@@ -225,7 +228,10 @@ function sizeOf({ options }: Drive): string {
   return "1Mi";
 }
 
-/** The disk's bus. The fallback is SATA, which needs no extra driver and keeps Linux's IDE and SCSI device names. */
+/**
+ * An imported disk's bus; undefined means VirtIO. Disks on unsupported controllers move to SATA, which needs no extra
+ * driver, and on which Linux still names them /dev/sdX.
+ */
 function busOf({ key, options }: Drive, scsi: string): string | undefined {
   if (key.startsWith("virtio")) return undefined;
   if (key.startsWith("scsi") && scsi.startsWith("virtio-scsi")) return "SCSI";

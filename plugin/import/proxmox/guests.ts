@@ -31,7 +31,10 @@ export interface Guests {
   readonly containers: object | undefined;
   /** Finds an imported guest by its Proxmox VE id, such as `100` or `vm:100`, or returns why there is none. */
   find(id: string): Guest | string;
-  /** Builds the guests' manifests. Call it after importing HA and backup jobs, which use settings and add labels. */
+  /**
+   * Builds the guests' manifests. Call it last: the import of HA resources reads guest settings that would otherwise be
+   * reported as unused, and the import of backup jobs adds labels to the Guests.
+   */
   manifests(): Manifest[];
 }
 

@@ -6,7 +6,8 @@ const MAX_IOPS = 100_000_000;
 export function diskLimitsOf(options: Settings): object | undefined {
   const iops = (key: string) => options.integer(key, 0, MAX_IOPS) || undefined;
   const [bandwidth, total] = [bandwidthOf(options, "mbps"), iops("iops")];
-  // QEMU takes a total limit or separate read and write limits. The total wins; the others then cause a warning.
+  // QEMU limits a disk's I/O either in total, or separately for reads and writes. If both kinds are set, import the
+  // total. The read and write limits then get the usual warning about unused settings.
   const limits = {
     ...(bandwidth
       ? { bandwidth }

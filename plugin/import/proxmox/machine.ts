@@ -100,8 +100,8 @@ export interface Machine {
 }
 
 /**
- * Converts a Proxmox VE virtual machine to a Guest spec, or returns why it cannot be imported. `finishMachine` warns of
- * unused settings later, after the HA import has read those that it needs.
+ * Converts a Proxmox VE virtual machine to a Guest spec, or returns why it cannot be imported. Warnings about unused
+ * settings are left to `finishMachine`, because the import of HA resources may still use `startup`.
  */
 export function machineOf(owner: Owner, storages: Storages): Machine | string {
   const { settings } = owner;
@@ -125,7 +125,7 @@ export function machineOf(owner: Owner, storages: Storages): Machine | string {
       "localtime",
       `the clock is in ${windows ? "local time" : "UTC"}, by machine.operatingSystem; tell the guest so`,
     );
-  // These are Proxmox VE's own bookkeeping, or make no difference to the guest.
+  // Do not warn of settings that are Proxmox VE's own bookkeeping, or make no difference to the guest.
   settings.ignore("meta", "parent", "digest", "vmgenid", "hotplug", "tablet", "vmstatestorage");
   if (settings.keys(/^balloon$/).length > 0 && settings.integer("balloon", 0, 2 ** 31) !== 0)
     settings.note("balloon", `not taken over; ${LEFTOVERS.advice.balloon}`);

@@ -89,8 +89,8 @@ function describe(text: string): ConfDescription {
 }
 
 /**
- * Makes up a corosync configuration for a standalone Proxmox VE host, with its host name as its address. The name is
- * that of its folder in /etc/pve/nodes. Folders with guests are preferred: a renamed host leaves an empty one.
+ * Synthesizes a corosync configuration for a standalone Proxmox VE host. Its folder name in /etc/pve/nodes serves as
+ * its name and address. Folders with guests are preferred, because renaming a host leaves an empty folder behind.
  */
 function alone({ files, nodes: folders }: Tree, notices: Notices): ConfDescription {
   const used = folders.filter((node) => [...files.keys()].some((path) => path.startsWith(`nodes/${node}/`)));
@@ -107,7 +107,7 @@ function alone({ files, nodes: folders }: Tree, notices: Notices): ConfDescripti
   return { ...conf, nodes, links: [{ number: 0, priority: 1, port: 5405 }] };
 }
 
-/** The notices for corosync settings that are not imported, each with a keyword that locates its line. */
+/** Warnings about corosync settings that are not imported, as [keyword to find in corosync.conf, warning] pairs. */
 function lostSettings({
   transport,
   linkMode,

@@ -27,7 +27,7 @@ export function networksOf(settings: Settings, hasCloudInit: boolean): Network[]
   const isNamedBySlot = !hasCloudInit && !isWindows(settings);
   for (const key of settings.keys(/^net[0-9]{1,2}$/)) {
     const card = settings.options(key, "model");
-    // Model and MAC address are usually written together, as `virtio=MAC`.
+    // Proxmox VE usually writes a network card's model and MAC address as one option, such as `virtio=MAC`.
     const [short] = card.keys(MODELS);
     const model = short ?? card.text("model") ?? "virtio";
     const plug = plugOf(card, short ?? "macaddr", macAddresses, "machine");
@@ -60,7 +60,8 @@ export function networksOf(settings: Settings, hasCloudInit: boolean): Network[]
 }
 
 /**
- * A card's bridge, VLAN, MAC address and limits. Undefined omits the card, rather than risk a wrong network.
+ * Converts a network card's bridge, VLAN, MAC address and rate limit. Returns undefined if its bridge or VLAN cannot be
+ * imported: the card is then left out, so that the guest does not end up in the wrong network.
  * @param macAddresses the addresses of the guest's other cards; this card's is added
  */
 export function plugOf(
@@ -131,7 +132,7 @@ function isCidr(text: string): boolean {
   return isAddress(address) && Number(bits) <= (isIP(address) === 4 ? 32 : 128);
 }
 
-/** Keeps the first `most` valid entries of a list setting, and warns the user to put any others into `place`. */
+/** The first `most` valid entries of a list setting. Advises the user to put any others in the Guest field `place`. */
 export function within(
   settings: Settings,
   key: string,

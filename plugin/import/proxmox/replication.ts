@@ -69,7 +69,8 @@ function endsOf(
   const guest = jobContext.guests.find(id.replace(/-[0-9]+$/, ""));
   if (typeof guest === "string") return guest;
   const [source = "", wanted = ""] = [settings.text("source"), settings.text("target")];
-  // Reverse a job whose guest is on its target: after a failover, replication.cfg is outdated until the job next runs.
+  // Swap the job's source and target if its guest is already on the target node. After a failover, Proxmox VE updates
+  // replication.cfg only when the job next runs.
   const isReversed = nodes.get(wanted) === guest.node;
   const target = nodes.get(isReversed ? source : wanted);
   if (target === undefined || target === guest.node)

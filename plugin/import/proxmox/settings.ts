@@ -8,8 +8,8 @@ export interface Entry {
 }
 
 /**
- * How to report settings that the import did not read. Keys omit their trailing number. `key.option` names an option of
- * one setting, and `.option` that option of any setting.
+ * How to warn of Proxmox VE settings that the import did not use. Both maps are keyed by setting name without its
+ * number (`net` for `net0`). `net.mtu` would name an option of that setting, and `.mtu` that option of any setting.
  */
 export interface Leftovers {
   /** The advice to print for each unsupported setting. */
@@ -121,7 +121,7 @@ export class Settings {
     this.#notices.add(this.#placeOf(key), `${name}: ${text}`);
   }
 
-  /** Leaves all of these settings out of the import, with one warning instead of one for each. */
+  /** Leaves this whole group of settings, such as a network card's, out of the import, with `text` as one warning. */
   drop(text: string): void {
     this.ignore(...this.#entries.keys());
     this.#children.clear();

@@ -1,4 +1,4 @@
-/** Reads the files of a copy of /etc/pve. It opens only those that it knows, and so no keys or passwords in priv/. */
+/** Reads a copy of /etc/pve. It opens only known configuration files, and never the keys and passwords in priv/. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { QuorateError } from "../../../lib/errors.ts";

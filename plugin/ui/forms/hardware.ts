@@ -216,7 +216,10 @@ function orNone(items: Fields[]): Fields[] | undefined {
   return items.length === 0 ? undefined : items;
 }
 
-/** Plans a Guest edit. Template overrides are updated too, or the controllers would restore the old values. */
+/**
+ * Plans a form's edit of a Guest. It updates `spec.template.overrides` too, because the controllers apply those to the
+ * spec, and would revert the edit.
+ */
 function planOf(guest: Guest, fields: Fields): Plan {
   const { template } = guest.spec;
   if (template?.overrides === undefined) return { changes: [edited(GUESTS, guest, fields)] };
@@ -231,7 +234,7 @@ function planOf(guest: Guest, fields: Fields): Plan {
   };
 }
 
-/** Updates a Guest's template override after an edit: it keeps its own set of fields, with the values of `actual`. */
+/** Updates the values in a part of `spec.template.overrides` from the edited Guest spec (`actual`). Adds no fields. */
 function following(override: unknown, actual: unknown): unknown {
   if (typeof override !== "object" || override === null || typeof actual !== "object" || actual === null) return actual;
   if (!Array.isArray(override))

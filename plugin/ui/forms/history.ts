@@ -19,7 +19,7 @@ const PERIODS: Readonly<Record<Rule, number>> = {
   monthly: 28 * DAY,
   yearly: 365 * DAY,
 };
-/** Tolerance factors for comparing time spans, because months and years vary in length. */
+/** Tolerance factors for comparing how far back retention rules reach, because months and years vary in length. */
 const SLACK: Partial<Record<Rule, number>> = { monthly: 31 / 28, yearly: 372 / 365 };
 
 /**
@@ -28,7 +28,7 @@ const SLACK: Partial<Record<Rule, number>> = { monthly: 31 / 28, yearly: 372 / 3
  * @throws QuorateError InvalidSchedule
  */
 export function shortenedRule(before: Keeping, after: Keeping, nowSeconds: number): Rule | undefined {
-  // Evaluate both schedules from 1 January, so that their comparison does not depend on the time of day.
+  // Evaluate the old and the new schedule from 1 January, so that the result does not depend on when the user edits.
   const from = Date.UTC(new Date(nowSeconds * 1000).getUTCFullYear(), 0) / 1000;
   const spansOf = ({ schedule, retention }: Keeping) =>
     (Object.keys(PERIODS) as Rule[]).flatMap((rule) => {

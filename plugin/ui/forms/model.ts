@@ -37,11 +37,11 @@ export interface Field {
   readonly choices?: readonly Choice[];
   /** The equivalent CLI flag. In error messages, it is replaced by this field's label. */
   readonly flag?: string;
-  /** The spec field names that this form field's label replaces in API server errors. Default: its own name. */
+  /** The spec fields that this form field sets (default: its name). API errors show its label in their place. */
   readonly specFields?: readonly string[];
   /** For a table column: it is read-only in existing rows. */
   readonly fixed?: boolean;
-  /** For a table column: a new row's value is this prefix plus an unused number. */
+  /** For a column of a form's table: a new row is prefilled with this prefix plus an unused number. */
   readonly series?: string;
   readonly table?: Table;
 }

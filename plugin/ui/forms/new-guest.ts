@@ -163,7 +163,7 @@ function sizeFields(createContext: CreateContext): Field[] {
   ];
 }
 
-/** A new guest's network fields. @param configurable the other fields' values for which a static address is offered */
+/** A new guest's network form fields. @param configurable the `when` condition for showing "Static address" */
 function networkFields(createContext: CreateContext, configurable: Readonly<Record<string, string>>): Field[] {
   return [
     heading("Network"),

@@ -42,7 +42,8 @@ export async function settingsOf(scene: Scene, guest: Guest | undefined): Promis
   if (guest === undefined || awaitsTemplate(guest) || guest.metadata.labels?.[DRILL_LABEL] !== undefined) return [];
   const mirrors = scene.safeguards.filter((each) => each.kind === "GuestMirror");
   if (mirrors.some((mirror) => isStandby(mirror, guest))) return [];
-  // Require the permission to create Guests: the operator role may update them, but only to start and stop them.
+  // Offer the forms only to users who may create Guests. The permission to update them is not enough: the role
+  // `quorate-operator` has it, but may only start and stop guests.
   if (!(await mayUse(scene, [GUESTS]))) return [];
   const { name } = guest.metadata;
   const { groupName } = scene.cluster.resources.find(({ metadata }) => metadata.name === name)?.spec ?? {};

@@ -128,7 +128,8 @@ function timingOf(input: Input, job: string, before: ReplicationJob | Replicatio
   requireJobSchedule(timing.schedule, before?.spec.timeZone ?? "UTC");
   if (before === undefined) return timing;
   const { kind, metadata, spec } = before;
-  // Refuse a schedule change if replication snapshots are retained by count: more frequent ones would expire old ones.
+  // Refuse a schedule change if `spec.retention` keeps a number of replication snapshots. With more frequent runs, that
+  // number would cover less time, and the older snapshots would be deleted.
   const hasRetention = [spec.retention?.source, spec.retention?.target].some((side) => side?.last || side?.grid);
   if (hasRetention && timingIn(timing) !== timingIn(spec))
     throw usageError(

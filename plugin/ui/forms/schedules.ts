@@ -1,4 +1,4 @@
-/** The forms for a guest's BackupPolicy and SnapshotPolicy. They never shorten the history, which would delete data. */
+/** The forms for a guest's BackupPolicy and SnapshotPolicy. They refuse edits that would expire data sooner. */
 import {
   BACKUP_POLICIES,
   BACKUP_STORES,
@@ -31,7 +31,10 @@ interface Kind {
   readonly schedule: string;
   readonly retention: KeepRules;
   readonly rules: readonly (keyof KeepRules)[];
-  /** Whether backups or snapshots exist from a policy named after the guest. A new policy would inherit them. */
+  /**
+   * Whether a policy named after the guest has made backups or snapshots that still exist. A new policy of that name
+   * would apply its retention to them.
+   */
   readonly hasMadeSome: (context: Context) => Promise<boolean>;
   readonly ownFields?: (context: Context, policy: Scheduled | undefined) => Promise<Field[]>;
 }
@@ -174,7 +177,8 @@ async function requireSameHistory(
     throw usageError(
       `with this schedule, "${RULES[rule]}" covers a shorter time, which deletes older ${things}; raise the numbers to cover the same time, or use: ${editCommand(policy)}`,
     );
-  // In another time zone, backups or snapshots of two days or years can fall into the same one, and one is deleted.
+  // Retention keeps one backup or snapshot per calendar period, such as a day. In another time zone, two that are kept
+  // can fall into the same period, and one of them would be deleted.
   const usesCalendar = Object.entries(retention).some(([name, count]) => name !== "last" && count > 0);
   if (next.timeZone !== timeZone && usesCalendar && (await hasMadeSome(context)))
     throw usageError(`another time zone can delete ${things} that are kept now; to do that: ${editCommand(policy)}`);

@@ -1,4 +1,7 @@
-/** The server side of a form. The browser sends values, never objects, and can apply only the last reviewed ones. */
+/**
+ * The server side of a web UI form. The browser sends field values, never Kubernetes objects, and can apply only the
+ * values that the user last previewed.
+ */
 import type { WebSocket } from "ws";
 import { clock } from "../../shared/command-line.ts";
 import type { Connection } from "../../shared/connection.ts";
@@ -79,7 +82,7 @@ class Dialog {
     if (this.#reviewed === undefined) throw usageError("nothing has been reviewed; go back, and review the form");
     const { client } = this.#context;
     const { input, yaml } = this.#reviewed;
-    // Validate and plan again, because the cluster may have changed while the user was reading the preview.
+    // Recompute the form's changes, because the cluster may have changed while the user was reading their preview.
     const { changes, finish, path } = await this.#opened().plan(input);
     if (yamlOf(changes) !== yaml)
       throw usageError("the cluster has changed since the review; go back, and review it again");
