@@ -25,7 +25,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     change(world, CLUSTERS, CLUSTER, { spec: { ha: { disarm } } });
   },
   arm: (_op, world) => change(world, CLUSTERS, CLUSTER, { spec: { ha: { disarm: null } } }),
-  /** As `kubectl quorate start` and `stop`. */
+  /** Requests the state `op.state` for a guest, as `kubectl quorate start` and `stop` do. */
   "service.want": (op, world) => {
     const state = STATES[op.state as Want] ?? "Started";
     const strategy = world.scenario.services[service(op)]?.run_strategy;
@@ -69,7 +69,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   "service.lock": (op, world) =>
     change(world, GUESTS, service(op), { status: { lock: LOCKS[String(op.lock ?? "backup")] ?? "Backup" } }, "status"),
   "service.unlock": (op, world) => change(world, GUESTS, service(op), { status: { lock: null } }, "status"),
-  /** Stops the guest and rebinds it manually, bypassing HA. */
+  /** Stops the guest and writes `op.target` to its `status.nodeName`, bypassing the CRM. */
   "service.moved-outside": (op, world) => {
     for (const node of world.nodes.keys()) world.guests.setRunning(service(op), node, false);
     change(world, GUESTS, service(op), { status: { nodeName: String(op.target) } }, "status");
@@ -86,7 +86,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     const resources = { cpu: set.maxcpu ?? cpu, memory: String(set.maxmem ?? memory) };
     change(world, GUESTS, service(op), { spec: { resources } });
   },
-  /** Gives the host a fence device, which responds if `op.works`. With `op.only`, no watchdog timeout can fence it. */
+  /** Gives the host a fence device, which responds if `op.works`. `op.only` sets `fencing.mode: Hardware`. */
   "fence.device": (op, world) => {
     const node = String(op.node);
     if (op.works === true) world.fenceDevices.working.add(node);

@@ -30,7 +30,8 @@ export interface Membership {
 const PING_MILLISECONDS = 300;
 
 /**
- * Counts pings from one host to another: the total `before` the link's last outage, and `since` when it is up again.
+ * A counter of corosync pings from one host to another. `before` is the total up to the link's last outage. `since` is
+ * the virtual time at which the link came up, or undefined while it is down.
  */
 interface Pings {
   readonly before: number;
@@ -69,12 +70,12 @@ export class Corosync {
     return this.#daemons.get(host)?.membership ?? NONE;
   }
 
-  /** How many pings of this host the other has answered since both started. */
+  /** How many corosync pings from `host` were answered by `other` since both daemons started. */
   answered(host: string, other: string): number {
     return this.#count(this.#answered.get(`${host} ${other}`));
   }
 
-  /** How many pings of the other this host has heard since both started. */
+  /** How many corosync pings `host` has received from `other` since both daemons started. */
   heard(host: string, other: string): number {
     return this.#count(this.#received.get(`${other} ${host}`));
   }
@@ -180,7 +181,7 @@ export class Corosync {
     const daemon = this.#daemons.get(name);
     if (daemon?.loaded === undefined || daemon.frozen) return;
     const members = this.#reached(name);
-    // If the members have different configurations, the highest vote total applies.
+    // If the members loaded different corosync.conf versions, expected votes default to the highest total among them.
     const configs = members.flatMap((other) => this.#daemons.get(other)?.loaded ?? []);
     const qdeviceVotes = this.#qdeviceFavours(members) ? (daemon.loaded.config.qdevice?.votes ?? 0) : 0;
     const expected = daemon.loaded.config.expectedVotes ?? Math.max(...configs.map(totalVotes));
@@ -204,20 +205,20 @@ export class Corosync {
     return `1.${this.#rings.toString(16)}`;
   }
 
-  /** Whether this partition is due to get the QDevice's vote, because the one that had it is gone. */
+  /** Whether the QDevice favours this corosync partition, but the partition's membership lacks that vote so far. */
   #awaitsVote({ config }: Loaded, { members, qdeviceVotes }: Membership): boolean {
     return config.qdevice !== undefined && members.length > 0 && qdeviceVotes === 0 && this.#qdeviceFavours(members);
   }
 
-  /** Withdraws the QDevice's vote from all other partitions. */
+  /** Withdraws the QDevice's vote from all hosts outside the corosync partition `favoured`. */
   #withdrawVote(favoured: readonly string[]): void {
     for (const [name, { membership }] of this.#daemons)
       if (membership.qdeviceVotes > 0 && !favoured.includes(name)) this.#form(name);
   }
 
   /**
-   * The members of a host's ring, who all reach and are configured with each other. A host that reaches two
-   * disconnected hosts joins the one whose name sorts first.
+   * The members of a host's corosync ring: hosts that all reach each other, and list each other in corosync.conf. If a
+   * host reaches two hosts that cannot reach each other, it joins the one whose name sorts first.
    */
   #reached(name: string): string[] {
     const running = this.#running().sort();
@@ -293,7 +294,7 @@ export function consensusOf(loaded: Loaded): number {
 /** The time in which corosync notices a lost member, with this configuration. */
 function membershipChangeOf(loaded: Loaded): number {
   const { nodes, tokenMilliseconds, tokenCoefficientMilliseconds, qdevice } = loaded.config;
-  // Any valid watchdog timeout works here, because the result does not depend on it.
+  // `deriveTimings` requires a watchdog timeout, but the time to detect a lost member does not depend on it.
   const derived = deriveTimings({
     nodes: nodes.length,
     tokenMilliseconds,

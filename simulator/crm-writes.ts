@@ -5,7 +5,7 @@ import type { StoreWrite } from "./api/memory-api.ts";
 
 export type CrmWriteName = "takeLease" | "releaseLease" | "setNodeOwner" | "removeLock" | "setService" | "setNode";
 
-/** @returns undefined if the write is not the CRM's */
+/** Names the CRM action behind an API write, such as "takeLease". Undefined if the CRM did not make the write. */
 export function crmWriteOf({ type, before, after, manager }: StoreWrite): CrmWriteName | undefined {
   if (before === undefined || after === undefined) return undefined;
   if (type.plural === LEASES.plural) {

@@ -13,7 +13,7 @@ export type Change<T extends KubeObject> = { readonly [K in keyof T]?: unknown }
 /** Short names for the annotation keys of a node's Lease. */
 export const of = { beat: BEAT_ANNOTATION, guests: GUESTS_ANNOTATION, membership: MEMBERSHIP_ANNOTATION } as const;
 
-/** @returns a function that applies `change` to objects of this kind, and leaves others unchanged */
+/** Builds a hook that falsifies API objects of the kind `type` with `change`, and leaves other kinds unchanged. */
 export function changed<T extends KubeObject>(type: ResourceType<T>, change: (object: T) => Change<T>) {
   return (seen: ResourceType, object: KubeObject): KubeObject =>
     seen.plural === type.plural ? { ...object, ...change(object as T) } : object;

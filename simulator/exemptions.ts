@@ -26,14 +26,14 @@ export interface Case {
 export interface Exemption {
   readonly rules: RegExp;
   readonly because: string;
-  /** Where the manual documents this limit, as `page#heading`. */
+  /** The section of the manual that documents the excused violation as a known limit, as `page#heading`. */
   readonly see: string;
   /** The failure is a documented limit but still harms a guest, so `quorate simulate` reports it as a violation. */
   readonly isHarmful?: true;
   readonly applies: (failure: Case) => boolean;
 }
 
-/** The controllers know a host, and its disks, after it has been healthy for this long. */
+/** How long a host must be healthy before the controllers are expected to know its state and its disks. */
 export const KNOWN_MS = 15_000;
 /** The time allowed for copies and statuses to catch up after a guest's split brain has been resolved. */
 const REJOINED_MS = 60_000;
@@ -185,7 +185,10 @@ function awaitsAdoption({ subject: name, world, ops }: Case): boolean {
   return needsIt && ops.some((op) => deletes(op, "Guest", name)) && !metadata?.annotations?.[ADOPT_ANNOTATION];
 }
 
-/** Whether the guest's agent never confirmed that an armed watchdog covers it, so that no timeout can fail it over. */
+/**
+ * Whether the agent never confirmed that an armed watchdog covers the guest. The CRM then cannot assume that a watchdog
+ * reset has stopped the guest, and does not fail it over by timeout.
+ */
 function isUnguarded({ subject, details, world, health }: Case): boolean {
   if (details.hadAgent !== undefined) return details.hadAgent === false;
   const statusOf = (name: string) => world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status;

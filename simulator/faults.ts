@@ -66,7 +66,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "node.shutdown": (op, world) => world.host(node(op)).shutDown("power-off"),
   "agent.restart": (op, world) => world.host(node(op)).restartAgent(),
   "guest.panic": (op, world) => world.guests.panic(String(op.service), node(op)),
-  /** Kills the guest's process on that node, even if it is paused. */
+  /** Kills the process of the guest `op.service` on `op.node`, even if it is paused. */
   "guest.kill": (op, { guests }) => {
     guests.dismiss(String(op.service), node(op));
     guests.panic(String(op.service), node(op));
@@ -112,8 +112,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     else world.crashLeader(crash);
   },
   /**
-   * Ends all faults, maintenance and guest locks, and rearms HA. A host that is shutting down is power-cycled, or it
-   * could wait for its guests and go down long after this repair.
+   * Ends all faults, maintenance and guest locks, and rearms HA. A host that is shutting down is power-cycled.
+   * Otherwise it could wait for its guests to stop or move, and power off when the scenario expects no more faults.
    */
   repair: (_op, world) => {
     world.network.mend();

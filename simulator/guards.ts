@@ -4,7 +4,10 @@ import type { Stage } from "./stage.ts";
 /** The time allowed for an agent to confirm that an armed watchdog covers a guest, and for the CRM to record that. */
 const CONFIRMED_MS = 30_000;
 
-/** Tracks which guests the CRM should know to run under an armed watchdog, independently of what its status claims. */
+/**
+ * Tracks the guests whose agent has had time to confirm to the CRM that an armed watchdog covers them. It does not rely
+ * on `HAResource.status.guarded`, which a bug could leave unset.
+ */
 export class Guards {
   readonly #world: Stage;
   /** By guest: whether its watchdog protection is confirmed. A change of its spec or node (`terms`) resets that. */

@@ -9,7 +9,7 @@ const NONE: ReadonlyMap<string, number> = new Map();
 export class Guests {
   /** The guests whose last start, or a stop since then, failed because the scenario prescribes it. */
   readonly failing = new Set<string>();
-  /** By node: guests, with when they were started. */
+  /** By node: the running guests, with their start times in virtual milliseconds. */
   readonly #running = new Map<string, Map<string, number>>();
   /** By node: the guests paused in a live migration, with their start times. */
   readonly #held = new Map<string, Map<string, number>>();
@@ -96,7 +96,7 @@ export class Guests {
     this.#held.set(node, new Map(this.heldOn(node)).set(id, since));
   }
 
-  /** @returns false if the guest does not run on the node, or hangs */
+  /** Pauses the guest on the node. @returns false if it does not run there, or hangs */
   pause(id: string, node: string): boolean {
     const since = this.startedAt(id, node);
     if (since === undefined || this.hangs(id, node)) return false;
@@ -105,7 +105,7 @@ export class Guests {
     return true;
   }
 
-  /** @returns false if the guest is not paused on the node */
+  /** Resumes the guest on the node. @returns false if it is not paused there */
   resume(id: string, node: string): boolean {
     const since = this.heldOn(node).get(id);
     if (since === undefined) return false;
@@ -116,7 +116,7 @@ export class Guests {
     return true;
   }
 
-  /** Kills a paused process. */
+  /** Kills the guest's paused process on the node, if there is one. */
   dismiss(id: string, node: string): void {
     this.#held.get(node)?.delete(id);
   }
@@ -134,7 +134,7 @@ export class Guests {
     else this.onSeveral.delete(id);
   }
 
-  /** @returns false when the start fails, "hangs" when it never ends. */
+  /** Starts the guest on the node. @returns false if the scenario makes the start fail, "hangs" if it never ends */
   start(id: string, node: string): boolean | "hangs" {
     const model = this.#model(id);
     this.failing.add(id);
@@ -206,7 +206,7 @@ export class Guests {
     return this.#models.get(id) ?? failureModel(id, undefined);
   }
 
-  /** Whether this start or move fails. The first `limit` attempts do, and the count restarts after a success. */
+  /** Counts a guest's start or move, and returns whether it fails. `limit` attempts fail before each success. */
   #fails(counters: Map<string, number>, id: string, limit: number, model: FailureModel, node: string): boolean {
     if (model.only_on_node !== undefined && model.only_on_node !== node) return false;
     const failed = counters.get(id) ?? 0;

@@ -56,7 +56,7 @@ export interface WatchedParts {
   bootOf(node: string): string;
   /** Whether the guest is unmirrored, or this cluster is its primary site. */
   isPrimary(id: string): boolean;
-  /** No node has data that the guest may start from. */
+  /** Whether no healthy node has data that the guest may start from without a user's consent. */
   lacksData(id: string): boolean;
   leaks(): readonly Leak[];
 }
@@ -65,7 +65,7 @@ export class Invariants {
   readonly #parts: WatchedParts;
   readonly #judge: Judge;
   #mayFence: boolean;
-  /** `<node>/<boot>` whose Lease the CRM took while guests ran there. */
+  /** The host boots, as `<node>/<boot ID>`, during which the CRM took the node's Lease while guests ran there. */
   readonly #fenced = new Set<string>();
   /** `guest@node` -> consecutive failed starts since the node's agent started. */
   readonly #failedHere = new Map<string, number>();
@@ -145,7 +145,10 @@ export class Invariants {
     return this.#parts.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: id })?.status?.state;
   }
 
-  /** Whether nothing has leaked, and each guest that should run does, unless it is in Error or has no usable data. */
+  /**
+   * Whether no temporary snapshot, clone, lock or file remains, and each guest that should run does, unless it is in
+   * the state Error or has no usable data.
+   */
   get isWell(): boolean {
     const waits = ({ metadata, status }: HAResource) =>
       status?.state === "Error" || this.#parts.lacksData(metadata.name);

@@ -1,11 +1,12 @@
 /**
- * Checks that fencing completes in time. It is possible while a corosync majority has agents that reach the API server,
- * and the controllers have a leader. Every other host must then lose its Lease within the Cluster's
- * `status.timings.recoveryBound`. That includes isolated hosts, unless their guests are meant to keep running.
+ * Checks that fencing completes in time. Fencing is possible while a corosync majority has agents that reach the API
+ * server, and the controllers have a leader. Every host outside that majority must then lose its Lease within the
+ * Cluster's `status.timings.recoveryBound`. That includes isolated hosts, unless their guests are meant to keep
+ * running.
  *
- * The check reads the simulated hosts, not the CRM's state, so that a CRM bug cannot hide itself. Any change of the
- * conditions restarts the deadline. It is longer if hosts report no ping times, or if it did not begin with a
- * membership change, by which agents time their faster Lease renewals.
+ * The check reads the simulated hosts, not the CRM's state, so that a CRM bug cannot hide itself. A change of the
+ * leader, the majority or the host's Lease restarts the deadline. The deadline is longer if hosts report no corosync
+ * ping times, or if it did not begin with a corosync membership change, after which agents renew their Leases faster.
  */
 import {
   ARMED,
@@ -30,7 +31,10 @@ import type { SimulatedNode } from "./host/node.ts";
 import type { Judge } from "./judge.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-/** Extra time for a fence that begins without a membership change: three Lease renewals, plus reopening a watch. */
+/**
+ * Extra time to fence a host if no corosync membership change has made the agents renew their Leases faster: three
+ * ordinary renewals, plus reopening a watch.
+ */
 const UNTIMED_MS = 3 * 2_000 + 5_000;
 
 /** Tolerance in milliseconds: the CRM's polling interval, and the maximum age of a reported corosync state. */
@@ -66,7 +70,7 @@ interface Wait {
 
 interface Majority {
   readonly members: ReadonlySet<string>;
-  /** Whether a majority has working keepers, which measure how long a host has been silent. */
+  /** Whether a majority of the hosts have working keepers, which measure the time since each host's last ping. */
   readonly hears: boolean;
   readonly ground: string;
 }
@@ -107,7 +111,8 @@ export class LateFence {
     this.#noteRings();
     const untimed = this.#ringsSince === time.now ? 0 : UNTIMED_MS;
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
-    // The deadline for a fence based only on corosync's membership. Its first and last report may each be a second old.
+    // The fencing deadline without ping times, when the CRM has only the corosync memberships that agents report. The
+    // reports that begin and end its wait may each be a second old.
     const byMembership =
       (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + 2 * RESOLUTION;
     for (const host of nodes.values()) {
@@ -128,7 +133,7 @@ export class LateFence {
     }
   }
 
-  /** Records when the majority's corosync membership last changed. Its agents cannot observe other partitions. */
+  /** Records when the majority partition's members last changed. Its agents cannot see changes in other partitions. */
   #noteRings(): void {
     const { corosync, time } = this.#world;
     const rings = corosync
@@ -178,23 +183,26 @@ export class LateFence {
     return lease !== undefined && leaseHolder(lease) === `${host.name}/${host.bootId}`;
   }
 
-  /** A fingerprint of the conditions for fencing this host. Undefined if no fence by timeout is expected. */
+  /**
+   * A fingerprint of the leader, the corosync majority and the host's Lease. A change restarts the fencing deadline.
+   * Undefined if the CRM is not expected to fence the host by timeout.
+   */
   #ground(host: SimulatedNode, majority: { ground: string }): string | undefined {
     const lease = this.#lease(host);
     const node = this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name });
     const isHeld = lease !== undefined && leaseHolder(lease).startsWith(`${host.name}/`);
     const { status } = this.#world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER }) ?? {};
-    // With a quorum override, the host may be quorate alone.
+    // A quorum override may keep the host quorate alone, so its watchdog need not reset it: expect no fence.
     const isOverridden = status?.config?.overrideRisk?.nodeNames?.includes(host.name) === true;
     const livesByLease = this.#speaks(host);
     if (!isHeld || isOverridden || node?.spec.fencing.mode === "Hardware") return undefined;
     if (livesByLease && this.#isolation === "RunOn") return undefined;
     if (livesByLease && this.#hasOnlyData(host.name)) return undefined;
-    // A host may report a stale membership after a freeze, so resuming from one (`wokeUp`) restarts the deadline.
+    // A host may report a stale corosync membership after a freeze, so `wokeUp` restarts the fencing deadline too.
     return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${livesByLease}`;
   }
 
-  /** Whether no other host has data to start any of this node's running guests, which therefore keep running. */
+  /** Whether none of the node's running guests has usable data on another host. An isolated node then keeps them up. */
   #hasOnlyData(node: string): boolean {
     const { api, disks, guests, nodes } = this.#world;
     const others = [...nodes.values()].filter(

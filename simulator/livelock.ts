@@ -3,12 +3,12 @@ import type { StoreWrite } from "./api/memory-api.ts";
 
 /** Limit on API writes at one virtual instant. 32 hosts that start together make about 250. */
 const MOST_WRITES = 1_000;
-/** Raises the livelock limit for each guest. Creating one takes about 6 API writes at one instant, more with jobs. */
+/** Added to `MOST_WRITES` per guest. Creating a guest takes about 6 API writes at once, more with ReplicationJobs. */
 const WRITES_PER_GUEST = 20;
 
 /**
- * Finds processes that react to each other's writes for ever. Virtual time moves only when no process has anything left
- * to do, so it would stand still. The sign of it is the number of writes at one moment.
+ * Detects simulated processes that react to each other's API writes forever, by counting the writes at one virtual
+ * instant. Such a loop would hang the simulation, because virtual time advances only when all processes are idle.
  */
 export class Livelock {
   #moment = 0;
@@ -23,7 +23,7 @@ export class Livelock {
   /**
    * Counts an API write.
    * @param now virtual milliseconds
-   * @returns the most written object, only for the write that reaches the limit for one instant
+   * @returns the kind and key of the most written object if this write reaches the livelock limit, otherwise undefined
    */
   written({ type, before, after }: StoreWrite, now: number): string | undefined {
     if (now !== this.#moment) {

@@ -101,7 +101,7 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
       for (const pod of world.pods) pod.start();
     });
   },
-  /** Somebody installs the controllers once more, in a namespace of its own. */
+  /** Installs a second release of the controllers in another namespace, while the first keeps running. */
   "release.second": (_op, world) => world.installAgain(),
 };
 

@@ -10,7 +10,7 @@ import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { WatchedWorld } from "./late-fence.ts";
 
-/** The sampling interval in milliseconds. A shorter fault may be missed, but cannot cause a reset. */
+/** Milliseconds between samples of the hosts' health. A shorter fault may be missed, but cannot expire a watchdog. */
 const RESOLUTION = 500;
 /** Milliseconds allowed from the end of a fault to the agent's next Lease renewal. */
 const SETTLES = 5_000;
@@ -40,7 +40,7 @@ export class NeedlessReset {
     }
   }
 
-  /** Checks that a reset has a cause. Call it before the host is powered off. */
+  /** Checks that a recent fault justifies the host's watchdog reset. Call it before the host is powered off. */
   resets(host: SimulatedNode): void {
     const { time, api, judge } = this.#world;
     const since = this.#wellSince.get(host.name) ?? time.now;
@@ -57,7 +57,7 @@ export class NeedlessReset {
     if (api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.isolation === "Reset") return false;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return false;
-    // After an etcd restore, the Lease cannot show that the host was not fenced, so a reset without quorum is right.
+    // A Lease from an etcd backup may predate a fence of the host, so a host without quorum is right to reset.
     if (this.#isFromBackup(host, lease) && !this.#world.corosync.membership(host.name).quorate) return false;
     // If the agent told the keeper to let the watchdog expire, the reset is intentional.
     const state = host.disk.read(STATE_PATH);

@@ -1,6 +1,6 @@
 /** The connectivity of the corosync network, for each pair of hosts and each direction. */
 export class Network {
-  /** Hosts that reach nobody. */
+  /** The hosts whose corosync links are all down. */
   readonly #cut = new Set<string>();
   /** The directions in which packets are dropped, as `from to`. */
   readonly #lost = new Set<string>();

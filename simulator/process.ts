@@ -74,7 +74,7 @@ export class Process implements Clock {
     return this.time.now - this.#bootedAt;
   }
 
-  /** Each reading is later than the last, as on a real host, unless the clock was stepped back. */
+  /** The process's wall clock. As on a real host, each reading is later than the last, unless it was stepped back. */
   wallMs(): number {
     const wall = BEGINNING + Math.floor(this.time.now) + this.#wallOffset();
     this.#lastWall = wall <= this.#lastWall && wall > this.#lastWall - STEP_BACK_MS ? this.#lastWall + 1 : wall;

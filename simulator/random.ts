@@ -11,7 +11,7 @@ export class Random {
     }
   }
 
-  /** Mulberry32. */
+  /** The next number in [0, 1) from the Mulberry32 generator. */
   #next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let x = this.#state;
@@ -20,7 +20,7 @@ export class Random {
     return ((x ^ (x >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** From `min` up to, not including, `max`. */
+  /** A random number in [min, max). */
   between(min: number, max: number): number {
     return min + this.#next() * (max - min);
   }
@@ -34,7 +34,7 @@ export class Random {
     return this.#next() < probability;
   }
 
-  /** @throws RangeError for an empty list. */
+  /** A random entry of the list. @throws RangeError if the list is empty */
   pick<T>(list: readonly T[]): T {
     const index = this.int(0, list.length - 1);
     const found = list[index];

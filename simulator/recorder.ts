@@ -20,7 +20,7 @@ export class Recorder {
   violation: SimEvent | undefined;
   onEvent: ((event: SimEvent) => void) | undefined;
 
-  /** @param t virtual seconds. */
+  /** Records a simulation event. @param t its time, in virtual seconds */
   add(t: number, event: Readonly<Record<string, unknown>> & { readonly class: string; readonly kind: string }): void {
     const kind = event.actor === "coordinator" ? scenarioKind(event.kind) : event.kind;
     const added: SimEvent = { i: this.events.length, t: Math.round(t * 1000) / 1000, ...event, kind };

@@ -36,7 +36,7 @@ export interface World {
   readonly objects: SharedObjects;
   readonly guests: Guests;
   readonly recorder: Recorder;
-  /** Virtual seconds. */
+  /** The current time, in virtual seconds. */
   now: number;
   quorate(): boolean;
 }

@@ -1,4 +1,4 @@
-/** Switches off Quorate's own HA refinements, so that the CRM and LRM behave as the conformance scenarios expect. */
+/** The CRM and LRM policies for the HA conformance scenarios. They disable behaviour that those do not expect. */
 import type { LrmPolicy } from "../agent/ha/lrm/step/index.ts";
 import type { CrmPolicy } from "../controllers/ha/step/index.ts";
 

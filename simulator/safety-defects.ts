@@ -18,7 +18,7 @@ import type { Defect } from "./stage.ts";
 
 const LEASE_FILE = "/run/quorate/lease.json";
 
-/** Hides the list of running guests in each Lease. */
+/** Injected bug: hides the annotation of a node's Lease that lists the guests running on the node. */
 const withoutGuests = changed(LEASES, ({ metadata }) => {
   const { [of.guests]: _guests, ...annotations } = metadata.annotations ?? {};
   return { metadata: { ...metadata, annotations } };
@@ -53,7 +53,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         const permit = () => ({
           ...options.permit(),
           confirm: async (guest: string) => caches.guest(guest) as Guest,
-          // Skip the status write before a start too, or its compare-and-swap would catch this injected bug.
+          // Also skip the Guest status write before a start: its resourceVersion check would reveal the stale cache.
           recordStart: async () => undefined,
         });
         return { ...options, permit };
@@ -179,7 +179,8 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
 };
 
 /**
- * Injected bug: hides results of earlier commands in listed HAResources, so a new CRM leader cannot mark them stale.
+ * Injected bug: when the controllers list HAResources, hides each `status.result` that answers an earlier command. A
+ * new CRM leader can then mistake that result for the answer to a new command with the same uid.
  */
 function withoutSpentResult(type: ResourceType, object: KubeObject, how: string): KubeObject {
   if (type.plural !== HA_RESOURCES.plural || how !== "list") return withoutGuests(type, object);
@@ -190,7 +191,7 @@ function withoutSpentResult(type: ResourceType, object: KubeObject, how: string)
     : ({ ...object, status: rest } as KubeObject);
 }
 
-/** Whether `beat` is at least as recent as `last`. A heartbeat of another boot always is. */
+/** Whether the Lease heartbeat `beat` (`<boot>:<uptime>`) is no older than `last`. True if their boots differ. */
 function isLater(beat: string, last: string): boolean {
   const [[boot, at], [lastBoot, lastAt]] = [beat.split(":"), last.split(":")];
   return boot !== lastBoot || Number(at) >= Number(lastAt);

@@ -45,7 +45,7 @@ export interface ScenarioService {
   readonly failure_model?: FailureModel;
   /** The guest is a machine, which migrates live, rather than a service. Its name must then be a DNS label. */
   readonly machine?: true;
-  /** The machine gets and loses volumes while it runs. */
+  /** Volumes are hot-plugged into and out of the virtual machine while it runs. */
   readonly hot_plug?: true;
   /** The number of local disks, by default 0. With disks, the guest's name must end with its vmid. */
   readonly volumes: number;
@@ -178,7 +178,7 @@ export function readScenario(file: string): Scenario {
   return parseScenario(raw as Json, `"${file}"`);
 }
 
-/** @throws QuorateError InvalidScenario */
+/** Validates a scenario file's JSON, and applies the defaults. @throws QuorateError InvalidScenario */
 export function parseScenario(raw: Json, source = "this"): Scenario {
   checkScenario(raw, source);
   const setup = object(raw.setup);
@@ -292,7 +292,7 @@ export function parseService(service: Json): ScenarioService {
   };
 }
 
-/** Nodes of a group as an object, a list of names, or a list of `name:priority`. */
+/** Parses a scenario's HAGroup. Its `nodes` are a map of priorities, or a list of `name` or `name:priority`. */
 function parseGroup(group: Json): ScenarioGroup {
   const given = group.nodes;
   const list = typeof given === "string" ? given.split(",") : Array.isArray(given) ? given.map(String) : undefined;

@@ -2,12 +2,12 @@
 import type { Op, Scenario } from "./scenario.ts";
 import type { Alarm, VirtualTime } from "./virtual-time.ts";
 
-/** Seconds before the scenario's final check. A guest that is up at any of these times counts as running. */
+/** When guests are sampled, in seconds before the final check that they run. Being up in any sample passes it. */
 const SETTLING = [20, 15, 10, 5];
 /** Seconds from the last fault to the first check of whether the simulation can end. */
 const WELL_AFTER = 25;
 const RECHECK_MS = 5_000;
-/** The minimum time after an operation before the next may run ahead of its schedule. */
+/** The time that an injected fault or command gets to take effect, before the scenario may skip ahead to the next. */
 const EFFECT_MS = 10_000;
 const POLL_MS = 2_000;
 

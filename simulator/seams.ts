@@ -53,7 +53,7 @@ export function readsAs(prefix: string, change: (text: string) => string | undef
 }
 
 export interface Through {
-  /** Transforms each object that is read. Undefined hides it. */
+  /** Transforms each object that the API client returns. Returning undefined hides the object from the caller. */
   readonly see?: (
     type: ResourceType,
     object: KubeObject,

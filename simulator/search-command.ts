@@ -34,7 +34,7 @@ step: for example, that no guest runs twice or starts from old data unnoticed. I
 Exit: 0 nothing found, 1 a violation, 64 wrong use.
 `;
 
-/** Milliseconds. */
+/** Milliseconds between the search's progress messages. */
 const PROGRESS_EVERY = 5000;
 
 interface SearchRequest extends SearchOptions {

@@ -29,7 +29,7 @@ export interface Lease {
   /** The number of the host's boot in which its agent took the lease. */
   boot: number;
   epoch: number;
-  /** Virtual milliseconds of the last renewal. */
+  /** When the lease was last renewed, in virtual milliseconds. */
   renewedAt: number;
 }
 

@@ -49,7 +49,7 @@ export interface Stage {
   readonly corosync: Corosync;
   readonly guests: Guests;
   readonly disks: Disks;
-  /** The resource usage of guests that differ from the default. */
+  /** By guest: its simulated CPU and memory usage, if that is not the default. */
   readonly usage: Map<string, Usage>;
   /** The hosts, sorted by name. */
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
@@ -64,12 +64,12 @@ export interface Stage {
   restore: (() => void) | undefined;
   /** A pending crash of the leading controllers, after their next write of the type `effect`, such as "takeLease". */
   crashAfter: (Crash & { readonly effect: string }) | undefined;
-  /** @throws QuorateError UnknownNode */
+  /** Looks up a simulated host. @throws QuorateError UnknownNode */
   host(name: string): SimulatedNode;
   /** Powers the host on, unless it never joined the cluster. */
   powerOn(name: string): void;
   crashLeader(crash: Crash): void;
-  /** A second installation of the controllers, beside the first. */
+  /** Starts another release of the controllers in its own namespace, while the first keeps running. */
   installAgain(): void;
   usageOf(guest: string): Usage;
   lockedServices(): readonly string[];
@@ -77,9 +77,9 @@ export interface Stage {
   isMember(name: string): boolean;
   /** False while a mirror keeps the guest from running in this cluster. */
   isPrimary(guest: string): boolean;
-  /** The other site has taken the guest over, whether or not this one knows it. */
+  /** Whether the other site has been promoted for the guest, even if this site does not know it yet. */
   isAtPeer(guest: string): boolean;
-  /** Whether the peer's copy is so much newer than `dataAt` that a local failover would need a user's consent. */
+  /** Whether data written at `dataAt` is so far behind the other site's copy that failing over to it needs consent. */
   isFarBehindPeer(guest: string, dataAt: number): boolean;
   env(kind: string, data: Readonly<Record<string, unknown>>): void;
 }

@@ -34,7 +34,7 @@ export class VirtualTime {
     alarm.ring = undefined;
   }
 
-  /** The time of the next alarm, if there is one. */
+  /** The virtual time of the next scheduled callback, if there is one. */
   get next(): number | undefined {
     for (;;) {
       const first = this.#heap[0];

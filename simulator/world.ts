@@ -71,7 +71,7 @@ export class World implements Stage {
   readonly corosync: Corosync;
   readonly guests: Guests;
   readonly disks: Disks;
-  /** The resource usage of guests that differ from the default. */
+  /** By guest: its simulated CPU and memory usage, if that is not the default. */
   readonly usage: Map<string, Usage>;
   /** The hosts, sorted by name. */
   readonly nodes = new Map<string, SimulatedNode>();
@@ -274,7 +274,7 @@ export class World implements Stage {
     this.#end();
   }
 
-  /** @throws QuorateError UnknownNode */
+  /** Looks up a simulated host. @throws QuorateError UnknownNode */
   host(name: string): SimulatedNode {
     const host = this.nodes.get(name);
     if (host) return host;
@@ -298,7 +298,7 @@ export class World implements Stage {
     for (const pod of withStandby ? this.pods : [leader]) pod.crash(afterMs);
   }
 
-  /** A second installation of the controllers, beside the first. */
+  /** Starts another release of the controllers in its own namespace, while the first keeps running. */
   installAgain(): void {
     const pod = this.#pod(`controllers-${this.pods.length + 1}`, `${RELEASE}-${this.pods.length + 1}`);
     this.pods.push(pod);

@@ -26,11 +26,11 @@ export interface Heartbeat {
   readonly lost: string | undefined;
 }
 
-/** The first message of a console's socket. All others are the guest's bytes. */
+/** The plugin's first message on a console's WebSocket. All later messages are the guest's raw output. */
 export type ConsoleOpening =
-  /** `replayed`: the end of the console's log, in base64. */
+  /** The console is connected. `replayed` is the guest's most recent console output, in base64. */
   | { readonly node: string; readonly replayed: string }
-  /** `retry`: the error is known to be transient. `isFinal`: it is known to be permanent. */
+  /** The console could not be opened. The error is known to be transient with `retry`, and permanent with `isFinal`. */
   | { readonly error: string; readonly retry: boolean; readonly isFinal: boolean };
 
 export type Verb = "start" | "stop" | "restart" | "move" | "drain" | "resume" | "run" | "snapshot" | "backup";
@@ -96,7 +96,7 @@ export interface Problem {
   readonly title: string;
   readonly tone: Tone;
   readonly objects: readonly { readonly name: string; readonly path: string | undefined; readonly message: string }[];
-  /** The number of further affected objects that are not listed. */
+  /** How many more objects have this problem than are listed in `objects`. */
   readonly more: number;
   readonly remedy: string;
   readonly command: string;
@@ -172,7 +172,7 @@ export interface Transfer {
   readonly state: Badge;
   readonly time: string | undefined;
   readonly detail: string;
-  /** Undefined once the transfer has ended. */
+  /** The transfer's progress bar; undefined once it has ended. */
   readonly progress: Meter | undefined;
 }
 
@@ -209,7 +209,7 @@ export interface GuestView {
   readonly backups: readonly ProtectionRow[];
   readonly snapshots: readonly ProtectionRow[];
   readonly recoveryPoints: readonly ProtectionRow[];
-  /** Undefined if the user may not read events. */
+  /** The guest's Kubernetes events; undefined if the user may not read them. */
   readonly events: readonly EventRow[] | undefined;
   readonly yaml: string;
   readonly settings: readonly Setting[];

@@ -1,6 +1,6 @@
 /**
- * The page's web server. It serves fixed files and WebSockets for views, forms and consoles, and passes no request on
- * to the API server.
+ * The HTTP server of `kubectl quorate ui`. It serves static files, and WebSockets for views, forms and consoles. It
+ * never proxies a browser's request to the API server.
  */
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";

@@ -79,7 +79,8 @@ function fieldEdits(holder: Data, parent: Path, former: FormerName): Edit[] {
   if (now === undefined || before === null) return [{ path }];
   // If a field is set under both its old and its new name, the old one wins: the new one may be just a default.
   const overridden = now !== was && now in holder ? [{ path: [...parent, now] }] : [];
-  // Convert a boolean to its enum value, or add a number's unit. Leave other values for the API server to validate.
+  // Some fields also changed their type: a boolean became an enum, or a number became a string with a unit. Leave
+  // values of other types for the API server to validate.
   const value =
     typeof before === "boolean" ? values?.[Number(before)] : unit && typeof before === "number" && `${before}${unit}`;
   return [...overridden, { path, name: now, ...(value ? { value } : {}) }];

@@ -104,7 +104,7 @@ function splicesOf(text: string, root: Span | undefined, { path, name, value }: 
   return value === undefined ? [renamed] : [renamed, replaceScalar(old, value, quoteOf(old) || quoteOf(key))];
 }
 
-/** Removes the entry of a map that stands between `start` and `end`, with its line or its comma. */
+/** The text edit that removes the YAML mapping entry between offsets `start` and `end`, with its line or comma. */
 function removal(text: string, inFlow: boolean, start: number, end: number): Splice {
   const [before, after] = [text.slice(0, start), text.slice(end)];
   const length = (pattern: RegExp, part: string) => pattern.exec(part)?.[0].length ?? 0;

@@ -29,7 +29,7 @@ export function addVersion(top: Command): void {
       try {
         if (!flags.client) components.push(...(await inCluster(connectTo(command.optsWithGlobals()))));
       } finally {
-        // As in kubectl, the plugin's version is printed even if the cluster fails.
+        // As in kubectl, print the plugin's version even if querying the API server fails.
         show(flags, { components }, (_, style) => {
           const rows = components.map(({ component, name = "", version = "", image = "" }) => [
             component,

@@ -44,7 +44,7 @@ export interface Preference {
   readonly strict: boolean;
 }
 
-/** For each node, whether the CRM could place the guest there, and why. Among possible nodes, it chooses by load. */
+/** For each node, whether the CRM could place the guest there, and why. The CRM picks among eligible nodes by load. */
 export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Guest | undefined): NodeVerdict[] {
   const { name: id } = resource.metadata;
   const { state, view: seen } = onRecord({ ...view, leases: view.leases ?? [] }, view.nowMs);

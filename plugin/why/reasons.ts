@@ -178,7 +178,8 @@ function noPlace({ resource }: Case): string[] {
 }
 
 /**
- * Explains a lock on the guest: always if a user set it; if an operation did, only while the requested state is unmet.
+ * Explains a lock on the guest. A user's lock is always reported. The lock of an operation, such as a backup, is
+ * reported only while the HAResource's `status.state` differs from its `spec.state`.
  */
 function locked({ resource, guest }: Case): string[] {
   const holder = resource.status?.state === resource.spec.state ? undefined : guest?.status?.lockHolder?.message;

@@ -21,7 +21,7 @@ export interface WhyReport {
   readonly namespace: string;
   /** The explanations of the guest's node and state, one sentence each. */
   readonly reasons: readonly string[];
-  /** Undefined if there is an HAResource of this name, but no Guest. */
+  /** The details from the Guest object; undefined if only an HAResource has this name. */
   readonly guest: GuestFacts | undefined;
   /** Undefined if the guest is not under HA. */
   readonly ha: HAFacts | undefined;
@@ -81,6 +81,7 @@ export interface RuleFacts {
 }
 
 /**
+ * Collects the data that `kubectl quorate why` shows for a guest.
  * @param name the guest's name; its Guest, its HAResource or both must exist
  * @param warnings events about its HAResource, oldest first
  */

@@ -5,9 +5,7 @@ import { type Palette, paintOfState } from "../shared/palette.ts";
 import { table } from "../shared/table.ts";
 import type { CommandFacts, GuestFacts, HAFacts, WhyReport } from "./report.ts";
 
-/**
- * Explains the place and the state of a guest: the request, what prevents it, and the verdict of each node and rule.
- */
+/** Formats the output of `kubectl quorate why`: why a guest is on its node and in its state, and where it could run. */
 export function explainResource(report: WhyReport, nowMs: number, style: Style): string {
   const { reasons, ha } = report;
   if (ha === undefined) return `${reasons.join("\n")}\n`;

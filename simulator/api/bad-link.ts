@@ -15,7 +15,7 @@ export interface Call {
 
 export interface Asked<T> {
   readonly link: ApiLink;
-  /** The longest delay of a healthy link. */
+  /** The longest one-way delay of the request while the connection to the API server has no fault. */
   readonly latencyMs: number;
   readonly caller: Caller;
   /** A description of the request, for error messages. */
@@ -23,7 +23,7 @@ export interface Asked<T> {
   readonly call: Call;
   /** Executes the request on the server. */
   readonly work: () => T;
-  /** Called when any response arrives, including an error. */
+  /** Called when any response from the API server arrives, including an error. */
   readonly heard: () => void;
   readonly after: (ms: number, work: () => void) => void;
   /** A random number in [0, 1). */

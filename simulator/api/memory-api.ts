@@ -44,9 +44,9 @@ const ALIVE: Caller = { isDead: false, deliver: (work) => work() };
 
 export interface StoreWrite {
   readonly type: ResourceType;
-  /** Undefined when the object is created. */
+  /** The object before the write; undefined if the write creates it. */
   readonly before: KubeObject | undefined;
-  /** Undefined when the object is deleted. */
+  /** The object after the write; undefined if the write deletes it. */
   readonly after: KubeObject | undefined;
   /** The field manager; "" where none is named. */
   readonly manager: string;

@@ -1,6 +1,6 @@
 /**
- * Server-side apply: the owners of fields, and the result of a new apply. Values are never changed in place. Unchanged
- * parts are shared.
+ * Server-side apply for the simulated API server: tracks which manager owns each field, and merges applied objects.
+ * Inputs are never mutated, and a result shares their unchanged parts.
  */
 
 /** A set of owned fields: `true` for a whole value, or else its owned subfields. List map items are named `[keys]`. */
@@ -39,9 +39,9 @@ export function fieldsOf(value: unknown, listKeys: ListKeys, withoutEmpty = fals
 }
 
 /**
- * Merges an applied configuration into a value.
+ * Merges one field manager's server-side apply (`applied`) into the stored value (`before`).
  * @param wanted the fields of `applied`, which the manager owns from now on
- * @param mine the manager's previous fields. Omitted ones are removed, unless `others` own them too.
+ * @param mine the manager's previous fields. Any that `applied` omits are removed, unless `others` own them too.
  * @returns `before` itself when nothing changes
  */
 export function merged(
@@ -93,12 +93,12 @@ function without(value: unknown, gone: Fields, others: readonly Fields[], keep: 
     if (rest === undefined) delete left[name];
     else left[name] = rest;
   }
-  // Remove a list item when only its merge keys are left.
+  // Remove the whole value if no other manager owns it, and at most a list item's merge keys are left.
   if (Object.keys(left).every((name) => keep.includes(name)) && others.length === 0) return undefined;
   return keys === undefined ? left : Object.values(left);
 }
 
-/** Conflicts: fields that would change, but belong to another owner. */
+/** The conflicts of a server-side apply: the fields that it would change, but that another field manager owns. */
 export function conflicts(
   before: unknown,
   applied: unknown,

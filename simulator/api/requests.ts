@@ -1,4 +1,4 @@
-/** The processing of one request by an API server: selection, comparison, refusal and storage. Pure. */
+/** Pure helpers of the simulated API server, for selectors, preconditions, patches and errors. */
 import {
   type Applied,
   ConflictError,
@@ -80,7 +80,7 @@ export function requireVersion(type: ResourceType, { metadata }: KubeObject, { r
   throw modified(type, metadata);
 }
 
-/** Rejects a different uid with the API server's error for an immutable field. */
+/** Throws the API server's "field is immutable" error if a request's uid differs from the stored object's. */
 export function requireUid(type: ResourceType, { metadata }: KubeObject, { uid }: Preconditions): void {
   if (uid === undefined || uid === metadata.uid) return;
   const what = `${type.kind} ${formatKey(metadata)} is invalid: metadata.uid: Invalid value: "${uid}": field is immutable`;

@@ -13,7 +13,7 @@ export interface Change {
   readonly revision: number;
   readonly type: "ADDED" | "MODIFIED" | "DELETED";
   readonly object: Stored;
-  /** Absent for a new object. */
+  /** The object before this change; absent if the change created it. */
   readonly before?: Stored | undefined;
 }
 
@@ -96,7 +96,7 @@ export class Store {
     }
   }
 
-  /** @returns a function that restores the current state */
+  /** Simulates an etcd backup. @returns a function that reverts all objects and the revision to this moment */
   backup(): () => void {
     const { revision } = this;
     const kept = new Map([...this.#kinds].map(([name, { entries }]) => [name, new Map(entries)]));

@@ -30,7 +30,7 @@ export class Watch implements AsyncGenerator<WatchEvent<KubeObject>, undefined> 
     this.#unsubscribe = parts.link.subscribe(() => this.#pump());
   }
 
-  /** Queues a change. An object that enters or leaves the selection is reported as added or deleted. */
+  /** Queues a watch event. An object that starts or stops matching the watch's selectors is ADDED or DELETED. */
   push(given: Change): void {
     const { isSelected } = this.#parts;
     const was = given.before !== undefined && isSelected(given.before);

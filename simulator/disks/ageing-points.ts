@@ -4,7 +4,8 @@ import type { Disks } from "./disks.ts";
 
 /**
  * Runs the agent's recovery point code on a clock that scenarios can advance, because expiry takes days. Destroying a
- * recovery point counts as data loss unless an event announced its expiry before the clock jumped.
+ * recovery point counts as data loss, unless the agent announced the expiry in a Kubernetes event before the scenario
+ * advanced the clock.
  */
 export function ageingPoints(
   [context, collaborators]: ConstructorParameters<typeof RecoveryPoints>,

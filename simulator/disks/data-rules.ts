@@ -48,7 +48,7 @@ import { TrueReports } from "./true-reports.ts";
 const RETRY_MS = 25_000;
 /** The deadline for replicating a guest's last writes after it has stopped. */
 const SOON_MS = 15_000;
-/** The deadline for a guest's start, from the last change of hosts or pools. */
+/** How soon a guest with usable data must start, counted from the last fault or repair of a host or pool. */
 const STARTS_WITHIN_MS = 70_000;
 /** Extra time allowed for a guest's start while a pool has failed, because agents report that only after a minute. */
 const POOL_REPORT_MS = 75_000;
@@ -104,7 +104,10 @@ export class DataRules implements DiskObserver {
     }
   }
 
-  /** Resets the checks after an etcd restore, so that an outdated storage name is not blamed on a volume move. */
+  /**
+   * Resets the checks after an etcd restore. A restored Guest may name a volume's former storage, which would look as
+   * if a storage move had made its copies unusable.
+   */
   storeRestored(): void {
     this.health.storeRestored();
     this.#copies &&= new UsableCopies(this.#world);
@@ -142,7 +145,8 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs });
     if (!isLoss) return;
     this.#sync.loses(guest, node, content);
-    // Cap the loss at the copy's age, which is all that a status can show. A diverged copy lacks older writes too.
+    // Expect `lastFailover` to report at most the age of the copy that the guest started from. A copy with a diverged
+    // history also lacks older writes, but the status cannot show that.
     this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)));
   }
 
@@ -249,7 +253,7 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.last-holder-removed", volume, gone && { node, record: gone.number, otherLostMsAgo });
   }
 
-  /** No node has data that the guest may start from. */
+  /** Whether no healthy node has data that the guest may start from without a user's consent. */
   lacksData(name: string): boolean {
     const guest = this.#world.disks.writers.get(name);
     return guest !== undefined && !this.#holders(guest).some((holder) => this.#mayUse(guest, holder));
@@ -257,7 +261,8 @@ export class DataRules implements DiskObserver {
 
   #newerHolder(guest: Writer, content: Content): Holder | undefined {
     const holders = this.#holders(guest);
-    // With `maxDataAgeSeconds`, ignore synchronous copies: the CRM may reject one that its node has not confirmed.
+    // If the guest has `maxDataAgeSeconds`, do not expect a failover to use a synchronous copy: the CRM may reject the
+    // copy unless the node that holds it has confirmed it.
     const targets = limitMs(this.#resource(guest)) < Infinity ? [] : holders;
     const clones = targets.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
@@ -297,7 +302,7 @@ export class DataRules implements DiskObserver {
     const limit = limitMs(this.#resource(guest));
     if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;
     const at = content?.at ?? 0;
-    // `maxDataAgeSeconds` decides if it is set. Otherwise, the data must not be far older than the peer site's copy.
+    // The data must be younger than `maxDataAgeSeconds` or, if that is unset, not far older than the peer site's copy.
     if (limit < Infinity) return this.#world.time.now - at + 2000 < limit;
     return !this.#world.isFarBehindPeer(guest.name, at);
   }
@@ -344,7 +349,7 @@ export class DataRules implements DiskObserver {
       if (!hasJob) continue;
       const has = disks.at(target).startable(guest.volumes)?.content;
       const shown = { node, target, has: numberOf(has), newest: numberOf(content), withinMs };
-      // The copy may also have the guest's newest content instead, if its disks were restored after it stopped.
+      // Also accept a copy with `guest.newest`: a snapshot or backup may have been restored since the guest stopped.
       this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
     }
   }

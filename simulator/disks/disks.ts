@@ -45,13 +45,13 @@ export interface Mirror {
   readonly target: Volume;
   /** When the QEMU block mirror has caught up, in virtual milliseconds. */
   readonly readyAt: number;
-  /** The QEMU block mirror's target is incomplete: only changed blocks are copied, and the others never were. */
+  /** The target disk misses writes: it was last copied before QEMU began to track the changed blocks to mirror. */
   readonly hasGaps: boolean;
 }
 
 /** The disks that one process of a guest has open. */
 export interface OpenDisks {
-  /** The storage of each open volume. */
+  /** By volume name: the storage on which the guest's process has opened the volume's disk. */
   readonly storages: Map<string, string>;
   readonly mirrors: Map<string, Mirror>;
   /** The ID of the storage move attempt in which the guest's process last switched to new disks. */
@@ -133,7 +133,7 @@ export class Disks {
       pool: (...place) => this.pool(...place),
       snapshots: this.snapshots,
       images: this.images,
-      // Check removals for data loss, except for guests that never write: FailoverTests and unfinished clones.
+      // Check each deletion of volume data for data loss. Skip FailoverTests and unfinished clones, which never write.
       onRemoved: (node, id, contents) => this.writerOf(id.vmid, node) && this.observer?.removed(node, id, contents),
       onChange: () => this.migrations.changed(),
       onRestored: (...restore) => this.#restored(...restore),
@@ -258,7 +258,8 @@ export class Disks {
   declared(name: string, before: readonly string[], after: readonly string[]): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
-    // Include volumes in use: a Guest recreated from its original manifest lacks those that were added since.
+    // A volume that the guest writes to counts as removed even if `before` lacks it. This happens when a Guest is
+    // recreated from a manifest that predates the volume.
     for (const volume of [...before, ...guest.volumes.map((id) => id.volume)]) guest.removed.add(volume);
     for (const volume of after) guest.removed.delete(volume);
     const idle = [...guest.idle, ...guest.volumes.map(({ volume }) => volume)];
@@ -394,7 +395,10 @@ export class Disks {
     for (const { target } of mirrors?.values() ?? []) Object.assign(target, { content: TORN, cached: undefined });
   }
 
-  /** Logs a restore as one new write, shared by all the guest's volumes. @returns the volume's new content */
+  /**
+   * Records the restore of a snapshot or backup as one new write, shared by all the guest's volumes.
+   * @returns the volume's new content
+   */
   #restored(node: string, { id }: Volume, content: Content): Content {
     const guest = this.writerOf(id.vmid, node);
     if (guest === undefined) return content;

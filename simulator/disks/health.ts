@@ -15,7 +15,9 @@ export class Health {
   readonly #lives = new Map<string, number>();
   /** The hosts that have not been healthy since the last restore of etcd. */
   readonly #unreported = new Set<string>();
-  /** By host: its last boot during which a majority was online, and the hosts that were off then and still are. */
+  /**
+   * By host: its boot count when it was last online with a majority of the hosts, and which hosts have been off since.
+   */
   readonly #witnessed = new Map<string, { readonly boots: number; absent: readonly string[] }>();
   /** When etcd was last restored, in virtual milliseconds. */
   restoredAt = 0;
@@ -82,8 +84,8 @@ export class Health {
   }
 
   /**
-   * Whether the host cannot rule out an etcd restore: it has seen no majority since booting, and a host that is off may
-   * remember newer state.
+   * Whether the host's agent cannot rule out an etcd restore: it has not been online with a majority of the hosts since
+   * it booted, and the ledger of a powered-off host may be newer than the API objects.
    */
   lacksWitnesses(node: string): boolean {
     const { boots, absent } = this.#witnessed.get(node) ?? {};

@@ -1,4 +1,4 @@
-/** Detects a job that misses its interval because it is sending a volume that waits to be hot-plugged. */
+/** Detects a ReplicationJob that misses its interval while it sends a new volume that is not hot-plugged yet. */
 import { GUESTS, HA_RESOURCES, isActiveJob, REPLICATION_JOBS } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";

@@ -12,7 +12,7 @@ export function writeImage({ pool, files }: PoolAccess, path: string, { content,
   files.write(path, `${pool.world.images.push(content) - 1} ${sizeBytes}`);
 }
 
-/** @throws QuorateError ImageMissing */
+/** Reads a simulated disk image file on the pool's host. @throws QuorateError ImageMissing */
 export function readImage({ pool, files }: PoolAccess, path: string): Image {
   const file = files.read(path);
   if (file === undefined) throw new QuorateError("ImageMissing", `${path} is not on ${pool.node}`);

@@ -217,7 +217,10 @@ function arrive(
   mark(volume, marks);
 }
 
-/** Destroys snapshots. @returns the names of those kept because another job holds them or a clone depends on them */
+/**
+ * Destroys the snapshots `old`, unless another ReplicationJob holds them or a clone depends on them.
+ * @returns the names of the snapshots that remain
+ */
 function discard(pool: Pool, volume: Volume, job: JobId, old: readonly SnapshotRef[]): string[] {
   const named = old.flatMap(({ id, name }) => {
     const maker = checkedJobOfSnapshot(volume.id, name);

@@ -63,7 +63,8 @@ export class MemorySnapshots implements SnapshotAccess {
     const [volume, point] = [pool.get(id), pool.recoveryPoints.get(basename(source))];
     const { content } = point?.kept ?? readImage(this.#access, source);
     this.#keep(pool, id, wallMs);
-    // Only an image counts as a restore. A recovery point is used here only to regain writes after a live migration.
+    // Record a snapshot or backup restore only if `source` is an image. A recovery point is passed only to get the
+    // guest's own writes back after a live migration.
     volume.content = point === undefined ? pool.world.onRestored(pool.node, volume, content) : content;
   }
 
@@ -75,7 +76,7 @@ export class MemorySnapshots implements SnapshotAccess {
     pool.clones.set(volumeName(to), origin);
   }
 
-  /** Makes a recovery point of the present content. */
+  /** Saves the volume's current content as a recovery point. */
   #keep(pool: Pool, id: VolumeId, wallMs: number): void {
     const name = recoveryPointName(id, wallMs);
     if (pool.recoveryPoints.has(name)) return;

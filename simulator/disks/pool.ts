@@ -45,7 +45,7 @@ export interface Volume {
    * When the last completed copy of this volume from another storage began, on the logical clock `PoolContext.next`.
    */
   syncBegan?: number;
-  /** The oldest first. */
+  /** The volume's snapshots, oldest first. */
   snapshots: StoredSnapshot[];
 }
 
@@ -93,7 +93,7 @@ export class Pool {
     return this.volumes.get(volumeName(id));
   }
 
-  /** @throws QuorateError DataMissing */
+  /** Looks up a volume that must be in this pool. @throws QuorateError DataMissing */
   get(id: VolumeId): Volume {
     const volume = this.find(id);
     if (volume === undefined) throw new QuorateError("DataMissing", `${volumeName(id)} is not on ${this.node}`);

@@ -26,7 +26,7 @@ export function numberOf(content: Content): number {
   return content?.number ?? 0;
 }
 
-/** Whether a guest's volumes are mutually consistent. Its first volume must come first. */
+/** Whether a guest's volumes all end at the same write. `volumes[0]` must be the guest's first volume. */
 export function isOneMoment(
   volumes: readonly { readonly id: { readonly volume: string }; readonly content: Content }[],
 ): boolean {
@@ -37,7 +37,7 @@ export function isOneMoment(
   );
 }
 
-/** Whether a disk with `content` has everything that `other` has. */
+/** Whether the disk content `content` contains every write of the content `other`. */
 export function includes(content: Content, other: Content): boolean {
   let record = content;
   while (numberOf(record) > numberOf(other)) record = record?.previous;

@@ -32,7 +32,7 @@ interface Server {
   ) => Promise<Result>;
 }
 
-/** The sender's side of a stream. It resolves when all is sent. */
+/** Simulates the sending of a replication stream, and resolves when the stream is complete. */
 type Sending = (receiver: Process, stopped: AbortSignal) => Promise<void>;
 
 export class Transfers {
@@ -129,7 +129,7 @@ export class Transfers {
       throw classify(error);
     } finally {
       over.abort();
-      // A frozen or dead sender does not see the answer.
+      // Withhold the response from a frozen or dead agent: its `sleep` resolves only once the process runs again.
       if (!agent.runs) await agent.sleep(1);
     }
   }
@@ -168,7 +168,7 @@ function receiving(agent: Process, sending: Sending): NonNullable<ServedVolumes[
   };
 }
 
-/** Rejects when the other side is unreachable at one of the periodic checks. */
+/** Simulates a replication connection's keepalive: polls the other node, and rejects once it is unreachable. */
 async function silence(agent: Process, isReachable: () => boolean, over: AbortSignal): Promise<never> {
   do await agent.sleep(SILENCE_MS, over);
   while (isReachable());

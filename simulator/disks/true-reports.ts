@@ -11,7 +11,7 @@ const REPORTED_WITHIN_MS = 75_000;
 /** The deadline for reporting disks that vanish from a working pool, which only its next listing detects. */
 const MISSED_WITHIN_MS = 145_000;
 
-/** Compares the DiskInventories with the pools. */
+/** Checks that each node's DiskInventory matches the disks in its simulated pools. */
 export class TrueReports {
   readonly #world: Stage;
   readonly #health: Health;
@@ -43,7 +43,7 @@ export class TrueReports {
     const vmid = volumes[0]?.vmid;
     if (vmid === undefined || found.length === 0) return "";
     const data = pool.startable(volumes);
-    // After the peer's promotion, a ReplicationJob's copy here may still count volumes that the peer has since removed.
+    // If the other site was promoted and has removed a volume, this site's copies may still depend on that volume.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const dependsOn = (volume: string) => pool.startable([...volumes, { vmid, volume }])?.name !== data?.name;
     if (isLeftBehind && [...removed].some(dependsOn)) return "a part";

@@ -91,7 +91,7 @@ function withoutRealHost({ consoles: _, ...parts }: GuestParts, simulated: Simul
   return {
     ...parts,
     trials: undefined,
-    // Replace the parts that would access the real machine.
+    // Stub the agent's components that would access the computer on which the simulator runs.
     machines: { observe: async () => MACHINES, offer: simulated.hasProtection ? MACHINES : undefined },
     media: { reconcile: nothing, close: nothing },
     sleep: { check: nothing },
@@ -103,7 +103,7 @@ function withoutRealHost({ consoles: _, ...parts }: GuestParts, simulated: Simul
     },
     // Skip the guest health check, unless the scenario needs it to apply volume changes to running guests.
     ...(!simulated.hasProtection && { health: { check: () => undefined } }),
-    // Without volumes, omit replication and its watches to save time.
+    // If no guest has volumes, omit the agent's replication and its watches, to speed up the simulation.
     ...(simulated.disks.writers.size === 0 && {
       replication: { tick: () => undefined, serve: nothing, close: nothing, endpoint: undefined },
       sync: undefined,

@@ -4,7 +4,7 @@ import { type Corosync, consensusOf, tokenOf } from "../corosync.ts";
 
 const ANSWERED_WITHIN_MS = 1000;
 
-/** @returns undefined if the host's corosync is not running, or its configuration lacks the host */
+/** The quorum state that the host's corosync reports. Undefined if it is not running, or its config lacks the host. */
 export function quorumState(corosync: Corosync, host: string): QuorumState | undefined {
   const loaded = corosync.loaded(host);
   const self = loaded?.config.nodes.find(({ name }) => name === host);

@@ -7,7 +7,7 @@ export function foldersOn(disk: Disk): Folders {
     list: async (folder) => disk.list(folder),
     make: async (folder) => disk.make(folder),
     remove: async (path) => disk.remove(path),
-    // Only create the folder, because nothing reads its contents.
+    // Create the destination folder but copy no files, because nothing in a simulation reads them.
     copyIn: async (_own, folder) => disk.make(folder),
     rename: async (from, to) => disk.rename(from, to),
     isThere: async (path) => disk.isThere(path),

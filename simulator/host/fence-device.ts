@@ -14,11 +14,11 @@ const METADATA = `<parameter name="ip"/><action name="off"/><action name="status
 const TAKES_MS = 700;
 
 export class FenceDevices {
-  /** Hosts whose device answers. */
+  /** The hosts whose fence device (BMC) responds. */
   readonly working = new Set<string>();
   readonly #hostOf: (name: string) => Switched;
 
-  /** @param hostOf the host with the device at this address */
+  /** @param hostOf looks up a host by its fence device's address, which in a simulation is the host's name */
   constructor(hostOf: (name: string) => Switched) {
     this.#hostOf = hostOf;
   }

@@ -37,7 +37,10 @@ export interface KeeperUnitParts {
   readonly ask: () => Promise<QuorumState>;
   readonly traffic: () => LinkTraffic;
   readonly maps: () => CmapEntries;
-  /** Announces whether no agent has been active here since boot. @returns the IDs of all such corosync members */
+  /**
+   * Joins or leaves the corosync process group of hosts on which no agent has been active since boot.
+   * @returns the node IDs of the group's members
+   */
   readonly vacant: (isMember: boolean) => number[];
 }
 

@@ -250,7 +250,7 @@ export class SimulatedNode {
     this.life += 1;
     agent.process.kill();
     this.#processes = this.#processes.filter((process) => process !== agent.process);
-    // The process is already dead, so this only releases the simulator's resources.
+    // The agent's process is already dead, so stopping its loops only frees the simulator's own resources.
     agent.stop.abort();
     agent.forget();
   }
@@ -269,7 +269,7 @@ export class SimulatedNode {
     else agent.process.thaw();
   }
 
-  /** Begins an orderly shutdown, which the real shutdown hook delays until the guests are handled. */
+  /** Begins an orderly shutdown of the host. It goes down once the agent's real shutdown hook, `endHost`, returns. */
   shutDown(kind: "reboot" | "power-off"): void {
     const machine = this.#machine;
     if (machine === undefined || this.#goesDown !== undefined) return;

@@ -18,7 +18,7 @@ export class KernelWatchdog implements WatchdogDevice {
   #letter = false;
   #timeoutMs = DEFAULT_SECONDS * 1000;
   #dueMs = 0;
-  /** When the deadline is next checked. */
+  /** The virtual time of the next check of whether the watchdog has expired. */
   #checksAtMs = Number.POSITIVE_INFINITY;
   #isBroken = false;
   brokeInThisBoot = false;
@@ -29,7 +29,7 @@ export class KernelWatchdog implements WatchdogDevice {
   readonly #isLate: boolean;
 
   /**
-   * @param fires resets the host
+   * @param fires called when the watchdog expires, to reset the host
    * @param isLate simulates Intel's iTCO watchdog, which fires only after twice its timeout
    */
   constructor(time: VirtualTime, fires: () => void, defects: WatchdogDefects = {}, isLate = false) {
@@ -73,12 +73,12 @@ export class KernelWatchdog implements WatchdogDevice {
     return this.#adopt({});
   }
 
-  /** Systemd takes a copy of the open descriptor. */
+  /** Gives `owner` a duplicate of the watchdog's open descriptor, as systemd's file descriptor store keeps one. */
   hold(owner: object): void {
     this.#owners.add(owner);
   }
 
-  /** Closes an owner's descriptor, explicitly or because it died. */
+  /** Closes the watchdog descriptor of the process `owner`, which has called close or has died. */
   release(owner: object): void {
     const isOwner = this.#owners.delete(owner);
     const closesAnyway = this.#defects.keeperCloses === true;
@@ -135,7 +135,7 @@ export class KernelWatchdog implements WatchdogDevice {
     if (this.#dueMs < this.#checksAtMs) this.#watch();
   }
 
-  /** Schedules a check at the deadline. Pets only move the deadline, and the check then reschedules itself. */
+  /** Sets a timer for the watchdog's expiry. If a pet has postponed the expiry by then, the timer is set again. */
   #watch(): void {
     const atMs = this.#dueMs;
     this.#checksAtMs = atMs;

@@ -10,11 +10,9 @@ export interface LiveFault {
   readonly seconds?: number;
   /** The fault may cause the migrating guest to restart. */
   readonly boots?: true;
-  /** The API server outage lasts longer than the guest may stay paused. */
+  /** The fault makes the API server unreachable for longer than a live migration may keep the guest paused. */
   readonly lacksApi?: true;
-  /**
-   * After the fault, the guest keeps running, but a user must confirm that its recreated Guest object takes it over.
-   */
+  /** The fault recreates the Guest object. The guest keeps running, but a user must let the new object adopt it. */
   readonly needsPerson?: true;
 }
 

@@ -51,7 +51,10 @@ export class MemoryMechanics implements Mechanics {
   readonly #runsEnded = new Map<string, Promise<void>>();
   readonly #receives = new Set<string>();
   readonly #awaited = new Set<string>();
-  /** Guests that migrated away with no replication back to this node pending. Their disks here just become copies. */
+  /**
+   * Guests migrating away for which no replication run back to this node was prepared. The disks that they leave here
+   * are only marked as copies.
+   */
   readonly #unwanted = new Set<string>();
   readonly #sent = new Map<string, { readonly guest: Guest; readonly versions: Record<string, string> }>();
 
@@ -197,7 +200,7 @@ export class MemoryMechanics implements Mechanics {
 
   async complete(move: Move): Promise<void> {
     await this.#step("flush", move);
-    // The last memory pages may be in flight, and the target cannot detect that the sender has died.
+    // Wait while the migration's source is dead or unreachable: to the target, the last memory pages just seem late.
     const isReachable = () =>
       this.#world.disks.transfers.reaches(move.source, move.target) &&
       this.#world.disks.migrations.peers.get(move.source)?.agent.runs;
@@ -281,7 +284,7 @@ export class MemoryMechanics implements Mechanics {
       throw new QuorateError("ConnectionLost", `the stream to ${move.target} has ended`);
   }
 
-  /** The target's agent, if it runs and is reached. */
+  /** The agent on the migration's target node, if it runs, accepts this guest, and is reachable from the source. */
   #peer({ guest, source, target }: Move): Peer | undefined {
     const { migrations, transfers } = this.#world.disks;
     const peer = migrations.peers.get(target);

@@ -4,9 +4,12 @@ import type { Process } from "../process.ts";
 import type { Op } from "../scenario.ts";
 
 /**
- * The points of a live migration at which faults can be injected, in order. `complete`: the guest is paused and fully
- * sent. `flush`: the target waits for the last bytes. `completed`: the target has confirmed them. `handOver`: the
- * source has durably given up the guest. `resume`: the target has recorded that. `leave`: the guest runs there.
+ * The points of a live migration at which faults can be injected, in order.
+ * - `complete`: the guest is paused, and the source has sent all its state.
+ * - `flush`, `completed`: the target waits for the last bytes, and has confirmed their arrival.
+ * - `handOver`: the source has durably recorded that the guest belongs to the target.
+ * - `resume`: the target has recorded the handover too.
+ * - `leave`: the guest runs on the target.
  */
 export const STEPS = [
   "check",
@@ -60,7 +63,7 @@ export class Migrations {
     this.reached(++this.changes, { source: "", target: "" }, "change.at");
   }
 
-  /** Injects the queued faults that trigger at this protocol phase, and schedules their ends. */
+  /** Injects the faults queued for the phase `step` of a migration or other protocol, and schedules their repair. */
   reached(step: string | number, { source, target }: Pick<Move, "source" | "target">, name = "migration.at"): void {
     const due = this.#waiting.filter((op) => op.op === name && op.step === step);
     this.#waiting = this.#waiting.filter((op) => !due.includes(op));

@@ -39,7 +39,7 @@ export type OperationKind =
 export interface Operation {
   readonly kind: OperationKind;
   readonly guest: string;
-  /** The name of the requesting object. */
+  /** The name of the API object, such as a Backup, that requests the operation. */
   readonly name: string;
   /** When the operation was requested, in virtual milliseconds. */
   readonly since: number;
@@ -47,7 +47,7 @@ export interface Operation {
 
 type Asked = readonly [kind: OperationKind, guest: string | undefined] | false;
 
-/** By kind: the unfinished operation that an object requests, if any. */
+/** By API kind, such as Backup: returns the operation and guest that an object requests, unless it has finished. */
 const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
   Migration: ({ spec, status }: Migration) => status?.completionTime === undefined && ["migration", spec.guestName],
   GuestSnapshot: (object: GuestSnapshot) => {
@@ -55,7 +55,7 @@ const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
     const { request = 0, state, message } = status?.restore ?? {};
     const isRestoring = (spec.restoreRequest ?? 0) > request || state === "Running" || (state && !message);
     if (isRestoring) return ["snapshot-restore", spec.guestName];
-    // A failed snapshot or removal is retried indefinitely, so it counts as ended once a condition reports it.
+    // The agent retries taking or deleting a snapshot indefinitely, so a condition that reports a failure ends it too.
     const isAnswered = findCondition(object, metadata.deletionTimestamp === undefined ? "Ready" : "DataRemoved");
     return !isAnswered && ["snapshot", spec.guestName];
   },
@@ -72,7 +72,7 @@ export class Activity {
   readonly #world: Stage;
   /** The unfinished operations, by `<kind> <name>` of the requesting object, such as a Backup. */
   readonly #open = new Map<string, Operation & Pick<StoreWrite, "type">>();
-  /** Guests whose HAResource requests a start or stop that has not happened yet, even across a failover. */
+  /** By guest: the start or stop that its HAResource's `spec.state` requests, until it happens or ends in Error. */
   readonly #requested = new Map<string, "start" | "stop">();
 
   constructor(world: Stage) {

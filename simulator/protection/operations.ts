@@ -87,7 +87,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   /** Moves the volume `name`, or all volumes, to `storage`. */
   "volume.move": (op, world) =>
     editVolumes(op, world, (volumes, { status }) => {
-      // Skip volumes that the guest has not run with, because the real API server refuses to change their storage.
+      // Skip volumes that are not in `status.volumes` yet: the real API server refuses to change their `storageName`.
       const isChosen = (name: string) =>
         (op.name ?? name) === name && status?.volumes?.some((each) => each.name === name);
       return volumes.map((volume) => (isChosen(volume.name) ? { ...volume, storageName: String(op.storage) } : volume));
@@ -130,7 +130,7 @@ export async function declareStore(admin: KubeApi): Promise<void> {
   await admin.create(BACKUP_STORES, { metadata, spec });
 }
 
-/** Creates a Guest from a GuestSnapshot, as `kubectl quorate clone` does. Does nothing for a service. */
+/** Creates a Guest from a GuestSnapshot, as `kubectl quorate clone` does. Skips guests that are systemd services. */
 function clone(op: Op, world: Stage): void {
   const { metadata, status } = named(op, world, GUEST_SNAPSHOTS, (each) => each.status?.definition !== undefined) ?? {};
   if (metadata === undefined || status?.definition === undefined || status.nodeName === undefined) return;

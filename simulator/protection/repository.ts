@@ -1,21 +1,21 @@
 /** The simulated restic repository that all hosts share, and their network connections to it. */
 
 export interface StoredSnapshot {
-  /** As `restic snapshots --json` prints it. */
+  /** The restic snapshot's entry in the output of `restic snapshots --json`. */
   readonly listed: { readonly id: string; readonly hostname: string };
-  /** By their path in the snapshot. */
+  /** The contents of the backed-up files, by their path in the restic snapshot. */
   readonly files: ReadonlyMap<string, Buffer>;
 }
 
 /** The time to upload or download one volume. */
 const VOLUME_MS = 3_000;
-/** The key of a connection fault that affects all hosts. */
+/** Stands for all hosts in the map of faulty connections to the repository. */
 const ALL = "";
 
 export class Repository {
-  /** Absent before `restic init`. */
+  /** The repository's ID; undefined before `restic init`. */
   id: string | undefined;
-  /** By their ids, the oldest first. */
+  /** The restic snapshots by ID, oldest first. */
   readonly snapshots = new Map<string, StoredSnapshot>();
   /** The faulty connections to the repository, by host. */
   readonly #links = new Map<string, { readonly isUp: boolean; readonly volumeMs: number }>();

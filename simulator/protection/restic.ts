@@ -65,7 +65,7 @@ const COMMANDS: Readonly<Record<string, (call: Call) => unknown>> = {
   check: () => ({ message_type: "summary", num_errors: 0 }),
 };
 
-/** @param args the arguments of the wrappers that confine restic, followed by restic's command line */
+/** Starts a simulated restic process. @param args restic's command line, preceded by that of its sandbox wrappers */
 export function spawnRestic(args: readonly string[], parts: Parts): ChildProcess {
   const [command = "", ...rest] = args.slice(args.findIndex((arg) => arg.endsWith("/restic")) + 1);
   const work = COMMANDS[command];

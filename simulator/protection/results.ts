@@ -34,14 +34,17 @@ import type { Stage } from "../stage.ts";
 
 type Data = readonly Pick<Volume, "id" | "content">[];
 
-/** The longest delay of a status write. A status is not compared with the disks this soon after a node's fault. */
+/**
+ * The longest delay of an agent's status write. For this long after a node's fault, a status may describe the disks as
+ * they were before the fault, and is not checked.
+ */
 const WRITTEN_WITHIN_MS = 10_000;
 
 export class Results {
   readonly #world: Stage;
   readonly #rules: DataRules;
   readonly #judge: Judge;
-  /** By object, such as a Backup: its guest's latest write when it was requested, which the result must include. */
+  /** By GuestSnapshot, Backup and so on: the guest's latest write at the request. The saved data must include it. */
   readonly #asked = new Map<string, Content>();
   /** Restores that were reported as completed. The guest's next write must continue from the restored data. */
   readonly #promised = new Map<Writer, Restored & { readonly at: number }>();
@@ -87,7 +90,7 @@ export class Results {
     }
   }
 
-  /** Checks that guests continue from their restored data. Call it every simulated second. */
+  /** Checks that guests continue from the data of a restored snapshot or backup. Call it every simulated second. */
   check(): void {
     const { time } = this.#world;
     for (const [guest, { node, record, at }] of this.#promised) {
@@ -111,7 +114,8 @@ export class Results {
       const { snapshots = [] } = this.#world.disks.at(node).find({ vmid, volume }) ?? {};
       return snapshots.flatMap(({ name, content }) => (name === snapshotName ? { id: { vmid, volume }, content } : []));
     });
-    // A snapshot must have all writes from before its GuestSnapshot existed, unless an agent found it on disk.
+    // A snapshot must have all writes from before its GuestSnapshot was created, unless an agent created that object
+    // for an existing snapshot that it found on disk.
     const isOld = numberOf(data[0]?.content) < asked && metadata.annotations?.[FOUND_ANNOTATION] === undefined;
     if (data.length < volumes.length || !isOneMoment(data) || isOld)
       this.#judge.check("status.snapshot-false", spec.guestName, { node, name: metadata.name, asked, ...shown(data) });
@@ -128,7 +132,10 @@ export class Results {
       this.#judge.check("status.backup-false", spec.guestName, { name: metadata.name, asked, ...shown(data) });
   }
 
-  /** The number of the guest's latest write, up to `record`, that its node still has. A failover may have lost some. */
+  /**
+   * The sequence number of the newest write, no later than `record`, that is on the disks of the guest's current node.
+   * It is older than `record` if a failover has lost writes since.
+   */
   #survivor(guest: string, record: Content): number {
     const { api, disks, nodes } = this.#world;
     const node = api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.nodeName ?? "";
@@ -163,7 +170,7 @@ export class Results {
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;
     if (disks.at(node).startable(guest.volumes)?.content !== restore.record)
       this.#judge.check("status.restore-false", name, { node });
-    // The restored data must reach the copies, like the last writes before an orderly stop.
+    // Expect the restored snapshot or backup to be replicated, like a guest's last writes after an orderly stop.
     this.#rules.stopped(guest, node);
   }
 
@@ -192,7 +199,8 @@ export class Results {
   }
 
   /**
-   * Whether the volumes are consistent and match snapshots taken at `dataTime`. All but the first may also be empty.
+   * Whether the volumes in `data` are mutually consistent, and each matches a snapshot taken at `dataTime`. Any volume
+   * but the guest's first may be empty instead.
    */
   #isOfTime(data: Data, dataTime = ""): boolean {
     const seconds = Date.parse(dataTime) / 1000;

@@ -34,7 +34,7 @@ interface Untruth {
   readonly kind: string;
   readonly subject: string;
   readonly shown: { readonly node?: string } & Readonly<Record<string, unknown>>;
-  /** The time allowed for the status to be corrected. */
+  /** How long the object's status may contradict the disks before that is a violation. */
   readonly withinMs: number;
 }
 
@@ -80,7 +80,7 @@ export class StandingStatus {
     }
   }
 
-  /** Whether the node has been healthy since the last check. A host that is off passes, as nothing relies on it. */
+  /** Whether the node has been healthy since statuses were last checked, or is off, so that none should rely on it. */
   #isHealthy(node: string): boolean {
     const health = this.#health;
     return !this.#world.host(node).power || (health.serves(node, EVERY_MS) && health.isOnline(node, EVERY_MS));
@@ -150,7 +150,7 @@ export class StandingStatus {
     });
   }
 
-  /** The span of the writes that the guest would lose if it started there. Infinite without data. */
+  /** How many milliseconds of writes the guest would lose if it started on `node`. Infinite if `node` has no copy. */
   #lacksMs({ name, volumes, newest }: Writer, node: string): number {
     if (newest && this.#world.disks.sync.clones.get(`${name}@${node}`)?.disks[0]?.content === newest) return 0;
     const data = this.#world.disks.at(node).startable(volumes);

@@ -154,8 +154,8 @@ export const FENCING: readonly Motif[] = [
     [0, { op: "watchdog.break", node }, network(node, false)],
     [random.between(45, 70), { op: "agent.restart", node }, network(node, true)],
   ],
-  // A guest ends up without a watchdog: the device vanishes while HA is disarmed. A move fails, and its host is cut
-  // off.
+  // A guest runs unprotected, because its host's watchdog device vanishes while HA is disarmed. Then the guest fails to
+  // move away, and the host is cut off.
   () => [
     [0, { op: "disarm", mode: "ignore" }],
     [15, { op: "watchdog.gone", node: "$host" }, { op: "arm" }],
@@ -190,7 +190,10 @@ export const COMMANDS: readonly Motif[] = [
   },
 ];
 
-/** Deletes and recreates objects of one of these kinds (undefined: all), and lets them take over hosts and disks. */
+/**
+ * Deletes and recreates API objects of one of these kinds (undefined: all). A user then confirms that a recreated
+ * Cluster may adopt the running hosts, and a recreated Guest its old disks.
+ */
 export function reapplied(...kinds: readonly (string | undefined)[]): Motif {
   return ({ random, service, node }) => {
     const [kind, seconds] = [random.pick(kinds), random.pick([0.1, 1, 5, 30])];
@@ -238,9 +241,9 @@ export const SETTINGS: readonly Motif[] = [
 ];
 
 /**
- * Restores etcd during a control plane outage. Some, all or no hosts reboot meanwhile, and those that do not often
- * reconnect late together.
- * @param off hosts that are off already, and boot afterwards
+ * Restores etcd during a control plane outage. Some, all or no hosts reboot meanwhile. Often, all hosts that stayed up
+ * reconnect to the API server much later than the rebooted ones.
+ * @param off hosts that are off already, and boot after the etcd restore
  */
 const restore =
   (...off: string[]): Motif =>

@@ -119,7 +119,7 @@ const change = oneOf(
   host(powerCycle, during(powerCycle, host(newDisks))),
 );
 
-/** A fault sequence: the guest is changed while its synchronous target is down, which returns with an outdated copy. */
+/** A fault sequence: a synchronous replication target fails, the guest is changed, and the target returns outdated. */
 const interrupted: Motif = (scene) => {
   const faults = [
     power,
@@ -129,7 +129,8 @@ const interrupted: Motif = (scene) => {
   ];
   const fault = scene.random.pick(faults);
   const away = followed(() => [[0, fault("$copy", false)]], change, followed(change, change))(scene);
-  // Inject further faults just as the target returns, because its outdated synchronous copy is replaced within seconds.
+  // Inject further faults just as the replication target returns. Seconds later, its outdated synchronous copy would
+  // have been replaced, and they could not test that no failover uses it.
   const back = together(...scene.random.some([syncFault, copy(move), change], 0.5))(scene);
   return [...away, ...shifted([[0, fault("$copy", true)], ...back], endOf(away) + scene.random.int(3, 12))];
 };

@@ -56,7 +56,7 @@ export function lasting(fault: Fault, longest = 90): Motif {
   ];
 }
 
-/** A fault that is long enough for a failover. Most end as soon as that has happened. */
+/** Injects a fault that lasts long enough for a failover. Four in five end early, once the guests have recovered. */
 export function outage(fault: Fault, longest = 90): Motif {
   return ({ random, node }) => [
     [0, fault(node, false)],
@@ -103,7 +103,7 @@ export function together(...motifs: readonly Motif[]): Motif {
 
 /**
  * Makes a combinator that follows one fault sequence with a random other one, often on another host.
- * @param begins when the second begins, in seconds, given when the first ends
+ * @param begins computes the second sequence's start time from the first sequence's end time, both in seconds
  */
 function joined(begins: (random: Random, end: number) => number) {
   return (first: Motif, ...others: readonly Motif[]): Motif =>
@@ -119,7 +119,7 @@ function joined(begins: (random: Random, end: number) => number) {
 export const within = joined((random) => random.between(0, 5));
 export const during = joined((random, end) => random.between(0, end));
 export const followed = joined((random, end) => end + duration(random, 25));
-/** Combines two fault sequences: the second begins 15 to 35 seconds after the first ends, once that is noticed. */
+/** Combines two fault sequences, with a gap of 15 to 35 seconds in which the cluster can react to the first one. */
 export const later = joined((random, end) => end + random.between(15, 35));
 
 export function whileStopped(...motifs: readonly Motif[]): Motif {

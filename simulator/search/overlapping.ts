@@ -7,7 +7,7 @@ import { type Motif, type Step, want } from "./motif.ts";
 
 /** How a scenario triggers an operation on a guest, such as a backup or a migration. */
 interface Recipe {
-  /** Preparations that slow the operation down, or stop the guest for it. */
+  /** Steps that precede the guest operation: slowing its transfer so that others can overlap, or stopping the guest. */
   readonly before?: readonly Op[];
   readonly request: readonly Op[];
   /** Cleanup after the operation, such as restoring a link's speed or starting the guest again. */
@@ -16,7 +16,7 @@ interface Recipe {
   readonly latency?: number;
 }
 
-/** Seconds from the preparations, such as slowing a link, to the first requested operation. */
+/** Seconds between preparations, such as slowing a link, and the first of the overlapping operations on a guest. */
 const LEAD = 6;
 
 /** Long-running operations, which others are most likely to overlap. */

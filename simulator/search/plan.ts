@@ -3,7 +3,7 @@ import { type Op, parseScenario, type Scenario } from "../scenario.ts";
 import { type Step, want } from "./motif.ts";
 
 export interface Timed {
-  /** Virtual seconds. */
+  /** When the fault or command is injected, in virtual seconds. */
   readonly at: number;
   readonly op: Op;
 }

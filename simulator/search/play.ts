@@ -6,7 +6,7 @@ import { countFaults, type Plan, scenarioOf } from "./plan.ts";
 
 export interface Violation {
   readonly kind: string;
-  /** Virtual seconds. */
+  /** When the invariant was violated, in virtual seconds. */
   readonly t: number;
   /** The violation's time on the scenario's schedule, in seconds. It exceeds `t` if the simulation skipped waits. */
   readonly at: number;
@@ -29,7 +29,7 @@ export type Player = (plan: Plan) => Promise<Outcome>;
 
 /** Simulates a generated scenario until its first invariant violation. An exception counts as one. */
 export async function play(plan: Plan): Promise<Outcome> {
-  // Requests fail all the time, and their stack traces are expensive.
+  // Capture no stack traces: injected faults make many simulated requests throw, and each trace is expensive.
   Error.stackTraceLimit = 0;
   const totals = { worlds: 1, faults: countFaults(plan), starts: 0, exemptStarts: 0 };
   const outcome: Outcome = { totals, verdicts: {}, overlaps: {}, changes: 0 };

@@ -47,7 +47,8 @@ export function randomSetup(random: Random, has: Features): Omit<Plan, "history"
         mirror: { ...random.pick(SCHEDULES.slice(0, 3)), from: has.lateMirrors ? BACKED_UP + 1 : 0 },
       }),
     };
-    // Mirrored guests get vmids from 100, as the standby will assign: simulated pools need equal vmids at both sites.
+    // The simulated pools need a mirrored guest to have the same vmid at both sites. The standby site assigns vmids
+    // from 100 upwards, so number mirrored guests the same way.
     return [`${isMachine ? "m" : "s"}${has.sites && !isMirrored ? 500 : 100 + i}`, guest] as const;
   });
   const group = { restricted: random.chance(0.3), nofailback: random.chance(0.3), by_label: random.chance(0.4) };
@@ -105,7 +106,8 @@ function randomGuest(random: Random, has: Features) {
 }
 
 function randomDisks(random: Random, has: Features, others: readonly string[], isMachine: boolean) {
-  // Sometimes make all jobs daily. A failover takes the newest copy, so only then does it test starting from old data.
+  // Sometimes make all the guest's ReplicationJobs daily, to test failovers to old data. A single frequent job would
+  // prevent that, because a failover takes the newest copy.
   const schedules = random.chance(0.4) ? SCHEDULES.slice(-1) : SCHEDULES;
   const job = () => randomJob(random, has.sync && isMachine, schedules);
   const jobs = random.some(others, 0.85).slice(0, 3);

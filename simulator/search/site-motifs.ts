@@ -41,9 +41,7 @@ function disaster(restoresEtcd: boolean): Motif {
   };
 }
 
-/**
- * Takes or restores a snapshot or backup at the former primary site. A restore is preceded by the stop that it needs.
- */
+/** Takes or restores a snapshot or backup at the former primary site. Stops the guest before restoring. */
 const atFormerPrimary: Motif = ({ random }) => {
   const op = random.pick(["backup.restore", "snapshot.restore", "backup.take", "snapshot.take"]);
   const ops = op.endsWith("restore") ? [want("stopped"), { op }] : [{ op }];

@@ -33,7 +33,7 @@ const FAULTS = {
   sites: [PROMOTIONS, SITE_FAULTS, SITE_OVERLAPS, SITE_RESTORES],
 };
 
-/** For each kind of scenario: the features that are not random, and the faults from which its first one is drawn. */
+/** By kind of scenario: the features that are always on or off, and the candidates for its first fault sequence. */
 const FOCUS = {
   cluster: { fixed: { disks: false, sync: false }, openings: [...FAULTS.any, RESTORES, RESTORES] },
   disks: { fixed: {}, openings: [COPIES, COPIES, COPIES, RESTORES, RESTORES, RESTORES, ...FAULTS.disks] },
@@ -68,7 +68,7 @@ export function randomPlan(kind: Kind, seed: number, index: number): Plan {
     else if (isCrowded) at += duration(random, random.chance(0.08) ? 45 : 3);
     else at += random.chance(0.5) ? endOf(own) + random.between(0, 25) : random.between(0, endOf(own) + 3);
   }
-  // Sometimes end with a quiet period, because a wrong DiskInventory is a violation only after a long time unchanged.
+  // Sometimes end the scenario with 80 s without faults, so that the deadline for correcting a DiskInventory can pass.
   if (has.disks && random.chance(0.1)) steps.push([endOf(steps) + 80, { op: "delay" }]);
   return withHistory(setup, steps);
 }

@@ -22,9 +22,9 @@ interface Path {
   readonly intervalSeconds: number;
   /** The nodes that may hold the guest's copy. The lag is that of the newest copy among them. */
   readonly nodes: readonly string[];
-  /** The nodes that receive the copy's streams. */
+  /** The nodes to which the guest's host sends snapshots directly. A slow link to one suspends the lag check. */
   readonly receivers: readonly string[];
-  /** The two sites of a mirror use different vmids. */
+  /** Whether the mirrored guest has a different vmid at each site. */
   readonly isRenumbered?: boolean;
 }
 
@@ -116,7 +116,8 @@ export class BoundedLoss {
         isRenumbered,
       });
     }
-    // After a promotion, expect local replication at the original interval, if the standby kept a second copy.
+    // A promoted site with several copies of the guest must replicate it between its own hosts, at least as often as
+    // the slowest ReplicationJob of the original site.
     const intervalSeconds = Math.max(...Object.values(jobs).map(({ interval = Infinity }) => interval));
     if (cluster !== home && Number.isFinite(intervalSeconds) && sites.scenario.cluster.standbyCopies > 1) {
       const nodes = cluster.names.filter((node) => node !== source);

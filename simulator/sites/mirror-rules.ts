@@ -20,9 +20,7 @@ export class MirrorRules {
   readonly #falselyConfirmed = new Set<string>();
   /** Guests being promoted without the old primary's cooperation, so that losing their last writes is expected. */
   readonly #seized = new Set<string>();
-  /**
-   * By guest: a restarted primary site that a user's unplanned Promotion allowed to start it without asking the peer.
-   */
+  /** By guest: the site whose GuestMirror was in `WaitsForPeer` until a user's unplanned Promotion ended the wait. */
   readonly #released = new Map<string, World>();
   /** By host: when its agent last could not reach the other site. */
   readonly #disconnectedAt = new Map<string, number>();
@@ -36,12 +34,18 @@ export class MirrorRules {
     return waitsForPeer(this.#sites.record(cluster, guest)) && !this.#areConnected([...this.#disconnectedAt.keys()]);
   }
 
-  /** Whether a user forced this former primary to start the guest, without its writes at the promoted peer. */
+  /**
+   * Whether a user forced `cluster` to start the guest although the other site had been promoted. The guest then lacks
+   * what it wrote at the other site.
+   */
   isReleased(cluster: World, guest: string): boolean {
     return this.#released.get(guest) === cluster && cluster.isAtPeer(guest);
   }
 
-  /** Detects unplanned promotions whose peer is only unreachable. Call it after each operation, and every second. */
+  /**
+   * Detects unplanned Promotions made while the other site is unreachable but not off, so that a guest may run twice.
+   * Call it after each scenario operation, and every simulated second.
+   */
   check(): void {
     const sites = this.#sites;
     const { clusters, link, time } = sites;
@@ -57,8 +61,8 @@ export class MirrorRules {
           const record = sites.record(cluster, guest);
           const ends = [record?.status?.nodeNames?.[0], boundNode(sites.peerOf(cluster), guest)];
           if (this.#areConnected(ends)) continue;
-          // Falsely confirming the peer as off can start a second instance at a standby, or at a waiting former
-          // primary.
+          // The user has wrongly confirmed that the other site is off. The guest can then run twice if this site is a
+          // standby, or a former primary whose GuestMirror is in `WaitsForPeer`.
           if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
             this.#falselyConfirmed.add(guest);
         }

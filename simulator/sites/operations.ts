@@ -92,9 +92,10 @@ function runMirror(sites: Sites, guest: string): void {
 }
 
 /**
- * Repairs both sites and the link. Then administrators do what the manual asks of them: they apply Mirrors that a
- * restore has removed, run jobs and mirrors that would wait for a retry, and promote a guest that has no active primary.
- * That promotion is unplanned only if the GuestMirror's condition asks for it.
+ * Repairs both sites and the link between them, and then follows the manual as an administrator would: reapplies
+ * Mirrors that an etcd restore has removed, triggers ReplicationJobs and Mirrors that would wait for a retry, and
+ * promotes each guest that has no active primary. The Promotion is unplanned only if the GuestMirror's condition
+ * recommends that.
  */
 function repair(op: Op, sites: Sites): void {
   const clusters = [...sites.clusters.values()];

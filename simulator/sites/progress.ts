@@ -1,15 +1,15 @@
 /**
- * Progress: once faults stop, every operation ends, and every guest that should run does run. A failure becomes an
- * event of class `violation`:
+ * Checks liveness at two sites: once faults stop, every operation, such as a backup, ends, and every guest that should
+ * run does. A failure becomes an event of class `violation`:
  *
- * - progress.unfinished: an operation has not ended when everything has been repaired for minutes.
+ * - progress.unfinished: an operation has not ended minutes after all faults were repaired.
  * - progress.not-running: by then a guest that nobody stopped runs at neither site, or no site is its active primary.
- * - progress.copy-behind: by then a job or a mirror has not caught up.
- * - progress.timed-out: a restore failed by a timeout, although nothing had a fault.
+ * - progress.copy-behind: by then a ReplicationJob or a Mirror has not caught up.
+ * - progress.timed-out: restoring a snapshot or backup timed out, although nothing had a fault.
  * - progress.host-without-agent: a guest stays down because its host has booted without an agent, although another host
  *   has its data.
- * - progress.promotion-downtime: a planned promotion keeps a guest down whose data have arrived, while another of its
- *   guests still runs at the peer.
+ * - progress.promotion-downtime: a planned Promotion keeps a guest down whose data have reached the new primary, while
+ *   another guest of that Promotion still runs at the old primary.
  */
 import {
   CLUSTERS,
@@ -38,9 +38,9 @@ import {
 
 /** The failover deadline if a host reboots without its agent. The CRM waits almost four minutes before fencing it. */
 export const WITHOUT_AGENT_MS = 270_000;
-/** By invariant: how long a guest may stay down for that cause before it is a violation. */
+/** The longest downtime of a guest that each of these invariants allows. */
 const LIMITS_MS = { "progress.host-without-agent": WITHOUT_AGENT_MS, "progress.promotion-downtime": 45_000 };
-/** A restore that times out within this time after an injected fault is excused. */
+/** For this long after an injected fault, a timeout in restoring a snapshot or backup is no violation. */
 const AFTERMATH_MS = 75_000;
 
 interface Finding {
@@ -61,9 +61,12 @@ export class Progress {
   readonly #stopped = new Set<string>();
   /** The IDs of the host boots during which an agent has run. */
   readonly #bootsWithAgent = new Set<string>();
-  /** UIDs of HAResources whose node has had an agent, to arm its watchdog, since their site became the primary. */
+  /**
+   * The UIDs of HAResources that a watchdog can have protected: an agent has run on their node since their site became
+   * the primary.
+   */
   readonly #guardable = new Set<string | undefined>();
-  /** By `<invariant> <guest>`: since when the guest has been down for that cause, in virtual milliseconds. */
+  /** By `<invariant> <guest>`: when the downtime that the invariant limits began, in virtual milliseconds. */
   #stalledSince = new Map<string, number>();
   #faultAt = 0;
 
@@ -164,7 +167,7 @@ export class Progress {
     const sites = this.#sites;
     const { guests, time } = sites;
     if (this.#faultAt === time.now) return [];
-    // Excuse a hung guest that the old primary is stopping, because that takes the whole stop timeout.
+    // A hung guest may delay a promotion, because the old primary needs the whole stop timeout to stop it.
     const isTimingOut = (guest: string, node: string) =>
       guests.hangs(guest, node) && sites.record(sites.peerOf(cluster), guest)?.status?.phase === "Stopping";
     const runsAtPeer = (guest: string) =>

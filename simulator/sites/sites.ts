@@ -14,13 +14,13 @@ export interface Sites {
   readonly guests: Guests;
   readonly disks: Disks;
   readonly link: SiteLink;
-  /** By the name of the site. */
+  /** The simulated cluster of each site, by site name. */
   readonly clusters: ReadonlyMap<string, World>;
-  /** @throws QuorateError UnknownNode */
+  /** The cluster to which the node belongs. @throws QuorateError UnknownNode */
   clusterOf(node: string): World;
   peerOf(cluster: World): World;
   record(cluster: World, guest: string): GuestMirror | undefined;
-  /** The site with the guest's highest epoch, or for a guest without a mirror the site that has it. */
+  /** The guest's primary site: the one whose GuestMirror has the higher epoch, or the only one with the guest. */
   primaryOf(guest: string): World;
   inject(op: Op): void;
 }
@@ -54,7 +54,7 @@ export function hasControllers({ leader }: World): boolean {
   return leader?.link.isGood === true && leader.link.state.watchLagMs === 0;
 }
 
-/** Nothing has a fault at either site or between them. Transfers may be slow. */
+/** Whether both sites' hosts and controllers, and the link between the sites, work. A slow transfer is no fault. */
 export function isFaultless({ link, clusters }: Sites): boolean {
   const isWhole = (cluster: World) => hasControllers(cluster) && cluster.names.every((n) => isHealthy(cluster, n));
   return link.isUp && [...clusters.values()].every(isWhole);

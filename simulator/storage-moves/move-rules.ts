@@ -22,7 +22,7 @@ export interface Leak {
 /** Reasons that block a volume move until an administrator acts. */
 const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSupported"];
 
-/** Finds a job's copy that a failover could use, and that a storage move has made unusable. */
+/** Detects a ReplicationJob's copy that was usable for a failover before a storage move, but is not afterwards. */
 export class UsableCopies {
   readonly #world: Stage;
   /** By ReplicationJob and target node: the guest's volume names, if its copy there was usable at the last check. */
@@ -76,8 +76,9 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
 }
 
 /**
- * Finds disks that a storage move left behind: any partly copied one, and any on a former storage. The latter is
- * allowed if its host has no other disk for the volume, or only an older copy that no job updates.
+ * Finds disks that a storage move left behind: partly copied disks, and disks on a volume's former storage. A disk on
+ * the former storage may stay if its host has no other disk for the volume, or only an older copy that no
+ * ReplicationJob updates.
  */
 function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));

@@ -1,8 +1,11 @@
 /**
- * The points of a move between storages at which faults can be injected, in order. `seed` and `last`: the new disk's
- * full and incremental replication. `drain`: QEMU copies the remaining writes. `switch`: the machine is about to be
- * paused. `switched`: it uses the new disks. `recorded`: the status names the new storage. A stopped guest skips
- * `drain`, `switch`, `switched` and `resume`.
+ * The points of a volume's move between storages at which faults can be injected, in order.
+ * - `seed`, `last`: the full and the incremental copy to the new disk.
+ * - `drain`: QEMU copies the remaining writes.
+ * - `switch`, `switched`: the guest is about to be paused, and has switched to the new disks.
+ * - `recorded`: the Guest's status names the new storage.
+ *
+ * A stopped guest skips `drain`, `switch`, `switched` and `resume`.
  */
 export const MOVE_STEPS = [
   "create",

@@ -15,13 +15,14 @@ export const SYNC_STEPS = ["replicate", "prepare", "copy", "joined", "synced", "
 export interface Clones extends Session {
   readonly source: string;
   readonly node: string;
-  /** The boot of the target host that serves this synchronous copy. A different one means that it has rebooted. */
+  /** The target host's kernel process. Each boot has a new one, which reveals a reboot under this synchronous copy. */
   machine: Process;
   state: TargetStatus["state"];
-  /** The target's agent knows that this synchronous copy was in sync, so discarding it is checked for data loss. */
+  /** Whether the target's agent has recorded this copy as in sync. Only then can discarding it count as data loss. */
   isKnownInSync?: boolean;
   /**
-   * Set once a failover begins turning this synchronous copy into disks: their stamps, kept to resume after a crash.
+   * The stamps for the disks that a failover is making from this synchronous copy. They are kept so that a restarted
+   * agent can finish the conversion.
    */
   stampOf?: Parameters<SyncTarget["promote"]>[1];
   readonly disks: { readonly ref: VolumeRef; content: Content; flushed: Content }[];
@@ -116,7 +117,7 @@ export class SyncLinks {
 
   #joined(guest: string, node: string): Link | undefined {
     const link = this.links.get(`${guest}@${node}`);
-    // Accept a guest without a process too: its last write at shutdown is simulated after it has stopped running.
+    // Use the connection even if the guest's process is gone: its last write at shutdown is simulated after its exit.
     return link?.clones && link.open === (this.#disks.openOn(guest, node) ?? link.open) ? link : undefined;
   }
 }

@@ -26,7 +26,7 @@ export interface Answers {
   readonly problem?: string | undefined;
 }
 
-/** The nodes that may have a host's or guest's usage history: its own, then those where the guest ran or has disks. */
+/** The nodes to query for usage history: the host itself, or the nodes where the guest runs, ran or has disks. */
 export function nodesOf({ guests, migrations, inventories, nodes }: ClusterView, { section, name }: Subject): string[] {
   if (section === "hosts") return [name];
   const { nodeName, lastNodeName, vmid } = guests.find(({ metadata }) => metadata.name === name)?.status ?? {};
@@ -49,7 +49,7 @@ export function loadView(cluster: Objects, subject: Subject, answers: ReadonlyMa
   const nodes = nodesOf(cluster, subject);
   const problems = nodes.flatMap((node) => answers.get(node)?.problem ?? []);
   const runs = [...answers].flatMap(([node, { history }]) => (history ? runsOf(node, history, startMs) : []));
-  // If the agent's query failed, hide the old storage pool figures: unlike the graphs, they would look current.
+  // If querying the agent failed, hide the last storage pool figures. They have no time axis, so would look current.
   const pools = section === "hosts" && problems.length === 0 ? answers.get(name)?.pools : undefined;
   return {
     startMs,

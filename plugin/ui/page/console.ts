@@ -93,7 +93,8 @@ function stayConnected(path: string, viewer: Viewer, onStatus: (status: Badge) =
     socket.addEventListener("close", () => {
       signal.removeEventListener("abort", close);
       connected = undefined;
-      // Give up on a permanent refusal. Retry a doubtful one if the console worked before: the guest may be restarting.
+      // Stop reconnecting after a permanent error. If the error may be either permanent or transient, retry only if the
+      // console was connected before, because the guest may be restarting.
       if (refusal?.retry === false && (refusal.isFinal || !wasConnected))
         return onStatus({ text: refusal.error, tone: "bad" });
       onStatus({

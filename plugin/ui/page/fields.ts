@@ -1,4 +1,4 @@
-/** Draws the fields of any form. */
+/** Renders the input fields of the web UI's forms. */
 import { h, type VNode } from "preact";
 import { useId } from "preact/hooks";
 import type { Field, Row, Table, Values } from "../forms/model.ts";

@@ -1,4 +1,4 @@
-/** The dialog of any form: fill it in, review what the API server has accepted in a dry run, and apply that. */
+/** The web UI's form dialog. The user fills it in, reviews the result of a server-side dry run, and applies it. */
 import { h, type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { FormLink, FromForm, Review, Sheet, ToForm, Values } from "../forms/model.ts";
@@ -14,7 +14,7 @@ interface State {
   readonly isBusy: boolean;
   readonly isLost?: boolean;
   readonly refusal: string;
-  /** A field was edited since the last error. The error stays visible in grey, because it explains the fix. */
+  /** The user has edited a field since the form was rejected. The error stays visible in grey, to guide the fix. */
   readonly isEdited?: boolean;
   readonly log: readonly string[];
   readonly progress: string;

@@ -7,7 +7,7 @@ import { nowMs, useRedraw } from "./link.ts";
 
 export type Content = ComponentChildren;
 
-/** An element, such as `el("a.quiet", { href }, "text")`. The attributes may be left out. */
+/** Creates a Preact element from a tag with CSS classes: `el("a.quiet", { href }, "text")`. Attributes are optional. */
 export function el(selector: string, first?: Content | Record<string, unknown>, ...rest: Content[]): VNode {
   const [tag = "div", ...classes] = selector.split(".");
   const hasAttributes = typeof first === "object" && first !== null && !Array.isArray(first) && !isValidElement(first);

@@ -1,7 +1,8 @@
 /** Displays a console session: a terminal or a VNC screen. */
 export interface Viewer {
   /**
-   * Connects the display to a guest's console. Call it synchronously on the socket's first message, or output is lost.
+   * Connects the terminal or VNC screen to a console's WebSocket. Call it synchronously in the handler of the first
+   * message, or the next messages arrive without a listener and are lost.
    */
   attach(socket: WebSocket, node: string, replayed: Uint8Array): void;
   ctrlAltDel?(): void;
