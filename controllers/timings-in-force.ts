@@ -6,7 +6,7 @@ export interface TimingsInput {
   readonly cluster: Cluster;
   /** All declared nodes, because the timings must also hold for a node that is about to join. */
   readonly nodes: readonly ClusterNode[];
-  /** The slowest corosync token plus consensus timeout that a host may use, if the Cluster's status lags behind. */
+  /** The longest token plus consensus timeout of any corosync.conf in use. The Cluster's status may not show it yet. */
   readonly publishedMilliseconds?: number | undefined;
   /** The node has not reported its watchdog, so assume the slowest kind, which fires after twice its timeout. */
   readonly isWatchdogUnreported?: boolean;
@@ -82,7 +82,7 @@ export function tokenCoefficientOf({ spec, status }: Cluster): number {
   return spec.tokenCoefficientMilliseconds ?? tokenCoefficientMilliseconds ?? running;
 }
 
-/** The longest watchdog time-out, in seconds, that a node's agent reports or announces; 0: none. */
+/** The longest watchdog timeout, in seconds, that a node has set or is about to set; 0 if its agent reports none. */
 export function reportedWatchdog({ status }: ClusterNode): number {
   const { timeoutSeconds = 0, longestTimeoutSeconds = 0 } = status?.watchdog ?? {};
   return Math.max(timeoutSeconds, longestTimeoutSeconds);
@@ -100,7 +100,7 @@ export function slowestPublished({ status }: Cluster, nodes: readonly ClusterNod
   const { membershipChangeMilliseconds, tokenMilliseconds } = status?.config ?? {};
   if (membershipChangeMilliseconds !== undefined || tokenMilliseconds === undefined)
     return membershipChangeMilliseconds;
-  // Earlier releases recorded only the token timeout.
+  // Older Quorate releases recorded only corosync's token timeout, so derive the total with their `token_coefficient`.
   const coefficientMilliseconds = FORMER_TOKEN_COEFFICIENT_MS;
   return corosyncDelay({ nodes: nodes.length, tokenMilliseconds, coefficientMilliseconds });
 }

@@ -9,8 +9,8 @@ export interface VotesInForce {
   /** An upper bound on the votes of the QDevice (an external vote), including one that the status does not show yet. */
   readonly qdeviceAtMost: number;
   /**
-   * Fencing needs a majority of at least this many votes: the largest total, including the QDevice's, in any
-   * corosync.conf that a host may still run.
+   * The lowest vote total from which the majority for fencing may be computed. It is the largest total, including the
+   * QDevice's votes, in any corosync.conf that a host may still run.
    */
   readonly leastTotal: number;
 }

@@ -4,7 +4,7 @@ import type { Condition } from "./types.ts";
 export interface Finding {
   readonly type: string;
   readonly status: "True" | "False" | "Unknown";
-  /** CamelCase. */
+  /** The condition's machine-readable cause, in CamelCase. */
   readonly reason: string;
   /** What is wrong and what to do. */
   readonly message: string;

@@ -4,13 +4,13 @@
  * controller knows these names.
  */
 export interface FormerName {
-  /** Where the field was. `[]` after a list stands for each of its entries; a path has at most one. */
+  /** The field's dotted path, with its old name. `[]` stands for each entry of a list, and may occur only once. */
   readonly path: string;
   /** The field's new name, under the same parent. Absent if the field was dropped. */
   readonly now?: string;
-  /** For a former boolean: the values that `false` and `true` become. */
+  /** If the field changed from a boolean to an enum: the values that `false` and `true` become. */
   readonly values?: readonly [string, string];
-  /** For a former number: the suffix that makes it a quantity. */
+  /** If the field changed from a number to a Kubernetes quantity: the unit suffix to append. */
   readonly unit?: string;
   /** For a dropped field: its type, and why it was dropped. */
   readonly dropped?: { readonly type: "integer" | "string" | "object"; readonly because: string };

@@ -36,8 +36,8 @@ export function qdeviceEntries(
 export const KEYS_NAMESPACE = "keysNamespace";
 
 /**
- * The entry of the ConfigMap `quorate-corosync` with a `WantedKey` as JSON. If it is absent, hosts use the key stored
- * under the cluster's namespace.
+ * The entry of the ConfigMap `quorate-corosync` with a `WantedKey` as JSON. If it is absent, hosts use the corosync key
+ * that the Secret `COROSYNC_KEYS` has under the name of the cluster's namespace.
  */
 export const WANTED_KEY = "key";
 

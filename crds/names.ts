@@ -53,7 +53,7 @@ export const AGENT_SIGNER = "quorate.dev/agent";
 
 /** Condition of a Cluster: whether the hosts' watchdogs are in use. Without them, no guest fails over. */
 export const ARMED = "Armed";
-/** Reasons of the condition Armed: the CRM lets agents stop their watchdogs; and (`DISARMED`) all have done so. */
+/** Reasons of the condition Armed. DisarmAgreed: the CRM lets agents stop their watchdogs. Disarmed: all stopped. */
 export const DISARM_AGREED = "DisarmAgreed";
 export const DISARMED = "Disarmed";
 

@@ -45,7 +45,7 @@ export interface DesiredOutput {
 
 /** Set to "no" on a Cluster whose hosts have no real-time budget for corosync (containers). */
 export const SCHED_RR_ANNOTATION = "quorate.dev/corosync-sched-rr";
-/** Set to "no" on a Cluster to drop the custom corosync settings that its hosts had before Quorate took over. */
+/** Set to "no" on a Cluster to drop the custom settings that were imported from its hosts' own corosync.conf. */
 const TUNING_ANNOTATION = "quorate.dev/corosync-tuning";
 
 export function desiredFrom(input: DesiredInput): DesiredOutput {
@@ -189,7 +189,7 @@ function desiredNode(
     const message = `ClusterNode "${name}" asks for node id ${node.spec.nodeId}, and its host runs with ${nodeId}; nothing is rolled out for it: take spec.nodeId out, or set it to ${nodeId}`;
     problems.push({ reason: "NodeIdDiffers", node: name, message });
     const inForce = current?.nodes.find((one) => one.name === name);
-    // With a different node id, the ClusterNode may describe another host. Leave the running node unchanged.
+    // `spec.nodeId` differs from the running host's id, so the spec may be meant for another host. Do not roll it out.
     return inForce === undefined ? undefined : { name, nodeId, votes: inForce.votes, notReady: message };
   }
   const leaving = deletionTimestamp !== undefined || detach !== undefined;
@@ -205,7 +205,10 @@ function desiredNode(
   };
 }
 
-/** Reports `spec.links` entries that the Cluster lacks. Only for joining nodes: others may list a removed link. */
+/**
+ * Reports entries of `ClusterNode.spec.links` for corosync links that the Cluster does not declare. Call it only for
+ * joining nodes, because existing members may still list a link that was removed from the Cluster.
+ */
 function unknownLinks({ metadata: { name }, spec }: ClusterNode, links: ReadonlyMap<number, unknown>): Problem[] {
   const unknown = (spec.links ?? []).filter(({ number }) => !links.has(number));
   return unknown.map(({ number }) => ({
@@ -225,9 +228,9 @@ function readiness({ metadata: { name }, spec, status }: ClusterNode, alive: boo
   if (!alive) return `waiting for the agent of ${name}; install it on the host, or check its log`;
   const ignored: readonly string[] = spec.ignorePrechecks ?? [];
   const checks = (status?.prechecks ?? []).filter((check) => !check.passed && !ignored.includes(check.name));
-  // Prefer a failed check to a pending one, because its message is more useful.
+  // Report a failed precheck of the host rather than a pending one, because its message is more useful.
   const failed = checks.find(({ reason }) => reason !== "Pending") ?? checks[0];
   if (failed !== undefined) return `${name} cannot join: ${failed.message ?? `the check ${failed.name} failed`}`;
-  // Wait for the host's first corosync status: it may already run a cluster that must be taken over, not replaced.
+  // Wait for the agent's first `status.corosync`: the host may already run a cluster that must not be overwritten.
   return status?.corosync === undefined ? `waiting for the agent of ${name} to report its host` : undefined;
 }

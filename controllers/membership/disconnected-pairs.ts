@@ -8,7 +8,10 @@ export interface DisconnectedPair {
   readonly heardBy: readonly string[];
 }
 
-/** How long two hosts must lack contact before a warning. Hosts notice a powered-off host at different times. */
+/**
+ * How long two hosts must lack contact before a warning. Hosts notice a powered-off host at different times, which
+ * briefly looks like a partial partition.
+ */
 const SETTLED_MS = 10_000;
 
 /**
@@ -28,8 +31,8 @@ export function disconnectedPairs(
   type Host = (typeof hosts)[number];
   const misses = (one: Host, other: Host) => one.unreached?.has(other.nodeId) ?? false;
   const reaches = (one: Host, other: Host) => one.unreached !== undefined && !misses(one, other);
-  // Two hosts are disconnected if one says so and the other does not contradict it. The other may report nothing,
-  // because a corosync that is excluded from the membership answers no queries while it tries to rejoin.
+  // Two hosts are disconnected if one reports the other as unreachable, and neither reports contact. One report is
+  // enough, because a corosync that is excluded from the membership answers no queries while it tries to rejoin.
   const isDeaf = (one: Host, other: Host) =>
     (misses(one, other) || misses(other, one)) && !reaches(one, other) && !reaches(other, one);
   return hosts.flatMap((one, index) =>

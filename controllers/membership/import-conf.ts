@@ -1,4 +1,4 @@
-/** Converts the corosync.conf of a running cluster that Quorate did not create, to take it over. Pure. */
+/** Imports the corosync.conf of a running cluster that Quorate did not create, so that Quorate can manage it. Pure. */
 import { isIP } from "node:net";
 import { type ConfDescription, describeConf, isExample, readConf, tuningOf } from "../../lib/corosync/conf/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
@@ -8,11 +8,11 @@ export interface ForeignCluster {
   readonly clusterName: string;
   /** The `config_version` of the hosts' corosync.conf; 0 if it has none. */
   readonly version: number;
-  /** The imported corosync.conf as Quorate would write it. Undefined if the cluster cannot be taken over. */
+  /** The imported corosync.conf as Quorate would write it. Undefined if `obstacles` prevent the import. */
   readonly config?: CorosyncConfig;
   /** The imported cluster's QDevice server. The import removes the device, to re-add it with Quorate's certificate. */
   readonly qnetd?: string;
-  /** Why Quorate cannot take over the running corosync cluster. Each message includes the remedy. */
+  /** Why the running cluster's corosync.conf cannot be imported. Each message includes the remedy. */
   readonly obstacles: readonly string[];
   /** What Quorate would change in the imported corosync.conf, as lines `- name: old` and `+ name: new`. */
   readonly differences: readonly string[];

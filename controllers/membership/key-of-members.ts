@@ -8,9 +8,9 @@ import type { Agreement } from "./reports.ts";
 import type { Published } from "./rollout-types.ts";
 
 export interface KeyOfMembers {
-  /** SHA-256 in hex. */
+  /** The SHA-256 of the corosync key, in hex. */
   readonly fingerprint: string;
-  /** Encrypted copies of the key, as reported by hosts. Any may be forged, so each is checked by fingerprint. */
+  /** Encrypted copies of the corosync key, sent by hosts. Any may be forged, so each must match `fingerprint`. */
   readonly sealed: readonly string[];
 }
 
@@ -74,7 +74,7 @@ function membersOf({ config }: Published, { nodes, agreement }: MembersInput): r
   return nodes.filter(({ metadata }) => names.has(metadata.name));
 }
 
-/** The cluster name in a corosync.conf. Undefined if Quorate cannot import the file, so that host's key is ignored. */
+/** The `cluster_name` in a host's corosync.conf. Undefined if the file is missing, or Quorate cannot import it. */
 function nameIn(conf: string | undefined): string | undefined {
   if (conf === undefined) return undefined;
   return (parseCorosync(conf) ?? readForeignCluster(conf))?.config?.clusterName;

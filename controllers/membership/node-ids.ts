@@ -5,15 +5,15 @@ import type { Problem } from "./problem.ts";
 
 export interface NodeIdsInput {
   readonly nodes: readonly ClusterNode[];
-  /** The ids in use, by node name: as published, or as the members' corosync reports them. */
+  /** Node name -> the corosync node id in use, from the published corosync.conf or the agents' membership reports. */
   readonly running: ReadonlyMap<string, number>;
   readonly former: readonly FormerNode[];
-  /** Assign no new ids: a host that has not reported yet may already run this cluster, with ids of its own. */
+  /** Some host has not reported yet. It may already run this cluster, so no new corosync node ids are assigned. */
   readonly awaitsHosts: boolean;
 }
 
 export interface NodeIds {
-  /** By node name. */
+  /** Node name -> its corosync node id. */
   readonly ids: ReadonlyMap<string, number>;
   readonly problems: readonly Problem[];
 }

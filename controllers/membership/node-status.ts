@@ -40,7 +40,7 @@ export interface NodeStatusInput {
   readonly deviceChecks: readonly FenceDeviceCheck[];
   /** What blocks the node's removal: guests or jobs that need it, or missing proof that its corosync has stopped. */
   readonly removal: { readonly neededBy?: string; readonly notOff?: string };
-  /** RFC 3339. */
+  /** The current time, in RFC 3339. */
   readonly now: string;
 }
 

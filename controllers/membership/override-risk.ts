@@ -6,9 +6,9 @@ import type { ClusterNode, ConfigStatus, OverrideRisk } from "../../crds/index.t
 import type { Published } from "./rollout-types.ts";
 
 /**
- * Lists the nodes that may still run a corosync.conf with `spec.quorumOverride`. At first that is all of them, since a
- * host may load the file and be cut off before it can say so. A node leaves the list for good when it reports a later
- * version of the file.
+ * Lists the nodes that may still run a corosync.conf with `spec.quorumOverride`. At first these are all nodes, since a
+ * host may load the file and be cut off before its agent reports that. A node is removed from the list once it reports
+ * a later version of the file.
  * @param before the Cluster's `status.config`
  */
 export function overrideRisk(
@@ -28,7 +28,7 @@ export function overrideRisk(
 
 /**
  * The newest corosync.conf version that may contain a quorum override, or 0. A version that the Cluster's status never
- * recorded counts as one: after an etcd restore, a recreated Cluster, a lost write, or an upgrade.
+ * recorded is assumed to contain one. An etcd restore, a recreated Cluster, a lost write or an upgrade leaves a gap.
  */
 function newestAtRisk(before: ConfigStatus | undefined, { version, config }: Published): number {
   if (config.expectedVotes !== undefined) return version;

@@ -3,7 +3,7 @@ import { type ConfDescription, describeConf, readConf, tuningOf } from "../../li
 import type { ConfigNode, ConfigQDevice, CorosyncConfig, FormerNode } from "./corosync-config.ts";
 import { renderCorosync } from "./render.ts";
 
-/** @returns undefined unless Quorate would write exactly this text. */
+/** Parses a corosync.conf. Returns undefined unless `renderCorosync` would write exactly this text. */
 export function parseCorosync(text: string): { config: CorosyncConfig; version: number } | undefined {
   try {
     const conf = readConf(text);

@@ -1,8 +1,8 @@
 /** Decides when the last plan for a namespace still holds, so that it need not be made again. Pure. */
 
 /**
- * The maximum age of a cached plan. Some inputs change without triggering a reconcile: DNS answers, and the guests that
- * determine whether a node is removable.
+ * How long the result of `planMembership` may be reused. Some of its inputs change without triggering a reconcile: DNS
+ * answers, and the guests that determine whether a node is removable.
  */
 export const QUIET_PLAN_MS = 5_000;
 

@@ -46,11 +46,11 @@ export interface View {
   readonly keyFingerprint?: string;
   /** During a rotation of the corosync key, the SHA-256 of the new key. */
   readonly nextKey?: string;
-  /** The public key with which hosts encrypt the corosync key to send it back, after its Secret lost it. */
+  /** If the corosync key is missing from its Secret: the public key with which agents encrypt their copy of it. */
   readonly keyRecipient?: string;
   /** Why corosync.conf cannot be updated, for example because the key is gone or the ConfigMap is corrupt. */
   readonly obstacle?: Problem;
-  /** By node name. */
+  /** Node name -> the state of its agent, from its Lease. */
   readonly agents: ReadonlyMap<string, AgentReport>;
   /** Pairs of hosts that cannot reach each other, although a third host reaches both. */
   readonly disconnectedPairs: readonly LastingPair[];
@@ -91,7 +91,7 @@ const LONGEST_OVERRIDE_MS = 86_400_000;
 export function planMembership(view: View): Plan {
   const now = rfc3339(view.wallMs);
   const declared = view.clusters.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  // If the Cluster object that configured the hosts is gone, the oldest remaining one may take them over.
+  // If the Cluster object that published corosync.conf is gone, the oldest remaining Cluster may succeed it.
   const cluster = theCluster(declared, view.published?.cluster) ?? theCluster(declared, undefined);
   if (cluster === undefined || view.ends) return withoutCluster(view);
 
@@ -119,7 +119,8 @@ export function planMembership(view: View): Plan {
   // The statuses describe the configuration as it will be after this plan.
   const published = decision.publish ?? view.published;
   const timings = judgeTimings(cluster, view.nodes, published);
-  // When running hosts are taken over, pass on their configuration: their watchdogs may already have any timeout.
+  // When a new Cluster inherits running hosts, treat their corosync.conf as already published, so that
+  // `watchdogTimeouts` assumes that their watchdogs may have any timeout.
   const running = takes?.published ?? view.published;
   const isOurs = held === undefined || takes !== undefined;
   const watchdog = isOurs ? watchdogTimeouts(cluster, view.nodes, running, timings.problem === undefined) : undefined;
@@ -169,7 +170,10 @@ function factsOf(
 
 type PendingAdoption = Extract<Adoption, { state: "Proposed" | "Blocked" }>;
 
-/** `held`: a pending takeover of running hosts, which blocks all changes. `takes`: its writes, once confirmed. */
+/**
+ * For a new Cluster whose hosts already run corosync. `held` is set until the Cluster controls these hosts, and blocks
+ * all other changes. `takes` is the state that the Cluster inherits from them, set once the user has confirmed.
+ */
 function heldBy(adoption: Adoption): {
   readonly held: PendingAdoption | undefined;
   readonly takes: Takeover | undefined;
@@ -187,8 +191,8 @@ function isShorter(watchdog: WatchdogTimeouts | undefined, { status }: Cluster):
 }
 
 /**
- * The replication jobs to delete and the ClusterNode finalizers to drop for leaving nodes. While the Cluster has yet to
- * take over its hosts (`held`), deleted ClusterNodes lose their finalizer at once.
+ * The ReplicationJobs to delete and the ClusterNode finalizers to drop for leaving nodes. While a new Cluster does not
+ * control its running hosts yet (`held`), deleted ClusterNodes lose their finalizer at once.
  */
 function leaving(
   view: View,
@@ -208,8 +212,8 @@ function leaving(
 }
 
 /**
- * Adds the Cluster's uid, the key and the former nodes to the configuration to publish. A configuration that an earlier
- * release published without uid or key is republished with them.
+ * Adds the Cluster's uid, the corosync key's fingerprint and the removed nodes to the corosync configuration to
+ * publish. A configuration that an older Quorate published without uid or fingerprint is republished with them.
  */
 function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   const { published, obstacle } = view;
@@ -222,7 +226,7 @@ function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   return { ...decision, publish: { ...publish, config, cluster: uid, ...(key === undefined ? {} : { key }) } };
 }
 
-/** The corosync key that hosts are told to use. Outside a key rotation, it follows the key in the Secret. */
+/** The corosync key that the ConfigMap requires of hosts. Outside a key rotation, it follows the key in the Secret. */
 function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, published }: View): Published["key"] {
   const isSettled = published?.key === key && key?.replaces === undefined;
   if (keyFingerprint === undefined || (key !== undefined && !isSettled) || key?.fingerprint === keyFingerprint)
@@ -230,7 +234,7 @@ function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, publishe
   return { fingerprint: keyFingerprint, revision: (key?.revision ?? 0) + 1, generation: spec.crypto.keyGeneration };
 }
 
-/** Used until the user confirms the takeover of running hosts, which already have corosync ids of their own. */
+/** A new Cluster assigns no corosync node ids until the user lets it control running hosts, which have their own. */
 const NO_IDS: NodeIds = { ids: new Map(), problems: [] };
 
 function idsOf(view: View, { status }: Cluster, agreement: Agreement | undefined): NodeIds {
@@ -251,12 +255,12 @@ export function awaitsHosts(view: Pick<View, "nodes" | "agents" | "agentsForMs">
 
 function judge(view: View, cluster: Cluster, alive: ReadonlySet<string>): Adoption {
   const adoption = judgeAdoption({ ...view, cluster, alive, keyFingerprint: view.keyFingerprint });
-  // A missing corosync key or an unreadable ConfigMap blocks the takeover of running hosts, even if confirmed.
+  // Without the corosync key or a readable ConfigMap, a new Cluster cannot control running hosts, even if confirmed.
   const isHeld = adoption.state === "Proposed" || adoption.state === "Blocked";
   return isHeld && view.obstacle !== undefined ? { ...view.obstacle, state: "Blocked" } : adoption;
 }
 
-/** Takes over a running cluster: waits for the user's confirmation, then publishes the hosts' own corosync.conf. */
+/** For a new Cluster whose hosts already run corosync: publishes their own corosync.conf once the user confirms. */
 function adopting(adoption: Extract<Adoption, { message: string }>, takes: Takeover | undefined): Decision {
   if (takes === undefined)
     return { step: adoption.state === "Blocked" ? adoption.reason : "Adopt", reason: adoption.message };
@@ -375,7 +379,7 @@ function observeNode(
   const failed = load?.outcome !== undefined && load.outcome !== "Loaded" && load.configVersion !== undefined;
   const up = linkStatus.filter(({ address, peersUp, peersTotal, unreachedNodeIds }) => {
     if (address === undefined || peersUp === undefined) return false;
-    // Unreachable nodes outside the membership do not count against the link: they may be powered off.
+    // A corosync link counts as up if it reaches all current members. The other nodes may be powered off.
     return peersUp === peersTotal || unreachedNodeIds?.every((id) => membership?.has(id) === false) === true;
   });
   return {
@@ -431,7 +435,10 @@ function nodeStatuses(
   );
 }
 
-/** Whether the node's finalizer can be removed: it is deleted, out of the configuration, unneeded and stopped. */
+/**
+ * Whether a deleted ClusterNode's finalizer can be removed: corosync.conf does not list the node, no guest or job needs
+ * it, and its corosync has stopped.
+ */
 function isReleased(node: ClusterNode, published: Published | undefined, removal: RemovalFacts | undefined): boolean {
   if (node.metadata.deletionTimestamp === undefined) return false;
   const isKnown = published?.config.nodes.some(({ name }) => name === node.metadata.name) ?? false;

@@ -46,9 +46,9 @@ export function namesKeysIn(map: ConfigMap, releaseNamespace: string): boolean {
 }
 
 /**
- * Returns the write that publishes a configuration. It fails if the ConfigMap has changed since the decision.
- * @param releaseNamespace the namespace of the key Secret
- * @param seen the ConfigMap that the decision was based on
+ * Returns the write that publishes corosync.conf in its ConfigMap. The write fails if `seen` is outdated.
+ * @param releaseNamespace the namespace of the Secret with the corosync key
+ * @param seen the version of the ConfigMap from which `published` was computed
  */
 export function publish(
   namespace: string,

@@ -106,7 +106,7 @@ function device({ host, port, algorithm, tieBreaker, votes }: ConfigQDevice): It
       [
         ["host", isIP(host) === 0 ? checkedToken(host) : host],
         ["port", port],
-        // `required`: votes are always encrypted, without a silent fall-back.
+        // Unlike `on`, `required` never falls back to a plaintext connection to corosync-qnetd.
         ["tls", "required"],
         ["algorithm", algorithm],
         ...(algorithm === "ffsplit" ? [["tie_breaker", checkedToken(tieBreaker)] as const] : []),

@@ -1,4 +1,4 @@
-/** The membership that the agents report, and on which a majority agrees. Pure. */
+/** Determines the cluster's corosync membership from the agents' reports, weighted by their nodes' votes. Pure. */
 import type { NodeMembership } from "../../crds/index.ts";
 import { neededVotes, presentVotes, totalVotes, type VotingConfig } from "./corosync-config.ts";
 

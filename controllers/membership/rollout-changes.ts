@@ -1,4 +1,4 @@
-/** Finds the next single change of a configuration. Pure. `rollout.ts` decides whether it may be made. */
+/** Finds the next single change to corosync.conf. `rollout.ts` decides whether it may be published. Pure. */
 import { counted } from "../counted.ts";
 import {
   type ConfigAddress,
@@ -22,7 +22,7 @@ import {
   type Step,
 } from "./rollout-types.ts";
 
-/** One step of a corosync.conf rollout. If it sets neither `config` nor `admitted`, it only says why it waits. */
+/** One step of a corosync.conf rollout. With neither `config` nor `admitted`, the rollout waits, for `reason`. */
 export interface Change extends Step {
   readonly config?: CorosyncConfig;
   readonly admitted?: readonly string[];
@@ -70,7 +70,7 @@ function held(change: Change, { config: now, refused }: Published, observed: Obs
   return { step, ...(node === undefined ? {} : { node }), reason: `${reason}: ${why}` };
 }
 
-/** Whether the present members also have the majority in the next configuration. */
+/** Whether the current corosync members would still have enough votes for quorum under the configuration `next`. */
 function staysQuorate(now: CorosyncConfig, next: CorosyncConfig, { membership }: Observed): boolean {
   const isMember = ({ nodeId }: ConfigNode) => membership?.has(nodeId) ?? false;
   // Count the QDevice's votes only when they are proven: the cluster is quorate, but its nodes alone would not be.
@@ -120,8 +120,8 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
 }
 
 /**
- * Blocks all changes of links and settings while a remaining node lacks an address on some link, so that an edit is
- * never applied in part. Undefined: nothing is blocked.
+ * Blocks all changes of corosync's links and settings while a node that is not leaving lacks an address on some link,
+ * so that an edit of the Cluster is never applied in part. Returns undefined if nothing is blocked.
  */
 function refusedLinks(config: CorosyncConfig, desired: Desired): Change[] | undefined {
   const staying = config.nodes.filter(({ name }) => !isLeaving(desired, name));

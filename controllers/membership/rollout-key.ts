@@ -22,7 +22,7 @@ export interface KeyStep extends Step {
   readonly publish?: Published;
 }
 
-/** The time that hosts have to replace the key file. Agents poll every second, and report every two seconds. */
+/** The time for hosts to replace /etc/corosync/authkey. Agents poll every second, and report every two seconds. */
 export const REPLACE_DEADLINE_MS = 10_000;
 
 const STEP = "RotateKey";
@@ -54,8 +54,8 @@ export function beginRotation(published: Published, desired: Desired, observed: 
 }
 
 /**
- * Why this node blocks a key rotation. A powered-off host gets the new key when it returns, and blocks only with a
- * QDevice, which could give its vote to that host while it is still cut off.
+ * Why this node blocks a rotation of the corosync key. A powered-off host gets the new key when it returns. It blocks
+ * only if there is a QDevice, which could vote for the returning host while the old key isolates it from the others.
  */
 function obstacleOf(
   { name, nodeId }: ConfigNode,
@@ -77,16 +77,20 @@ function obstacleOf(
   return undefined;
 }
 
-/** Completes a rotation once all hosts have the key file, or rolls it back. Undefined: no rotation, or no quorum. */
+/**
+ * Completes a rotation of the corosync key once all hosts have the new key file, or rolls the rotation back. Returns
+ * undefined if no rotation is in progress, or the cluster has no quorum.
+ */
 export function continueRotation(published: Published, observed: Observed): KeyStep | undefined {
   const { key, config, admitted } = published;
   if (key?.replaces === undefined || observed.membership === undefined) return undefined;
-  // With a QDevice, absent hosts need the new key too: it could give its vote to a host that the old key cuts off.
+  // With a QDevice, offline hosts need the new corosync key too. A host with the old key cannot reach the others, but
+  // could still get the QDevice's vote.
   const isNeeded = key.rotatesTo !== undefined && config.qdevice !== undefined;
   const late = config.nodes.find(({ name, nodeId }) => {
     const node = observed.nodes.get(name);
     const isThere = observed.membership?.has(nodeId) || (node?.alive && node.running);
-    // A report for an older key revision may describe a file that has been replaced since.
+    // Compare the revision too: a fingerprint reported for an older one may be of a key file that was since replaced.
     const isDone = node?.keyFingerprint === key.fingerprint && node.keyRevision === key.revision;
     return admitted.includes(name) && (isThere || isNeeded) && !isDone;
   });

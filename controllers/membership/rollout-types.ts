@@ -5,7 +5,7 @@ import type { DesiredQDevice } from "./qdevice.ts";
 
 /** The corosync configuration that a ConfigMap publishes to the agents, with the state of its rollout. */
 export interface Published {
-  /** The uid of the owning Cluster. Absent if an earlier release published the configuration. */
+  /** The uid of the Cluster that owns this corosync configuration. Absent if an older Quorate wrote the ConfigMap. */
   readonly cluster?: string;
   readonly version: number;
   readonly config: CorosyncConfig;
@@ -29,11 +29,11 @@ export interface PublishedKey extends WantedKey {
   readonly generation: number;
   /** During a rotation of the corosync key, the `spec.crypto.keyGeneration` of the new key. */
   readonly rotatesTo?: number;
-  /** A rotation that was rolled back. It is retried for another generation, or after `REFUSED_FOR_MS`. */
+  /** A key rotation that was rolled back. It is retried when `keyGeneration` changes, or after `REFUSED_FOR_MS`. */
   readonly refused?: { readonly generation: number; readonly node: string; readonly reason: string };
 }
 
-/** The configuration that the objects ask for, with names and addresses resolved. */
+/** The corosync configuration that the Cluster and its ClusterNodes specify, with all addresses resolved. */
 export interface Desired {
   readonly clusterName: string;
   readonly cipher: CorosyncConfig["cipher"];
@@ -41,12 +41,12 @@ export interface Desired {
   readonly tokenMilliseconds: number;
   readonly tokenCoefficientMilliseconds: number;
   readonly realtime: boolean;
-  /** Remove the custom corosync settings that the hosts had before Quorate took them over. */
+  /** Remove the custom settings that were imported from the hosts' own corosync.conf. */
   readonly dropsTuning?: true;
   readonly links: readonly DesiredLink[];
   /** The nodes, in the order in which they should join. */
   readonly nodes: readonly DesiredNode[];
-  /** The name of a ClusterNode that has no id yet, and is therefore missing from `nodes`. */
+  /** The name of a ClusterNode that has no corosync node id yet, and is therefore missing from `nodes`. */
   readonly unnumbered?: string;
   readonly qdevice?: DesiredQDevice;
   readonly override?: { readonly expectedVotes: number };
@@ -88,7 +88,7 @@ export interface DesiredNode {
 /** The state that the agents report, and the durations that the controller has measured. */
 export interface Observed {
   readonly nodes: ReadonlyMap<string, NodeObserved>;
-  /** Ids of the quorate membership that a majority agrees on; undefined when there is none. */
+  /** The corosync node ids of the quorate membership. Undefined unless nodes with a majority of votes report it. */
   readonly membership: ReadonlySet<number> | undefined;
   /** How long this controller has seen the published configuration unchanged. */
   readonly publishedForMs: number;
@@ -106,7 +106,7 @@ export interface NodeObserved {
   readonly running: boolean;
   /** The configuration version that the node's corosync runs; 0 when unknown. */
   readonly version: number;
-  /** The fingerprint of the node's key file, after its agent processed the published key revision `keyRevision`. */
+  /** The SHA-256 of the host's /etc/corosync/authkey, after its agent applied the key revision `keyRevision`. */
   readonly keyFingerprint?: string;
   readonly keyRevision?: number;
   /** The error of the node's last attempt to load a configuration. */
@@ -124,9 +124,12 @@ export interface Step {
 
 /** A change to corosync.conf is reverted when a live member has not loaded it for this long. */
 export const LOAD_DEADLINE_MS = 30_000;
-/** A reverted change is tried once more after this long. */
+/** A corosync.conf change or key rotation that was rolled back is retried after this long. */
 export const REFUSED_FOR_MS = 600_000;
-/** How long the set of ClusterNodes must be stable before forming: `kubectl apply` creates them one by one. */
+/**
+ * How long the set of ClusterNodes must be stable before the first corosync.conf is published, because `kubectl apply`
+ * creates them one by one.
+ */
 export const FORMING_SETTLE_MS = 1_000;
 /** How long the forming of a cluster waits for the agents of all its nodes. */
 export const FORMING_PATIENCE_MS = 20_000;

@@ -1,13 +1,12 @@
 /**
- * Moves a running cluster from its present configuration to the desired one, in small changes. Every member must run
- * one change before the next is made. Pure.
+ * Rolls out the desired corosync.conf to a running cluster, in small changes. Every member must load one change before
+ * the next is published. Pure.
  *
- * What keeps the vote count safe while nodes run different versions:
- * - A node joins and leaves without a vote; votes change by one at a time. So any majority by the old configuration and
- *   any majority by the new one have a node in common, and a join or a leave that fails costs nobody the quorum.
- * - Nothing changes without a quorate membership, except before the cluster was quorate for the first time, and by a
- *   quorum override.
- * - A member that has not loaded the current version holds everything up, as long as it is a member.
+ * These rules keep quorum safe while nodes run different versions of the file:
+ * - A node joins and leaves without a vote, and votes change by one at a time. So any majorities of the old and the new
+ *   configuration have a node in common, and a failed join or removal cannot end the quorum.
+ * - Changes require a quorate membership, except before the cluster is first quorate, and for a quorum override.
+ * - A node that has not loaded the current version blocks the rollout for as long as it is a member.
  */
 import { counted } from "../counted.ts";
 import { type CorosyncConfig, normalize, sameConfig, successor } from "./corosync-config.ts";
@@ -40,7 +39,8 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
   if (published === undefined) return form(desired, observed);
   const newest = newestVersion(observed, published.admitted);
   if (newest > published.version) {
-    // The ConfigMap was restored from a backup. Republish it with a higher version, or the nodes would refuse it.
+    // Hosts run a newer corosync.conf than the ConfigMap has, as after an etcd restore. They refuse lower versions, so
+    // republish it with a higher one.
     return publishing("Recover", `nodes run version ${newest}, newer than the published ${published.version}`, {
       ...published,
       version: newest + 1,
@@ -123,12 +123,12 @@ function newestVersion(observed: Observed, names: readonly string[]): number {
   return Math.max(0, ...names.map((name) => observed.nodes.get(name)?.version ?? 0));
 }
 
-/** The first configuration: all nodes that are ready, at once, because nothing runs yet that could be split. */
+/** Builds the first corosync.conf. All ready nodes join at once, because there is no quorum to preserve yet. */
 function form(desired: Desired, observed: Observed): Decision {
   const newest = newestVersion(observed, [...observed.nodes.keys()]);
   const recovered = newest > 0 && observed.membership !== undefined;
   const staying = desired.nodes.filter(({ leaving }) => leaving === undefined);
-  // When a lost configuration is rebuilt, it must include every current member, ready or not.
+  // If the ConfigMap was lost, the rebuilt corosync.conf must include every running member, ready or not.
   const isMember = ({ name, nodeId }: DesiredNode) =>
     (observed.membership?.has(nodeId) ?? false) && isComplete(desired, name);
   const ready = staying.filter((node) => node.notReady === undefined || (recovered && isMember(node)));
@@ -233,7 +233,7 @@ function checkSync(
     const node = observed.nodes.get(name);
     const member = observed.membership?.has(nodeId) ?? false;
     if (!admitted.includes(name)) continue;
-    // A host that is off loads the current version before its corosync starts.
+    // Do not wait for a host that is off: its agent installs the latest corosync.conf before it starts corosync.
     if (!member && !(node?.alive && node.running)) continue;
     const silent = node?.alive ? "" : "its agent is silent, so restart that, or power the host off; ";
     if (node?.version !== version) {

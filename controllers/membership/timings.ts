@@ -26,7 +26,7 @@ export function judgeTimings(
 
 /**
  * The longest time in ms that corosync may need to form a new membership. A host that is cut off may keep any earlier
- * corosync.conf, so the slowest one counts until every node reports that it runs the newest.
+ * corosync.conf, so the longest timeouts of those versions apply until every node reports running the newest version.
  */
 function publishedDelay(
   cluster: Cluster,

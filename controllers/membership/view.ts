@@ -24,7 +24,7 @@ import type { Published } from "./rollout-types.ts";
 
 const KEY_TTL_MS = 30_000;
 
-/** State kept between reconciles, mostly to measure durations. A change of leader loses it, and restarts them. */
+/** The membership controller's state between reconciles, mostly timers. They restart when the leader changes. */
 export interface Memory {
   readonly published: string;
   readonly publishedSinceMs: number;
@@ -34,10 +34,10 @@ export interface Memory {
   /** Names of the ClusterNodes. */
   readonly declared: string;
   readonly declaredSinceMs: number;
-  /** When the cached key fingerprint expires; 0 if the key has not been read yet. */
+  /** When the cached fingerprint of the corosync key expires; 0 if the key's Secret has not been read yet. */
   readonly keyGoodUntilMs: number;
   readonly keyFingerprint: string | undefined;
-  /** The fingerprint of the key that was generated for a rotation. */
+  /** During a rotation of the corosync key, the fingerprint of the new key. */
   readonly nextKey?: string | undefined;
   /** The key pair for recovering the corosync key from the members. Set only while that key is lost. */
   readonly keyRecipient?: Recipient | undefined;
@@ -77,7 +77,7 @@ export function buildView(
   const read = tryRead(() => readPublished(config));
   let { obstacle } = read;
   const { published } = read;
-  // A key is generated only after the hosts have reported whether they have one.
+  // `observeKey` generates a new cluster's corosync key, so first let the hosts report whether they already have one.
   const mayRead = !isNew(published, nodes) || (anyHostReported(nodes) && !awaitsHosts({ nodes, agents, agentsForMs }));
   if (obstacle === undefined && clusters.length > 0 && mayRead) {
     const key = observeKey(snapshot, published, memory, now.elapsedMs, facts, releaseNamespace);
@@ -126,7 +126,7 @@ export function buildView(
   return { view, memory: { ...memory, deaf: deaf.memory } };
 }
 
-/** Reads the corosync key when its cached fingerprint has expired, or a different key is wanted. */
+/** Rereads the corosync key's Secret if the cached fingerprint is expired or outdated, or a rotation needs a key. */
 function observeKey(
   snapshot: CacheSnapshot,
   published: Published | undefined,
@@ -240,11 +240,11 @@ function tryRead(read: () => Published | undefined): {
   }
 }
 
-/** Whether the cluster is new: nothing is published, and no host runs corosync or has a key. */
+/** Whether the cluster is new: no corosync.conf is published, and no host runs corosync or has a corosync key. */
 function isNew(published: Published | undefined, nodes: readonly ClusterNode[]): boolean {
   const isOfAnother = ({ status }: ClusterNode) =>
     status?.corosync?.running === true || status?.found?.keyFingerprint !== undefined;
-  // StartAsNew: the user has discarded the host's previous cluster, so its key may be replaced.
+  // Ignore a host whose previous corosync cluster and key the user has discarded, by annotating its ClusterNode.
   return published === undefined && !nodes.some((node) => isOfAnother(node) && decidedOf(node) !== "StartAsNew");
 }
 

@@ -5,8 +5,8 @@ import { totalVotes } from "./corosync-config.ts";
 import type { Published } from "./rollout-types.ts";
 
 /**
- * The largest total of votes, with those of the QDevice, of all configurations that a node may still run. It is kept
- * while the published configuration cannot be read. Undefined: nothing was published yet.
+ * The largest vote total, including the QDevice's votes, of any corosync.conf that a node may still run. While the
+ * ConfigMap is unreadable, the value in the Cluster's status is kept. Undefined before the first corosync.conf.
  */
 export function publishedVotes(
   cluster: Cluster,

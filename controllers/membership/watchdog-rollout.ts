@@ -15,7 +15,7 @@ export interface WatchdogTimeouts {
   readonly longestWatchdogTimeoutSeconds: number;
 }
 
-/** The longest timeout that the API accepts. It is assumed for all hosts when the recorded timeouts were lost. */
+/** The longest watchdog timeout that the CRD accepts. Assumed for all hosts if the Cluster's status was lost. */
 export const LONGEST_WATCHDOG_SECONDS = 300;
 
 /**
@@ -39,14 +39,15 @@ export function watchdogTimeouts(
     longestWatchdogTimeoutSeconds: longest,
   });
   if (noted === undefined) {
-    // Older releases recorded the watchdog timeout only in `status.timings`. If that is missing too, assume the worst.
+    // Older releases recorded the watchdog timeout only in `status.timings`. If that is missing too, running hosts may
+    // have any timeout up to `LONGEST_WATCHDOG_SECONDS`.
     const shown = Math.floor((timings?.watchdog?.milliseconds ?? 0) / 1000);
     const lost = shown === 0 && published !== undefined ? LONGEST_WATCHDOG_SECONDS : 0;
     return stay(Math.max(wanted ?? cluster.spec.ha.watchdogTimeoutSeconds, given ?? 0, longestReported, shown, lost));
   }
   if (wanted === undefined) return stay(Math.max(noted, longestReported));
-  // Before raising the maximum timeout, wait for the CRM's acknowledgement (`awaited`) of an earlier, higher maximum to
-  // be withdrawn. It would be mistaken for an acknowledgement of the new one.
+  // `awaited` is the watchdog timeout that the CRM has acknowledged. If it is still high from an earlier rollout, let
+  // it drop before raising `longestWatchdogTimeoutSeconds`, or it would pass for an acknowledgement of this increase.
   if (wanted > noted) return stay(awaited >= wanted ? noted : wanted);
   if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, longestReported));
   if (wanted !== given)
@@ -61,7 +62,7 @@ function allHaveReported(nodes: readonly ClusterNode[], published: Published | u
     const { watchdog } = nodes.find(({ metadata }) => metadata.name === name)?.status ?? {};
     if (watchdog === undefined) return false;
     if (watchdog.longestTimeoutSeconds !== undefined || watchdog.timeoutSeconds !== undefined) return true;
-    // Trust an older agent's `armed: false` only with `device`, which it sets once the keeper has answered.
+    // An older agent also reports `armed: false` before the keeper has replied. It sets `device` only after the reply.
     return watchdog.armed === false && watchdog.device !== undefined;
   });
 }

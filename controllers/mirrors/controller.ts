@@ -121,8 +121,8 @@ function planMirrors(
   const roots = facts.roots === undefined ? memory?.roots : { pems: facts.roots, atMs: now.elapsedMs };
   const kept = now.elapsedMs - next.atMs >= RENEWED_MS ? { before: next.beats, next: present } : { before, next };
   const site = siteOf(snapshot, cluster, now, before);
-  // A new leader postpones finalizing deleted GuestMirrors until it has seen Leases renewed. Before that, it cannot
-  // tell whether this site is the only primary, where the guest may keep starting.
+  // A new leader finalizes deleted GuestMirrors only once Lease renewals show which hosts are up. It needs these hosts
+  // to prove that this site is the only primary; without that proof, the guest's starts would stay blocked.
   const isEarly =
     site.overlap.renewed.length === 0 && kept.before === before && (memory === undefined || before === next.beats);
   const isDeleted = ({ metadata }: (typeof guestMirrors)[number]) => metadata.deletionTimestamp !== undefined;

@@ -31,7 +31,8 @@ const PORTABLE = {
     ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml", "hotPlug"],
     "freeze",
   ],
-  // Cloud-init Secrets are not mirrored: naming one requires access to it, and its content is already on the disks.
+  // References to cloud-init Secrets are not mirrored. Only a writer who may read a Secret may refer to it in a Guest,
+  // and cloud-init has already applied the content to the guest's disks.
   cloudInit: ["user", "sshKeys", "nameservers"],
   container: [
     ...["privileged", "idMap", "nesting", "keyctl", "swap", "hostname", "nameservers", "searchDomains", "sshKeys"],
@@ -86,7 +87,7 @@ export function describe(
   const jobs = allJobs
     .filter((job) => job.spec.guestName === name && isActiveJob(job))
     .sort((a, b) => a.metadata.name.localeCompare(b.metadata.name));
-  // Omit volumes without a disk to send, or the peer would create empty ones.
+  // Omit volumes that have no disk on the guest's node, or the peer would create them empty on promotion.
   const volumes =
     spec.volumes &&
     placedVolumes(guest).filter(
@@ -172,7 +173,7 @@ export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const cloudInit = machine?.cloudInit && { ...references, ...machine.cloudInit };
   const mergedVolume = (volume: (typeof volumes)[number]) => {
     const own = local.volumes?.find(({ name }) => name === volume.name);
-    // Volumes cannot shrink, and the peer may have missed a resize at this site.
+    // Keep the local size if it is larger: volumes cannot shrink, and the peer may have missed a resize at this site.
     const isLarger = own !== undefined && bytesOf(own.size) > bytesOf(volume.size);
     return { ...omitted(own ?? {}, PORTABLE.volume), ...volume, ...(isLarger && { size: own.size }) };
   };

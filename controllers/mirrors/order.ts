@@ -27,7 +27,8 @@ export function turnsOf(site: Site, { metadata, spec, status = {} }: Promotion):
     return runs ? { name, isBehind: atPeer === "Active" && caughtUp !== metadata.uid } : [];
   });
   return (guest) => {
-    // A guest stops only once the Promotion's other guests have fresh copies. The peer itself checks this guest's.
+    // The peer may stop a guest only once the Promotion's other guests have fresh standby copies. The guest's own copy
+    // is not checked here, because the peer does that.
     const behind = running.find(({ name, isBehind }) => isBehind && name !== guest);
     const later = running.findLast(({ name }) => orderOf(name) > orderOf(guest));
     return {

@@ -126,7 +126,8 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
-  // Void old annotations that let the guest start without a mirror, or they would apply if this GuestMirror were lost.
+  // Invalidate the Guest's `RELEASE_ANNOTATIONS` from an earlier mirror. If this GuestMirror were lost, they would let
+  // the guest start while the peer may run it.
   const spent = guest && spendReleases(guest);
   if (guest !== undefined && was.phase !== undefined && spent !== undefined) return annotate(GUESTS, guest, spent);
   if (metadata.finalizers?.includes(FINALIZER) !== true)

@@ -128,11 +128,11 @@ function wait(asked: Case): Progress {
   return promotion.spec.type === "Unplanned" ? promoteUnplanned(asked) : request(asked);
 }
 
-/** Asks the peer to stop the guest and give up the primary role. If the Promotion fails, the peer restarts it. */
+/** Asks the peer to stop the guest and become the standby. If the Promotion fails, the peer restarts the guest. */
 function request({ site, promotion, record, entry, turn }: Case): Progress {
   const { phase, peer } = record.status ?? {};
   const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);
-  // Sending the latest changes can take hours, so keep checking that the guest can start here while the peer has it.
+  // The last mirror runs can take hours, so until the peer stops the guest, recheck that it could start at this site.
   const isDue = turn.stopsAfter === undefined && phase === "Following" && peer?.role === "Primary";
   const obstacle = found && "reason" in found ? found : isDue ? preflight(site, record, true) : undefined;
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };

@@ -22,7 +22,7 @@ import { copiedDefinition, isUntouched } from "./take-over.ts";
 
 /** A running Promotion's input to the GuestMirror of one guest. */
 export interface PromotionRequest {
-  /** The UID of a planned Promotion that is waiting for the peer. */
+  /** The UID of a planned Promotion that is waiting for the peer to give up the primary role. */
   readonly request?: string;
   /** The peer should replicate the latest changes, but not stop the guest yet. */
   readonly isCatchingUp?: boolean;
@@ -104,8 +104,8 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
 }
 
 /**
- * The timestamp of a promoted copy on which the guest has not started yet. Cleared by an etcd restore, which may have
- * erased a start.
+ * The timestamp of the standby copy that a promotion made the guest's disks, until the guest starts on them. Undefined
+ * after an etcd restore, because the restored objects may not show that the guest has started.
  */
 function promotedDataTime(
   site: Site,
@@ -133,16 +133,16 @@ function factsOf(
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_PEER_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
   const hasAnswered = isFresh(site, record, promotionRequest);
-  // Disks without an epoch suggest a guest that was never mirrored. A recreated Guest has such disks too, though the
-  // peer may run the original, so check that the mirror's id is one of this Guest's UIDs.
+  // Disks without a mirror epoch suggest that the guest was never mirrored. But a Guest recreated with new disks has
+  // none either, while the peer may run the original. So check that the mirror's id is one of this Guest's UIDs.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
   const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
   const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
   // Starts are blocked only once the Guest has the mirror annotation, which makes agents check the GuestMirror.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  // An unrelated local Guest with the same name need not stop. But if the mirror ever had a Guest here, a process of
-  // that name may still be the mirrored guest.
+  // A local Guest that only shares the mirrored guest's name need not stop. But if the mirrored guest ever existed at
+  // this site (`status.guestUid`), a running process of that name may still belong to it.
   const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
   const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;
@@ -163,7 +163,8 @@ function factsOf(
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
     isUnreported: isAdopted && guest.status?.state === undefined,
-    // Exclude a Guest that has started here before: its spec may predate changes made while the peer was primary.
+    // A recreated Guest may skip the Promotion only if it has never started at this site. Otherwise its spec may lack
+    // changes that were made while the peer was primary.
     adoptedOn: isAdopted && guest.status?.startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
     endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
     // The guest's last writes cannot be sent if the transfer failed, or its node is lost or lacks its newest data.
@@ -215,8 +216,8 @@ function runBefore(request: string): string {
 }
 
 /**
- * The `runNow` value that triggers a mirror run for the peer's planned promotion. It changes once after a failed
- * attempt, for one immediate retry; further retries follow scheduled runs.
+ * The `settings.runNow` value that triggers a mirror run for the peer's planned promotion. The first failed attempt to
+ * pass the primary role changes the value, for one immediate retry. Further retries wait for scheduled mirror runs.
  */
 function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: RoleState): string {
   const again = `${runBefore(request)}-again`;
@@ -279,7 +280,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
-    // If the guest goes back to the peer without having run here, keep `dataTime`: newer snapshots hold no new data.
+    // If the primary role returns to the peer before the guest ran here, keep `dataTime`: no new data was written.
     const isGivenBack = phase === "Released" && handover === undefined;
     const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {
@@ -297,10 +298,10 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
-  // On promotion, take `dataTime` from the copy, which may just have received the peer's last writes. The peer compares
-  // that time if it takes the guest back.
+  // On promotion, take `dataTime` from the standby copy, which may just have received the peer's last writes. If the
+  // primary role returns before the guest runs here, the peer checks by this time that its own copy is complete.
   if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
-  // While primary and standby swap, the local Guest may list outdated volumes, so keep the GuestMirror's values.
+  // During a promotion, the local Guest may be outdated, so keep the nodes and volumes in the GuestMirror's status.
   if (
     guest?.status?.nodeName === undefined ||
     phase === "Promoting" ||
@@ -313,7 +314,10 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
 }
 
-/** The guest definition to send to the peer. Frozen during a promotion, so it still says whether the guest ran. */
+/**
+ * The guest definition to send to the peer. It is not updated during a promotion, so that `isStarted` still shows
+ * whether the guest ran before the promotion stopped it.
+ */
 function definitionOf(
   site: Site,
   { status }: GuestMirror,
@@ -325,7 +329,7 @@ function definitionOf(
   if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
     return undefined;
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
-  // Keep the old definition when just becoming Active: the guest has yet to start, and would be described as stopped.
+  // On entering the phase Active, the guest has yet to start, so a new definition would wrongly describe it as stopped.
   const isStarting = before !== undefined && before !== "Active";
   if (phase !== "Active" || guest === undefined || isStarting) return definition;
   return describe(guest, site.resources.get(guest.metadata.name), site.jobs);

@@ -45,7 +45,7 @@ export interface Site
   readonly boots: readonly string[];
   /** The boot IDs of live agents. Not a safety proof, because a new leader briefly counts all agents as live. */
   readonly liveBoots: readonly string[];
-  /** Host boot IDs: those seen in Leases a few seconds ago (`before`), and those that have provably been up since. */
+  /** Host boot IDs. `before`: all in the Leases a few seconds ago. `renewed`: the subset whose uptime has grown. */
   readonly overlap: { readonly before: readonly string[]; readonly renewed: readonly string[] };
   readonly alive: readonly string[];
   /** Nodes that are fenced, gone, or silent for a minute. */
@@ -77,7 +77,7 @@ export function isStoppedEverywhere(site: Site, guest: string, leases: readonly 
   });
 }
 
-/** Whether a user confirmed that the host is off. If it was already fenced, its Lease may still list guests. */
+/** Whether a user confirmed that the Lease's host is off, so that any guests that the Lease lists are not running. */
 function isConfirmedOff({ nodes }: Site, lease: Lease): boolean {
   const node = nodes.find(({ metadata }) => metadata.name === nodeOfLease(lease.metadata.name));
   return leaseHolder(lease) === "" && node?.metadata.annotations?.[HOST_OFF_ANNOTATION] === leaseTerm(lease);

@@ -32,7 +32,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
     };
   const { room } = peer.spec.accept ?? {};
   if (room === undefined) return { volumes };
-  // Only older guests count against the quota, so that a new guest cannot displace them.
+  // Count only older GuestMirrors against the ClusterPeer's `accept.room`, so that a new one cannot displace them.
   const older = site.guestMirrors.filter(
     (other) => other.spec.peerName === spec.peerName && other.status?.role === "Standby" && byAge(other, record) < 0,
   );
@@ -70,8 +70,8 @@ export function holders(
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
   const hasNewest = (node: string) => dataMs(node) > 0 && fitting.every((other) => dataMs(other) <= dataMs(node));
   const isCopy = (node: string) => entryOf(node)?.role === "Standby";
-  // A copy is outdated only if a node outside the current choice has newer data. Chosen nodes may just look newer:
-  // after a failover at the peer, the receiving node is rolled back before them.
+  // Compare a standby copy only with copies on nodes outside `status.nodeNames`. After a failover at the peer, the
+  // receiving node is rolled back first, so the other listed nodes look newer but hold discarded writes.
   const isBehind = (node: string) =>
     isCopy(node) && fitting.some((other) => !had.includes(other) && isCopy(other) && dataMs(other) > dataMs(node));
   // A peer that has given up the primary role sends nothing more, so prefer the node that has its last snapshot.

@@ -23,7 +23,7 @@ export interface Facts {
   readonly runs: boolean;
   /** The Guest was just recreated for existing disks, and its agent has not reported yet whether it runs. */
   readonly isUnreported?: boolean;
-  /** The node where a recreated Guest's disks were found. If they are the primary's, it needs no Promotion to start. */
+  /** The node with a recreated Guest's disks. If their recorded role is Primary, the guest needs no Promotion. */
   readonly adoptedOn?: string | undefined;
   /** If an earlier GuestMirror of this guest was deleted while this site was the only primary: its epoch. Else 0. */
   readonly endedEpoch: number;
@@ -45,7 +45,7 @@ export interface Facts {
   readonly isUnplannedApproved: boolean;
   /** The peer has responded during the unplanned Promotion. */
   readonly isPeerUp: boolean;
-  /** A Promotion has prepared the Guest, and the start order allows it to start. */
+  /** A Promotion has given the Guest its spec and the mirrored disks, and `startOrder` allows the guest to start. */
   readonly isPrepared: boolean;
 }
 
@@ -55,7 +55,10 @@ export function roleOf(phase: MirrorPhase | undefined): MirrorRole | undefined {
   return phase && (PRIMARY.has(phase) ? "Primary" : "Standby");
 }
 
-/** Whether both sites are primary in one epoch, after a restore or two unplanned promotions. A user must resolve it. */
+/**
+ * Whether both sites are primary in the same epoch, as after an etcd restore or an unplanned promotion at each site. A
+ * user must choose one.
+ */
 export function isTie({ phase, epoch }: Pick<RoleState, "phase" | "epoch">, peer: PeerStatement | undefined): boolean {
   return roleOf(phase) === "Primary" && peer?.role === "Primary" && peer.epoch === epoch;
 }
@@ -73,13 +76,13 @@ export function step(now: RoleState, facts: Facts): RoleState {
   return change === undefined && isConfirmed(now, facts) ? { ...next, isConfirmed: true } : next;
 }
 
-/** Takes the role and epoch recorded on the disks if that epoch is higher, as after a restored or lost GuestMirror. */
+/** Takes role and epoch from the disks if the GuestMirror's epoch is lower, as after an etcd restore or recreation. */
 function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn, endedEpoch }: Facts): Change {
   const [newest] = volumes.toSorted(
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
   );
   if (newest?.epoch === undefined || newest.epoch <= epoch) return undefined;
-  // Wait until the agent says whether the guest runs, because entering the phase Promoting would stop it.
+  // Wait until the agent reports whether the guest runs, because the phase Promoting would stop a running guest.
   if (newest.role === "Primary" && isUnreported) return {};
   const isInPlace = runs || endedEpoch === newest.epoch || adoptedOn === newest.name;
   const phase = newest.role !== "Primary" ? "Demoting" : isInPlace ? "Active" : "Promoting";
@@ -89,8 +92,8 @@ function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn,
 /** Adjusts this site's role when the peer reports a higher epoch. */
 function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
-  // A recreated GuestMirror starts at epoch 0, which must not demote this site. Use the deleted GuestMirror's epoch or,
-  // if the guest runs, wait for the epoch on its disks.
+  // A recreated GuestMirror starts at epoch 0, so the peer's higher epoch must not demote this site yet. Use the
+  // deleted GuestMirror's epoch or, if the guest runs, wait until the agent reports the epoch on the guest's disks.
   if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
   if (phase === undefined && runs && held === undefined) return undefined;
   const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
@@ -101,7 +104,7 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
       handover: undefined,
     };
   if (isStandby || !isFresh || peer.phase === undefined) return undefined;
-  // The peer is the standby in a higher epoch, so this site was its primary and has forgotten that. Take that epoch.
+  // The peer is the standby of a higher epoch, so this site is that epoch's primary, and its GuestMirror is outdated.
   if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
 }
@@ -143,7 +146,7 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
     isFirst || isWithoutPeer ? { phase: "Active", epoch: 1, isConfirmed: true } : undefined,
   Promoting: (now, facts) => {
     if (facts.isPrepared) return { phase: "Active" };
-    // The peer wants the guest back before it has started here. There are no new writes to send, so give it up at once.
+    // The peer requests the primary role before the guest has started here. With no new writes to send, yield at once.
     return isAsked(now, facts) && facts.isAtRest && facts.hasNotRun
       ? { phase: "Releasing", epoch: now.epoch + 1, handover: undefined }
       : undefined;
@@ -163,7 +166,7 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
   Releasing: (now, facts) => {
     const { isAtRest, held } = facts;
     if (!isAtRest) return undefined;
-    // Wait until the disks are marked as standby copies or, if their host is lost, the peer is promoted without that.
+    // Wait until the agent marks the disks as standby copies. If their host is lost, wait for the peer's promotion.
     return held?.role === "Standby" && held.epoch === now.epoch ? { phase: "Released" } : follow(now, facts);
   },
   Released: (now, facts) => follow(now, facts) ?? take(now, facts),

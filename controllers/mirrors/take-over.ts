@@ -85,7 +85,7 @@ function requireCopied(record: GuestMirror, definition: MirroredDefinition): Mir
   );
 }
 
-/** The peer's latest definition for which this site has a complete copy. */
+/** The peer's latest guest definition (spec and settings) whose volumes are all in a standby copy at this site. */
 export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
   const { peer, copiedDefinition: before } = record.status ?? {};
   if (peer?.definition === undefined || peer.definition === before) return before;
@@ -157,7 +157,10 @@ export function isUntouched({ spec, status }: HAResource): boolean {
   return spec.state === "Ignored" || status?.state === "Error";
 }
 
-/** Requests the start of a manually run guest without HA. The CRM defers it until this site is the active primary. */
+/**
+ * Requests the start of a promoted guest that has no HAResource, and whose `runStrategy` is Manual or unset. The CRM
+ * defers the request until this site is the active primary.
+ */
 export function startRequest(site: Site, { metadata, spec }: Guest, id: string): Write[] {
   if (site.resources.has(metadata.name) || !isOnDemand(spec.runStrategy ?? "Unset")) return [];
   const asked = { uid: metadata.uid, annotations: { [REQUEST_ANNOTATION]: `Start/${id}` } };
@@ -175,7 +178,8 @@ function withDisks(
   const { vmid, volumes = [], guestUid } = record.status ?? {};
   const here = volumes.filter(({ name }) => volumeNames.includes(name));
   const others = status.volumes?.filter(({ name }) => !volumeNames.includes(name)) ?? [];
-  // Also accept the Guest UIDs on the disks: after an etcd restore, they may be from a promotion that was forgotten.
+  // Let the Guest use the disks whichever Guest UID they carry: an etcd restore may have erased an earlier promotion,
+  // and the Guest that it created.
   const onDisks = site.inventories.flatMap((inventory) =>
     inventory.metadata.name !== node
       ? []

@@ -33,7 +33,8 @@ export function promoteUnplanned(asked: Case): Progress {
       : "its mirror has ended there, so stop it first";
     return { entry: failed(entry, "PeerIsUp", `the peer answers, and runs the guest; ${remedy}`) };
   }
-  // Store in the Promotion that the peer is up. Raising the epoch invalidates its reply, so that would be forgotten.
+  // Record in the Promotion's status that the peer is up. `hasAnswered` turns false once this site raises the epoch,
+  // because the peer's reply is valid for one epoch only.
   if (hasAnswered && peer?.role !== undefined && !isPeerUp)
     return {
       entry: now(entry, "Waiting", PEER_ANSWERS, "the peer answers, so the guest starts only when it has given way"),

@@ -33,7 +33,8 @@ const POLL_MS = 2_000;
 const COLLECT_MS = 250;
 const LIST_POINTS_MS = 60_000;
 /**
- * The retry delay after listing RecoveryPoints fails. Under 10 s, or a new leader would report their alerts resolved.
+ * The retry delay after listing RecoveryPoints fails. A new leader has no earlier list, and alerts resolve after 10 s
+ * of absence, so a longer delay would wrongly resolve the alerts about RecoveryPoints.
  */
 const RELIST_POINTS_MS = 5_000;
 
@@ -45,7 +46,7 @@ interface Facts {
 interface Parts {
   readonly client: Pick<KubeApi, "get" | "list">;
   readonly log: Logger;
-  /** Ends with the leadership. */
+  /** Aborts when this replica stops being the leader. */
   readonly signal: AbortSignal;
 }
 

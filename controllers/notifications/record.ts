@@ -89,7 +89,7 @@ export function track(
   return { problems: next.sort(byImportance).slice(0, MOST_RECORDED), since };
 }
 
-/** The changes not yet delivered to the receiver. A problem always fires before it resolves. */
+/** The alerts still to send to a webhook receiver. A problem is always sent as firing before it is sent as resolved. */
 export function pendingFor(receiver: NotificationReceiver, problems: readonly NotifiedProblem[]): Change[] {
   return problems.flatMap((problem): Change[] => {
     const isAnnounced = problem.announcedTo?.includes(receiver.name);
@@ -108,7 +108,7 @@ export function delivered(
   const others = (names: readonly string[] = []) => names.filter((name) => name !== receiver);
   return problems.map((problem) => {
     const { status, problem: sent } = changes.find((change) => change.problem.key === problem.key) ?? {};
-    // An "N more" entry can gain problems while it is being sent. If its text has changed, leave it undelivered.
+    // An alert that summarizes many problems ("N more") can grow while it is sent. If its text changed, send it again.
     if (status === undefined || (status === "firing" && sent?.cause !== problem.cause)) return problem;
     const announcedTo = [...others(problem.announcedTo), ...(status === "firing" ? [receiver] : [])];
     return { ...problem, announcedTo, missedBy: others(problem.missedBy) };
@@ -134,9 +134,9 @@ function entryOf(problem: Problem, { metadata }: Cluster, startMs: number): Noti
 }
 
 /**
- * Splits problems of one type into a few that are reported singly and a rest for one "N more" entry, so that they do
- * not crowd others out of the status. A problem never leaves that entry, so it is announced once. New ones come first
- * in it, because its text is truncated.
+ * Splits problems of one type into a few with their own alerts, and the rest for one "N more" summary, so that one type
+ * cannot fill `Cluster.status.notifications`. A summarized problem stays in the summary, so it is announced only once.
+ * New problems come first, because the summary's text is truncated.
  */
 function split(all: readonly Problem[], summarized: readonly string[], open: ReadonlySet<string>) {
   const others = all

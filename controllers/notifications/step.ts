@@ -28,7 +28,7 @@ export interface State extends Tracked {
   readonly test: { readonly request: string; readonly waiting: readonly string[] };
   /** Deliveries in flight. At most one per receiver, which keeps its messages in order. */
   readonly sending: readonly Delivery[];
-  /** By receiver: when its next request is due, and how many have failed in a row. */
+  /** Receiver name -> when its next webhook request is due, and how many requests have failed in a row. */
   readonly timers: ReadonlyMap<string, { readonly dueMs: number; readonly failed: number }>;
 }
 

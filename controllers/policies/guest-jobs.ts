@@ -21,12 +21,12 @@ import { type Candidate, chooseTargets, type Load } from "./targets.ts";
 
 export interface JobContext {
   readonly cluster: Cluster;
-  /** By name. */
+  /** The ClusterNodes, by name. */
   readonly nodes: ReadonlyMap<string, ClusterNode>;
   readonly inventories: readonly DiskInventory[];
   /** The number of copies on each node. Updated as targets are chosen, so that later guests go elsewhere. */
   readonly load: Load;
-  /** Milliseconds since the epoch. */
+  /** The current time, in milliseconds since the Unix epoch. */
   readonly wallMs: number;
 }
 
@@ -59,8 +59,8 @@ export function planGuestJobs(
   const { nodes, inventories, wallMs } = context;
   const { targets, maxDataAgeSeconds = Number.POSITIVE_INFINITY } = policy.spec;
   const copying = copyingOf(jobs, source, adoptedCopies(guest, inventories));
-  // A recreated job whose guest runs on its configured target does not know where its copy is. Wait until all nodes
-  // have reported their disks before choosing a new target.
+  // If the guest runs on a job's `spec.targetNodeName`, only the job's status names the node with the copy, and a
+  // recreated job has lost that status. Wait for all online nodes' DiskInventories before choosing a new target.
   const isUnreported = (node: ClusterNode) =>
     isOnline(node) && !inventories.some(({ metadata, status }) => metadata.name === node.metadata.name && status);
   const lacksTarget = guest.status?.adoptedFrom !== undefined && copying.some(({ target }) => target === undefined);
@@ -150,7 +150,7 @@ function reconcileJob(
   const name = `${metadata.name}.${node}`;
   // An earlier job to this node is still being deleted.
   if (jobs.some((job) => job.metadata.name === name)) return undefined;
-  // Keep the copy if anything else deletes the job, as Kubernetes does when the policy is deleted.
+  // `Keep` preserves the copy if a user deletes the job, or garbage collection does after the policy's deletion.
   const own = { guestName: metadata.name, targetNodeName: node, removalPolicy: "Keep" };
   return createManaged(REPLICATION_JOBS, name, policy, settings, own);
 }

@@ -46,7 +46,7 @@ export function planHa({ haPolicies: policies, guests, resources, groups }: Cach
   return apart(...work, ...unselected.map((resource) => remove(HA_RESOURCES, resource)), ...statuses);
 }
 
-/** A restored guest is not started automatically, because the original may still run in another cluster. */
+/** Whether a Restore is creating the guest from a Backup. It must not autostart: the original may run elsewhere. */
 function isBeingRestored(guest: Guest): boolean {
   return guest.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined && !hadDisks(guest);
 }

@@ -14,7 +14,7 @@ export function isManaged({ metadata }: KubeObject): boolean {
   return metadata.labels?.[POLICY_LABEL] !== undefined;
 }
 
-/** The policy that owns the object. If it is gone, Kubernetes deletes the object too, unless that was orphaned. */
+/** The policy in the object's `ownerReferences`. Undefined if that policy is gone, or the object was orphaned. */
 export function ownerOf<P extends Policy>({ metadata }: KubeObject, policies: readonly P[]): P | undefined {
   return policies.find((policy) => metadata.ownerReferences?.some(({ uid }) => uid === policy.metadata.uid));
 }

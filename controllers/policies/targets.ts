@@ -10,7 +10,7 @@ export interface Candidate {
 }
 
 export interface Choice {
-  /** How many nodes are wanted. Fewer are chosen if there are not enough candidates. */
+  /** How many nodes should get a copy of the guest. Fewer are chosen if there are not enough candidates. */
   readonly count: number;
   readonly candidates: readonly Candidate[];
   /** The failure domains of the guest's node and of the targets of manual jobs. */

@@ -63,7 +63,10 @@ export function planUnselected(
   return { ...of, owner, work: NOTHING, removalMs: sinceMs + delayMs };
 }
 
-/** The warning that jobs and their copies will be deleted, as no policy selects their guests. Needs at least one. */
+/**
+ * The warning that ReplicationJobs and their copies will be deleted, because no policy selects their guests.
+ * @param waiting must not be empty
+ */
 export function removalNotice(waiting: readonly Unselected[]): string {
   const guests = listed([...new Set(waiting.map(({ guest }) => guest))]);
   const firstMs = Math.min(...waiting.flatMap(({ removalMs }) => removalMs ?? []));

@@ -12,7 +12,7 @@ const [FRIENDLY_NAME, LOCAL_KEY_ID] = ["1.2.840.113549.1.9.20", "1.2.840.113549.
 const [SHROUDED_KEY_BAG, CERT_BAG] = ["1.2.840.113549.1.12.10.1.2", "1.2.840.113549.1.12.10.1.3"];
 
 export interface Packed {
-  /** DER. */
+  /** The X.509 certificate, DER-encoded. */
   readonly certificate: ArrayBuffer;
   readonly privateKey: webcrypto.CryptoKey;
   /** The name of the certificate in the NSS database. */

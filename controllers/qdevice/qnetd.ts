@@ -17,7 +17,7 @@ export interface Qnetd {
   readonly nodeName?: string;
   /** Why corosync-qnetd is unavailable, with the remedy. */
   readonly problem?: string;
-  /** Deletes the pod gracefully, so that Kubernetes reschedules it. */
+  /** The write that gracefully deletes the corosync-qnetd pod, so that Kubernetes reschedules it. */
   readonly restart?: Write;
 }
 

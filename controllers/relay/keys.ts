@@ -10,7 +10,7 @@ export interface SessionSecret {
 }
 
 export interface SessionKey {
-  /** X25519, in base64url. It goes into the ConsoleSession, where admission checks who writes it. */
+  /** The X25519 public key, in base64url. It is exchanged through the ConsoleSession, whose writers are checked. */
   readonly publicKey: string;
   /** @throws QuorateError ProtocolError */
   secretWith(publicKey: string): SessionSecret;

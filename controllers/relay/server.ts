@@ -17,9 +17,9 @@ export interface Relay {
 }
 
 /**
- * Joins two WebSockets that name the same token: an agent waits at `/listen/TOKEN`, and a user comes to
- * `/connect/TOKEN`. It has no rights and no keys, and sees only TLS records. Replicas share nothing: a user dials until
- * it meets the replica at which the agent waits.
+ * Starts the relay server, which joins two WebSockets with the same token: an agent's at `/listen/TOKEN`, and a user's
+ * at `/connect/TOKEN`. The relay has no API permissions and no keys, and sees only TLS records. Its replicas share no
+ * state, so the user's client reconnects until it reaches the replica at which the agent waits.
  */
 export async function startRelay(port: number, host?: string): Promise<Relay> {
   const waiting = new Map<string, WebSocket>();

@@ -1,2 +1,2 @@
-/** Loaded on demand, because most commands of the plugin open no WebSocket. */
+/** Lets the `ws` library be imported lazily, because most commands of the kubectl plugin open no WebSocket. */
 export { createWebSocketStream } from "ws";

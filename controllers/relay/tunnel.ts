@@ -19,7 +19,7 @@ const DIAL_AGAIN_MS = 250;
 const HANDSHAKE_MS = 30_000;
 /** How long buffered data stays readable after the other end has closed. */
 const UNREAD_MS = 30_000;
-/** OpenSSL accepts these pre-shared keys only with SHA-256. The empty `ca` rules out trust by certificate. */
+/** OpenSSL accepts a `pskCallback` key only with a SHA-256 cipher suite. The empty `ca` trusts no certificate. */
 const TLS = { minVersion: "TLSv1.3" as const, ciphers: "TLS_AES_128_GCM_SHA256", ca: [] };
 
 export interface TunnelOptions {
@@ -31,7 +31,7 @@ export interface TunnelOptions {
   readonly signal: AbortSignal;
 }
 
-/** Opens the agent's end, and resolves once it waits at the relay. `accepted` resolves after the user's handshake. */
+/** Connects the agent's end of a tunnel to the relay. `accepted` resolves later, after the user's TLS handshake. */
 export async function listenAtRelay(options: TunnelOptions): Promise<{ accepted: Promise<Duplex> }> {
   const link = await linkOf(await dial("listen", options), options.signal);
   const server = createServer({ ...TLS, handshakeTimeout: HANDSHAKE_MS, pskCallback: () => options.secret.psk });

@@ -39,7 +39,7 @@ import {
 } from "./removal.ts";
 
 export interface ReplicationFacts {
-  /** Deleted job -> its namespace, Cluster and Guest, read uncached. If one is deleted too, the job's copies stay. */
+  /** Deleted job's name -> its namespace, Cluster and Guest, read uncached. If any is deleted, the copies are kept. */
   readonly removalContexts: ReadonlyMap<string, RemovalContext>;
 }
 
@@ -144,7 +144,10 @@ function reconcileJob(
   return { work: inOrder(status, released, recordEvent(note, event, { namespace, job: name })) };
 }
 
-/** Why a deleted job's copies stay, if another job has the same guest and target, and removal is not yet allowed. */
+/**
+ * The reason to keep a deleted job's copies if another job for the same guest and target still uses them. Undefined
+ * once the condition CopiesUnwanted is set, which cannot be revoked.
+ */
 function keptForTwin(job: ReplicationJob, { jobs }: JobsView): string | undefined {
   const twin = twinOf(job, jobs)?.metadata;
   if (twin === undefined || twin.deletionTimestamp !== undefined || copiesUnwanted(job)) return undefined;
@@ -155,7 +158,10 @@ function guestOf({ spec }: ReplicationJob, { guests }: Pick<JobsView, "guests">)
   return guests.find(({ metadata }) => metadata.name === spec.guestName);
 }
 
-/** Whether a job was deleted a while ago and its Cluster and Guest seem to remain, so its copies may be removed. */
+/**
+ * Whether a job was deleted at least `ALONE_AFTER_MS` ago, while its Cluster and Guest are still in the cache. An
+ * uncached read must confirm that both remain before the job's copies are removed.
+ */
 function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guests" | "wallMs">): boolean {
   const { deletionTimestamp, finalizers } = job.metadata;
   if (deletionTimestamp === undefined || !finalizers?.includes(FINALIZER) || copiesUnwanted(job)) return false;
@@ -163,7 +169,10 @@ function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guest
   return !isEarly && view.cluster !== undefined && guestOf(job, view) !== undefined;
 }
 
-/** Reads uncached whether deleted jobs' namespace, Cluster or Guests are being deleted too, which keeps the copies. */
+/**
+ * Reads the namespace, Cluster and Guest of each deleted job from the API server. A stale cache could hide that one of
+ * them is being deleted too, in which case the job's copies must be kept.
+ */
 async function readRemovalContext(
   client: Pick<KubeApi, "get">,
   snapshot: CacheSnapshot,

@@ -36,7 +36,7 @@ export interface JobsView {
   readonly guests: readonly Guest[];
   readonly jobs: readonly ReplicationJob[];
   readonly inventories?: readonly DiskInventory[];
-  /** Milliseconds since the epoch. */
+  /** The current time, in milliseconds since the Unix epoch. */
   readonly wallMs: number;
 }
 
@@ -64,7 +64,10 @@ const UNWANTED: Finding = {
   message: "the job was deleted, and its namespace, Cluster and Guest were not: its copies are removed",
 };
 
-/** Computes a job's status. `unwanted` irrevocably allows removing its copies, because only the job was deleted. */
+/**
+ * Computes a ReplicationJob's status.
+ * @param unwanted sets the irrevocable condition CopiesUnwanted, which lets agents remove a deleted job's copies
+ */
 export function decideJob(job: ReplicationJob, view: JobsView, unwanted = copiesUnwanted(job)): JobDecision {
   const original = originalOf(job, view.jobs);
   if (original !== undefined) return decideDuplicate(job, original, view.wallMs);
@@ -115,7 +118,7 @@ function decideDuplicate(
   return {
     status: {
       ...(generation === undefined ? {} : { observedGeneration: generation }),
-      // Copy the other job's actual target, which can differ from the spec, so it is known if that job is deleted.
+      // Record where the original job's copy is, so that this duplicate can continue it if the original is deleted.
       targetNodeName: original.status?.targetNodeName ?? spec.targetNodeName,
       conditions: conditionsOf([ready], status?.conditions, generation, rfc3339(wallMs)),
     },
@@ -155,8 +158,8 @@ export function targetOf(
 }
 
 /**
- * The nodes that have disks of a recreated Guest, newest first. A job whose guest runs on its configured target copies
- * to one of them, since the status that named its actual target was lost.
+ * The nodes that have disks or copies of a recreated Guest, newest first. If the guest runs on a job's
+ * `spec.targetNodeName`, the job replicates to one of these nodes, because its `status.targetNodeName` was lost.
  */
 export function adoptedCopies(guest: Guest | undefined, inventories: readonly DiskInventory[] = []): string[] {
   if (guest?.status?.adoptedFrom === undefined) return [];
@@ -169,9 +172,9 @@ export function adoptedCopies(guest: Guest | undefined, inventories: readonly Di
 }
 
 /**
- * Whether to delay a job's status update. A job whose guest ran on its target has copied to another node instead, and
- * only its status says which. After the guest moves to a second job's target, that job must read the node from there
- * first.
+ * Whether to delay a job's status update. While the guest ran on this job's `spec.targetNodeName`, the job replicated
+ * to a substitute node, which only its status records. When the guest moves to a second job's target, the second job
+ * needs that substitute, and must read it before this job's status is overwritten.
  */
 export function awaitsSibling(job: ReplicationJob, { guests, jobs }: JobsView): boolean {
   if (isDuplicateJob(job)) return false;
@@ -187,7 +190,7 @@ export function awaitsSibling(job: ReplicationJob, { guests, jobs }: JobsView): 
 }
 
 interface Verdict {
-  /** Seconds since the epoch. */
+  /** When the next replication run is due, in seconds since the Unix epoch. */
   readonly nextSyncTime?: number;
   readonly ready: Finding;
 }

@@ -24,7 +24,7 @@ export function lateFrom(job: ReplicationJob): number | undefined {
     const had = next + Math.max(RUN_SECONDS, RUN_FACTOR * (status?.durationSeconds ?? 0));
     return Math.min(had, nextRun(schedule, next, spec.timeZone) ?? had);
   } catch {
-    // The condition Ready reports the invalid schedule.
+    // Ignore an invalid `spec.schedule` here, because the job's condition Ready reports it.
     return undefined;
   }
 }

@@ -10,7 +10,7 @@ export interface ShownJobs {
 
 let shown: ShownJobs | undefined;
 
-/** Shows the copies of all jobs as metrics, until the returned function is called. Only the leading replica does. */
+/** Exports metrics on the copies of all ReplicationJobs, until the returned function is called. For the leader only. */
 export function showCopies(jobs: ShownJobs): () => void {
   shown = jobs;
   return () => {

@@ -24,7 +24,7 @@ export interface Job {
   lastAttemptTime: number;
   /** Failed runs since the last good one. */
   failCount: number;
-  /** Why the last run failed. */
+  /** The reason for which the last replication run failed, such as ConnectionLost. */
   failure?: string | undefined;
   /** The source node of the last failed replication run. */
   failedOn?: string | undefined;
@@ -36,7 +36,7 @@ export type SkipReason = "GuestNotFound" | "TargetIsSource" | "Suspended" | "Tar
 
 export type Plan = { runAt: number } | { skip: SkipReason };
 
-/** A due time in the distant past, so that a removal runs before all scheduled jobs. */
+/** A due time in the distant past, so that a deleted job's copies are removed before any scheduled replication run. */
 const AT_ONCE = 1;
 
 /**
@@ -50,7 +50,7 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
   if (job.target === job.guest.node) return { skip: "TargetIsSource" };
   if (job.failCount > 0) {
     const latest = job.lastAttemptTime + Math.max(SHOWN_EVERY_SECONDS, job.intervalSeconds ?? Infinity);
-    // If the guest has moved since the failure, retry soon: the cause may be gone, and its new writes have no copy.
+    // Retry soon if the guest changed nodes since the failed run: the new source may work, and has unreplicated writes.
     const hasMoved = (job.failedOn ?? job.guest.node) !== job.guest.node;
     const runAt = hasMoved ? job.lastAttemptTime + QUICK_SECONDS : Math.min(retryAt(job), latest);
     return online(job.target) ? { runAt } : { skip: "TargetOffline" };
@@ -60,7 +60,7 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
   return runAt === undefined ? { skip: "NeverFires" } : { runAt };
 }
 
-/** Failure reasons that usually clear within seconds, because the target's cache lagged or it was busy. */
+/** Replication failures that usually clear within seconds: the target's agent was busy, or its watch cache lagged. */
 const TRANSIENT = new Set([
   "TargetNotReady",
   "GuestNotFound",
@@ -79,7 +79,7 @@ const ABSENT = new Set(["NetworkUnreachable", "ConnectionLost", "StorageMissing"
 const SYNCHRONOUS_SECONDS = 15;
 const QUICK_TRIES = 6;
 const QUICK_SECONDS = 5;
-/** How long a returned agent may need before it accepts transfers. */
+/** How long the target's agent may need to accept replication transfers after it comes back online. */
 const SETTLES_SECONDS = 30;
 
 /**

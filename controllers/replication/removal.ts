@@ -5,8 +5,8 @@ import type { Namespace } from "../../lib/kube/index.ts";
 export const FINALIZER = "quorate.dev/replication";
 
 /**
- * The condition with which the source's agent answers a deletion: False while it removes the copies on the target, True
- * when they are gone.
+ * Condition of a deleted ReplicationJob, set by the source node's agent: False while it removes the copies on the
+ * target, True when they are gone.
  */
 export const COPIES_REMOVED = "CopiesRemoved";
 
@@ -19,12 +19,12 @@ export const COPIES_UNWANTED = "CopiesUnwanted";
 /** The wait before removing a deleted job's copies. They must stay if its Guest or Cluster is deleted right after. */
 export const ALONE_AFTER_MS = 5_000;
 
-/** If the agent has not begun to remove the copies after this time, the job is deleted and the copies stay. */
+/** If no agent begins to remove a deleted job's copies in this time, the finalizer is dropped and the copies remain. */
 export const REMOVAL_PATIENCE_MS = 30_000;
 
 export type Release =
   | { readonly release: false; readonly requeueAfterMs: number }
-  /** The deleted job's finalizer can be removed. If its copies remain on the target, `left` says why. */
+  /** The deleted job's finalizer can be removed. If its copies remain on the target, `left` is the reason. */
   | { readonly release: true; readonly left?: string };
 
 /** A deleted job's Cluster, Guest and namespace. If any of them is being deleted too, the job's copies are kept. */

@@ -56,7 +56,7 @@ function dateOf(seconds: number, timeZone: string): string {
   const date = new Date(seconds * 1000);
   const weekday = date.toLocaleDateString("en", { timeZone, weekday: "short" });
   const zone = date.toLocaleTimeString("en", { timeZone, timeZoneName: "short" }).split(" ").at(-1);
-  // Swedish writes dates as ISO 8601 does.
+  // The Swedish locale (`sv`) formats dates like ISO 8601.
   return `${weekday} ${date.toLocaleString("sv", { timeZone })} ${zone}`;
 }
 

@@ -10,7 +10,7 @@ import { nextRun } from "../../lib/schedule/index.ts";
 export const LONGEST_DELAY_SECONDS = 300;
 
 export interface SpreadJob {
-  /** The job's name, whose hash determines its delay. */
+  /** The job's name. Its hash determines how long after the scheduled time the job's replication runs start. */
   readonly name: string;
   readonly schedule: Schedule;
   readonly timeZone: string;

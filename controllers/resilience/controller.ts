@@ -9,7 +9,7 @@ const TYPE = "ToleratesHostLoss";
 const AT_MOST_EVERY_MS = 30_000;
 const NAMED_GUESTS = 5;
 
-/** The time of the last evaluation, on the monotonic clock. */
+/** When the condition ToleratesHostLoss was last computed, on the monotonic clock. */
 type Memory = number;
 
 /** Maintains the Cluster's condition ToleratesHostLoss. */

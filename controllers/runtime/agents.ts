@@ -14,7 +14,7 @@ import { type Lease, leaseHolder, type WatchCache } from "../../lib/kube/index.t
 
 /** An agent counts as lost if it has not renewed its Lease for this long. It normally renews every 2 s. */
 export const AGENT_LOST_MS = 10_000;
-/** A watch that is silent for longer than this may have missed renewals. */
+/** If the watch of Leases receives nothing for longer than this, it may have missed the agents' renewals. */
 const STREAM_TRUSTED_MS = 8_000;
 
 /** An agent's liveness, derived from its Lease. */
@@ -33,8 +33,8 @@ export interface AgentReport {
 }
 
 /**
- * Tracks the ages of Leases. Silence counts only while this controller's watch works: after an outage or a controller
- * start, every agent gets its full timeout again.
+ * Tracks how long each agent has not renewed its Lease. That time counts only while this process's watch of Leases
+ * works: after an API server outage or a controller start, every agent gets its full timeout again.
  */
 export class LeaseAges {
   readonly #cache: WatchCache<Lease>;
@@ -54,7 +54,7 @@ export class LeaseAges {
     this.#listeningSinceMs = clock.elapsedMs();
   }
 
-  /** Restarts all timeouts if the watch of Leases has been silent for too long. Call it often. */
+  /** Restarts every agent's liveness timeout if the Lease watch was idle for `STREAM_TRUSTED_MS`. Call it often. */
   listen(): void {
     if (this.#cache.lastSeenAgeMs() > STREAM_TRUSTED_MS) this.#listeningSinceMs = this.#clock.elapsedMs();
   }

@@ -70,12 +70,12 @@ export interface ControllerParts extends WorkParts {
   readonly clock: Clock;
   /** The process's shared caches. By default, the controller starts its own. */
   readonly caches?: ClusterCaches;
-  /** The agents' renewal interval (default 2000). Benchmarks raise it to simulate more agents. */
+  /** How often agents renew their Leases (default 2000). Benchmarks raise it to simulate more agents. */
   readonly leaseRenewalMilliseconds?: number;
 }
 
 export interface RunningController {
-  /** Nothing is written after it resolves. */
+  /** Stops the controller. It makes no API writes after the promise resolves. */
   stop(): Promise<void>;
 }
 
@@ -110,7 +110,7 @@ class Runner<Memory, Facts extends object> {
   readonly #memory = new Map<string, Memory>();
   /** Namespace -> a counter of its relevant object changes and failed writes. */
   readonly #changes = new Map<string, number>();
-  /** Kind and key -> the relevant part of the object at its last change. */
+  /** An object's kind and cache key -> its last fingerprint from `Controller.reads`, to skip irrelevant changes. */
   readonly #fingerprints = new Map<string, string>();
 
   constructor(controller: Controller<Memory, Facts>, parts: ControllerParts, caches: ClusterCaches) {

@@ -1,6 +1,6 @@
 /** One replica's term as the elected leader. */
 export interface Leadership {
-  /** The replica's display name. */
+  /** The display name of the leading replica of the controllers. */
   readonly identity: string;
   /** An id that is unique to this term of leadership. */
   readonly incarnation: string;

@@ -27,7 +27,7 @@ interface EventWork {
   /** Structured fields for the log line. */
   readonly details: Readonly<Record<string, unknown>>;
   readonly level: "info" | "warn";
-  /** The object of the event. Without it, the event only goes to the log. */
+  /** The Kubernetes event to emit, without its text. If absent, only the log line is written. */
   readonly event?: Omit<EventInput, "note">;
 }
 

@@ -55,7 +55,8 @@ export function snapshotsController(client: Pick<KubeApi, "get" | "list">): Cont
         JSON.stringify(guest && [stays(guest), guest.metadata.labels, guest.status?.nodeName, hadDisks(guest)]) ?? "",
     },
     gather: {
-      // Read uncached: a stale cache could hide that the Guest or namespace is deleted too, which keeps snapshot data.
+      // Read uncached: a stale cache could hide that a deleted GuestSnapshot's Guest, Cluster or namespace is being
+      // deleted too, in which case the snapshot's data must be kept.
       staying: async (snapshot) => {
         const { namespace } = snapshot;
         const [self, cluster, guests] = await Promise.all([
@@ -99,7 +100,7 @@ export function planSnapshots(
   });
   return {
     work: apart(...brought, ...planned.map(({ work }) => work)),
-    // Cap the delay, because the wall clock may be stepped.
+    // Reconcile within ten minutes, because a step of the wall clock would make a longer timer miss its due time.
     requeueAfterMs: times.length === 0 ? undefined : Math.min(600_000, ...times.map((at) => at - wallMs)),
   };
 }

@@ -36,7 +36,7 @@ export function planPolicy(
   const ownOf = (guest: Guest) => byGuest.get(guest.metadata.name) ?? [];
   const { problem, isActive, dueMs, nextMs, times } = scheduleState(policy, wallMs);
   const isDue = dueMs !== undefined;
-  // A pending snapshot also satisfies later schedule times, so requests do not pile up for an unavailable guest.
+  // Create no GuestSnapshot while an earlier one is pending, so that they do not pile up for an unavailable guest.
   const isServed = (one: GuestSnapshot) =>
     one.status?.snapshotName === undefined || (isDue && Date.parse(one.metadata.creationTimestamp ?? "") >= dueMs);
   const asked = isDue
@@ -70,7 +70,8 @@ function ask({ metadata: { name: policy, namespace = "" } }: SnapshotPolicy, gue
 /** The snapshots that the policy's retention deletes. Only Ready ones count, so a failed one displaces no good one. */
 function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]): GuestSnapshot[] {
   const good = own.filter((one) => findCondition(one, "Ready")?.status === "True");
-  // Apply retention to replicated snapshots separately, so that copies keep theirs until newer ones arrive.
+  // Also apply retention to the replicated snapshots alone, so that replication targets keep their old snapshots until
+  // newer ones have reached them.
   const copied = good.filter((one) => findCondition(one, "Replicated")?.status === "True");
   const timeOf = ({ status }: GuestSnapshot) => Date.parse(status?.creationTime ?? "");
   const kept = new Set(

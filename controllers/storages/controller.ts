@@ -24,7 +24,8 @@ export function planStorages(
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
   const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
-  // Do not lock the storages of a recreated Cluster before it controls its hosts: the user may need to correct them.
+  // A storage in `status.storages` cannot be relocated in the spec. List none until a recreated Cluster controls its
+  // hosts, because the user may still need to correct `spec.storages`.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const status = storagesStatus(cluster, guests.filter(hadDisks), rfc3339(wallMs));
   const isSo = !ownStatusDiffers(cluster.status, status, ["storages"], [STORAGE_IN_USE]);

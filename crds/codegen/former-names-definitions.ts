@@ -12,7 +12,7 @@ export function withFormerNames(manifest: CrdManifest): CrdManifest {
   const short = FORMER_SHORT_NAMES[kind];
   if (short !== undefined) shortNames.push(short);
   const root = schemaOf(served);
-  // Backwards, so that a renamed object exists before the former names inside of it are added.
+  // Add the old field names in reverse order, so that a renamed parent's schema exists before its children are added.
   for (const former of (FORMER_NAMES[kind] ?? []).toReversed()) addField(root, former, kind);
   if (kind === "ReplicationJob") checkNameOnCreateOnly(root);
   return served;
@@ -46,7 +46,7 @@ function addField(root: Schema, former: FormerName, kind: string): void {
   parent.properties[was] = {
     ...formerShape(former, successor ?? {}),
     description: `Deprecated; ${remedyOf(former)}.`,
-    // Admission policies rename the field before validation, so this rule fires only if they did not run.
+    // This CEL rule rejects the old field name. It fires only if no MutatingAdmissionPolicy renamed the field first.
     "x-kubernetes-validations": [
       {
         ...onlyIfStored(root, former),

@@ -8,7 +8,7 @@ import { type CrdManifest, schemaOf } from "../manifests.ts";
 import { parentOf } from "./former-names-definitions.ts";
 
 const ADMISSION = "admissionregistration.k8s.io/v1";
-// `dyn`, because type checking knows neither managedFields nor untyped fields.
+// CEL's `dyn()` bypasses the API server's type check, which knows neither managedFields nor untyped fields.
 const NEW = "dyn(object)";
 const OLD = "dyn(oldObject)";
 const REQUESTER = "dyn(request).?options.?fieldManager.orValue('')";
@@ -176,7 +176,10 @@ function isRemovable(manifest: CrdManifest, former: FormerName): boolean {
   return parent !== undefined && !(parent.required ?? []).includes(former.now);
 }
 
-/** A CEL test for a former field that client-side apply has removed. Only the last-applied annotation shows that. */
+/**
+ * A CEL test for whether a client-side apply drops a field that the previous manifest set under its old name. Only
+ * kubectl's last-applied-configuration annotation shows this.
+ */
 function leftManifest(former: FormerName): string {
   const { was } = placeOf(former);
   return `(${[
@@ -201,7 +204,8 @@ function wasWritten(former: FormerName): string {
   const { was } = placeOf(former);
   const isClientSide = `${REQUESTER} == 'kubectl-client-side-apply'`;
   if (keepsName(former)) return `${isClientSide} && ${lastApplied(NEW)}.matches('"${was}":(true|false)')`;
-  // Other writers stay in managedFields after they stop using the old name, so only trust server-side apply's entry.
+  // Only server-side apply removes an old field name from managedFields when the writer stops using it. For client-side
+  // apply, check the last-applied-configuration annotation too.
   const isFresh = `m.operation == 'Apply' || (${isClientSide} && ${lastApplied(NEW)}.contains('"${was}":'))`;
   return `${managersOf(NEW)}.exists(m, ${owns(former)} && (oldObject == null || (m.manager == ${REQUESTER} && (${isFresh}))))`;
 }

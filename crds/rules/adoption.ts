@@ -1,9 +1,9 @@
-/** Adoption: a recreated or restored Cluster or Guest takes over existing hosts or disks, once a user confirms it. */
+/** Adoption: once a user confirms it, a recreated Cluster controls running hosts, or a Guest uses existing disks. */
 import type { Cluster, ClusterNode, Guest } from "../types.ts";
 
 /**
- * Set to the object's UID, this annotation confirms that a recreated Cluster or Guest may take over the existing hosts
- * or disks. On a ClusterNode, the only valid value is that of `startAsNew`.
+ * Set to the object's UID, this annotation confirms that a recreated Cluster may control the running hosts, or that a
+ * recreated Guest may use the existing disks. On a ClusterNode, the only valid value is `startAsNew(uid)`.
  */
 export const ADOPT_ANNOTATION = "quorate.dev/adopt";
 
@@ -23,8 +23,8 @@ export function isAdopted({ status }: Cluster): boolean {
 }
 
 /**
- * The user's decision in the adopt annotation: whether to take over existing disks or host configuration. Undefined if
- * the annotation is missing or names another UID.
+ * The user's decision in `ADOPT_ANNOTATION`: whether a Guest's existing disks, or a host's existing corosync cluster,
+ * stay in use. Undefined if the annotation is missing or names another UID.
  */
 export function decidedOf({
   metadata: { uid, annotations },
@@ -35,7 +35,7 @@ export function decidedOf({
   return annotation === startAsNew(uid) ? "StartAsNew" : undefined;
 }
 
-/** The `ADOPT_ANNOTATION` value that makes a recreated Guest take over the existing disks on `node`. */
+/** The `ADOPT_ANNOTATION` value that makes a recreated Guest use the disks that its predecessor left on `node`. */
 export function adoptOn(uid: string, node: string): string {
   return `${uid}@${node}`;
 }
@@ -46,7 +46,7 @@ export function chosenNodeOf({ metadata: { uid, annotations } }: Pick<Guest, "me
   return named === uid ? node : undefined;
 }
 
-/** Annotation of an exported Guest: its UID then, which identifies its copies on hosts where it never ran. */
+/** Annotation of an exported Guest: its UID at the export, which identifies its copies on hosts where it never ran. */
 export const EXPORTED_UID_ANNOTATION = "quorate.dev/exported-uid";
 
 export function exportedUidOf({ metadata }: Pick<Guest, "metadata">): string | undefined {

@@ -24,10 +24,11 @@ export const VERIFICATION_ANNOTATION = "quorate.dev/verification";
 
 /** The UID that identifies a Cluster or Guest in backups. It survives a recovery from an export. */
 export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
-  // A Guest recreated with empty disks uses its new UID, or retention would replace good backups with empty ones.
+  // A Guest recreated with empty disks uses its new UID. Under the old UID, its backups would count toward the earlier
+  // Guest's retention, and expire the backups that have the data.
   if (decidedOf({ metadata }) === "StartAsNew") return metadata.uid ?? "";
   const original = metadata.annotations?.[ORIGINAL_UID_ANNOTATION] ?? "";
-  // Validate the annotation, because it becomes a restic tag and a status field.
+  // Users can edit `ORIGINAL_UID_ANNOTATION`, so validate it before it becomes a restic tag and a status field.
   return /^[-0-9A-Za-z]{1,64}$/.test(original) ? original : (metadata.uid ?? "");
 }
 
@@ -77,7 +78,10 @@ export function backedUpVolumes(guest: Guest): GuestVolume[] {
   return volumesOf(guest).filter(({ name, ifMissing }) => !fresh.has(name) && ifMissing !== "CreateEmpty");
 }
 
-/** The only Guest annotation that backups keep: the user's notes. Others could replay requests after a restore. */
+/**
+ * The only Guest annotation that backups keep: the user's notes. Other annotations may be one-time requests, which
+ * would run again on a Guest that is restored from the backup.
+ */
 export function notesOf({ annotations }: Guest["metadata"]): Record<string, string> {
   return Object.fromEntries(Object.entries(annotations ?? {}).filter(([key]) => key === "quorate.dev/notes"));
 }

@@ -66,7 +66,8 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     };
   },
   HAGroup: unchanged,
-  // Exported even if a policy created them: only they record which guests are stopped, and which nodes have copies.
+  // HAResources and ReplicationJobs are exported even if a policy created them, because the policy does not record
+  // which guests are stopped, or which nodes have copies.
   HAResource: unchanged,
   ReplicationJob: ({ metadata, spec: { runNow: _, setAsideOnNodeName: _consent, ...spec } }) =>
     metadata.annotations?.[UNSELECTED_ANNOTATION] === undefined ? { spec } : undefined,

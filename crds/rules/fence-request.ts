@@ -2,7 +2,7 @@
 export const FENCE_ANNOTATION = "quorate.dev/fence";
 
 export interface FenceRequest {
-  /** The node Lease's holder and its count of holder changes. They limit the request to the host's current boot. */
+  /** `<holder>@<number of holder changes>` of the node's Lease. Limits the fence request to the host's current boot. */
   readonly boot: string;
   /** When the request expires, in RFC 3339. */
   readonly until: string;

@@ -61,7 +61,7 @@ export function hadDisks({ metadata, status }: Guest): boolean {
   return metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined || (status?.volumes ?? []).length > 0;
 }
 
-/** Whether a guest imported from another hypervisor has yet to take over its existing disks. */
+/** Whether the guest has `spec.source.importedFrom`, and the other hypervisor's disks are not yet imported. */
 export function awaitsImport(guest: Guest): boolean {
   return guest.spec.source?.importedFrom !== undefined && !hadDisks(guest);
 }

@@ -1,7 +1,7 @@
 /** Which nodes leave their cluster: one rule for all controllers. */
 import type { ClusterNode } from "../types.ts";
 
-/** The object is being deleted, or its host is being separated from the cluster. */
+/** Whether the node is leaving its cluster: the ClusterNode is being deleted, or has `spec.detach`. */
 export function isLeaving({ metadata, spec }: Pick<ClusterNode, "metadata" | "spec">): boolean {
   return metadata.deletionTimestamp !== undefined || spec.detach !== undefined;
 }

@@ -1,4 +1,7 @@
-/** A ledger is a host's local record of guests' run numbers and mirrors. A Guest behind it reveals an etcd restore. */
+/**
+ * A ledger is a host's local record of guests' run numbers and mirrors. If it is newer than a Guest object, etcd was
+ * restored from a backup.
+ */
 import type { Guest, GuestVolumeStatus } from "../types.ts";
 import { uidsOf } from "./guest-disks.ts";
 import { RELEASE_ANNOTATIONS } from "./mirror-releases.ts";
@@ -7,7 +10,9 @@ import { MIRROR_ANNOTATION } from "./mirrors.ts";
 /** Annotation of a node's Lease: its write count. A lower count than the host remembers proves an etcd restore. */
 export const RENEWALS_ANNOTATION = "quorate.dev/renewals";
 
-/** Annotation of a node's Lease, as JSON: run numbers and mirrors that the host remembers but restored Guests lack. */
+/**
+ * Annotation of a node's Lease, as JSON: guests' run numbers and mirrors that the host has but a restored etcd lost.
+ */
 export const LEDGER_ANNOTATION = "quorate.dev/ledger";
 
 type MovedVolume = Required<Pick<GuestVolumeStatus, "name" | "storageName" | "moveCount" | "movedInRun">>;
@@ -39,8 +44,8 @@ export function releasesOf({ metadata: { annotations = {} } }: Guest): string[] 
 }
 
 /**
- * The latest guest run that hosts remember, if an etcd restore erased it from the status. Entries of earlier Guest UIDs
- * are ignored, because a recreated Guest gets its run number from the disks.
+ * The latest guest run in the hosts' local records, if an etcd restore erased it from the Guest's status. Entries of
+ * earlier Guest UIDs are ignored, because a recreated Guest gets its run number from the disks.
  */
 export function missingRun({ metadata, status }: Guest, entries: readonly LedgerEntry[]): LedgerEntry["run"] {
   return entries
@@ -48,7 +53,10 @@ export function missingRun({ metadata, status }: Guest, entries: readonly Ledger
     .sort((a, b) => b.number - a.number)[0];
 }
 
-/** The ID of a mirror that hosts remember for the guest, if a restored Guest shows neither it nor its end. */
+/**
+ * The ID of the guest's mirror in the hosts' local records, if an etcd restore erased it: the Guest has neither
+ * `MIRROR_ANNOTATION`, nor a valid annotation that lets it start without the mirror.
+ */
 export function missingMirror(guest: Guest, entries: readonly LedgerEntry[]): string | undefined {
   if (guest.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined) return undefined;
   return entries.find(

@@ -12,7 +12,7 @@ export interface RunRequest {
   /** The full value of the Guest's `REQUEST_ANNOTATION`, such as `Start/abc`, which identifies the request. */
   readonly id: string;
   readonly action: "Start" | "Stop" | "Restart";
-  /** The request is deferred while the guest is not running or is about to stop. */
+  /** The CRM defers `action` while the guest is not running or is about to stop. */
   readonly onlyIfRunning?: true;
 }
 
@@ -38,7 +38,10 @@ export function restartForMove(guest: Guest): RunRequest | undefined {
     : undefined;
 }
 
-/** The `runStrategy` of a guest without an HAResource. No watchdog protects it, so no timeout makes it fail over. */
+/**
+ * The `runStrategy` of a guest without an HAResource. Such a guest does not arm its host's watchdog, so a timeout
+ * cannot prove that it has stopped, and causes no failover.
+ */
 export type WithoutHa = RunStrategy | "Unset";
 
 /** Whether the guest is only started and stopped on request, with neither state enforced. */
@@ -47,11 +50,11 @@ export function isOnDemand(strategy: WithoutHa | undefined): boolean {
 }
 
 export interface AnyResource extends HAResource {
-  /** Set if the guest has no stored HAResource: the Guest from which this one is derived, and which has its status. */
+  /** Set if this HAResource exists only in memory: the Guest from which it is derived, with its `status.lifecycle`. */
   readonly guest?: Guest;
 }
 
-/** The Guest's `runStrategy`, if it has no stored HAResource and this one is only derived. Otherwise undefined. */
+/** The Guest's `runStrategy`, if the HAResource is only derived from a Guest without HA. Undefined for a stored one. */
 export function withoutHa({ guest }: AnyResource): WithoutHa | undefined {
   return guest && (guest.spec.runStrategy ?? "Unset");
 }

@@ -69,7 +69,7 @@ export function resultMessage({ reason, message }: { readonly reason: string; re
   return `${reason}: ${message}`.slice(0, 1000);
 }
 
-/** The cause, if the source's agent has answered that the guest cannot move live. */
+/** Why the source node refused a live migration, from its LRM's command result. Undefined for any other result. */
 export function refusalOfLive(result: { readonly message?: string } | undefined): string | undefined {
   const prefix = resultMessage({ reason: "LiveUnavailable", message: "" });
   return result?.message?.startsWith(prefix) ? result.message.slice(prefix.length) : undefined;
@@ -77,7 +77,7 @@ export function refusalOfLive(result: { readonly message?: string } | undefined)
 
 export const GUEST_SHUT_DOWN = "GuestShutDown";
 
-/** Whether the source's agent has answered that the guest ended by itself during its move. */
+/** Whether the source LRM's command result reports that the guest shut itself down during its migration. */
 export function hasShutDown(result: { readonly message?: string } | undefined): boolean {
   return result?.message?.startsWith(resultMessage({ reason: GUEST_SHUT_DOWN, message: "" })) === true;
 }

@@ -81,7 +81,7 @@ export function lackingHardware(
   { machineTypes = [], cpuModels = [] }: NodeMachines,
   { machineType, cpuModel }: Pick<GuestMachine, "machineType" | "cpuModel">,
 ): string | undefined {
-  // Plain "q35" always fits, because the next start picks an available version.
+  // The unversioned machine type "q35" works on any node: the guest's next start picks a version that its QEMU has.
   if (machineType !== undefined && machineType !== "q35" && !machineTypes.includes(machineType))
     return `has no machine type ${machineType}; set machine.machineType to one of its status.machines.machineTypes, or install another QEMU`;
   if (cpuModel !== undefined && cpuModel !== "host" && !cpuModels.includes(cpuModel))

@@ -3,8 +3,8 @@ import type { Guest } from "../types.ts";
 import { MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "./mirrors.ts";
 
 /**
- * Annotations that let a formerly mirrored Guest start. Mirroring it again voids them. The annotation `spentKey` lists
- * the voided values, so that hosts that were off at the time learn of them.
+ * Annotations (`key`) that let a formerly mirrored Guest start. When the guest is mirrored again, their values move to
+ * the annotation `spentKey`, so that even hosts that were off at the time stop accepting these values.
  */
 export const RELEASE_ANNOTATIONS = [
   { key: MIRROR_ENDED_ANNOTATION, spentKey: "quorate.dev/spent-mirror-ended" },
@@ -22,7 +22,7 @@ export function spentValues({ metadata }: Guest, spentKey: string): string[] {
   }
 }
 
-/** When a Guest is mirrored again: the patch that voids any annotations that let it start without a mirror. */
+/** The annotation patch that invalidates a Guest's `RELEASE_ANNOTATIONS`, for when the guest is mirrored again. */
 export function spendReleases(guest: Guest): Record<string, string | null> | undefined {
   const changes: Record<string, string | null> = {};
   for (const { key, spentKey } of RELEASE_ANNOTATIONS) {

@@ -25,21 +25,21 @@ export const MIRROR_ANNOTATION = "quorate.dev/mirror";
  */
 export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
 /**
- * Annotation of a started Promotion and of the ReplicationJobs that it creates: the Promotion's UID. A Promotion whose
- * own UID differs was restored from a backup.
+ * Annotation of a started Promotion and of the ReplicationJobs that it creates: the Promotion's UID. If a Promotion's
+ * `metadata.uid` differs from it, the object was recreated from a saved manifest.
  */
 export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
 /**
  * Annotation by which a user confirms that the peer does not run the guest. On a GuestMirror, the value must equal
- * `status.contactRequest`, so it counts once. On a Guest without one, any value counts unless it was used before the
- * guest was last mirrored.
+ * `status.contactRequest`, so that it cannot be reused. On a Guest that has no GuestMirror, any value is valid unless
+ * it was already used before the guest was last mirrored.
  */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 
 /** Annotation of a promoted Guest: its original cloud-init instance ID. A new ID would regenerate its host keys. */
 export const INSTANCE_ID_ANNOTATION = "quorate.dev/instance-id";
 
-/** The guest's cloud-init instance ID. It does not use metadata.uid, which a restore changes. */
+/** The guest's cloud-init instance ID. It does not use `metadata.uid`, which changes when the Guest is recreated. */
 export function instanceIdOf({ metadata: { namespace, name, annotations }, status }: Guest): string {
   return annotations?.[INSTANCE_ID_ANNOTATION] ?? `${namespace}.${name}.${status?.vmid}`;
 }
@@ -73,8 +73,8 @@ export interface MirroredDefinition {
 }
 
 /**
- * Builds this site's report to the peer. Returns undefined while the volumes record a higher epoch, because the
- * GuestMirror was restored and is not corrected yet.
+ * Builds this site's report to the peer about a mirrored guest. Returns undefined while the disks record a higher epoch
+ * than the GuestMirror, as after an etcd restore, until the controller has corrected the GuestMirror.
  */
 export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Statement | undefined {
   const { role, phase, epoch = 0, request, sent, mirrorName, settings, definition, nodes = [] } = mirror.status ?? {};
@@ -83,7 +83,8 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
   const dataTime = mirror.status?.sourceDataTime ?? mirror.status?.dataTime;
   if (nodes.some((node) => (node.epoch ?? 0) > epoch)) return undefined;
   const running = guest !== undefined && isGuestOf(mirror, guest) && guest.status?.state === "Running";
-  // A standby reports a sent snapshot only if it was its last as primary, which a planned promotion waits for.
+  // A primary reports the last snapshot that it sent in this epoch. A standby reports only the final snapshot that it
+  // sent before it gave up the primary role, because the peer's planned promotion waits for that snapshot.
   const isOfThisRole =
     role === "Primary" ? sent?.epoch === epoch : handover !== undefined && sent?.handover === handover;
   return {

@@ -19,11 +19,11 @@ export interface UsableData {
   readonly is: "Newest" | "Older";
   /** Higher is newer. Ranks are comparable only within one result of `dataByNode`. */
   readonly rank: number;
-  /** The data includes all writes up to this time, in milliseconds since the epoch. `Infinity` for the newest. */
+  /** The node's disks have all of the guest's writes up to this Unix time in ms. `Infinity` if none is missing. */
   readonly time: number;
   /** Identifies these disk contents in the CRM's start command, so that the agent can refuse older ones. */
   readonly chosen: ChosenData;
-  /** The Guest's status says that it last ran here, but was restored from a backup: another node has newer disks. */
+  /** The Guest's status shows that it last ran on this node, but another has newer disks, as after an etcd restore. */
   readonly isOutdated?: true;
 }
 
@@ -88,7 +88,8 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
   const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
   const older: DiskReport[] = [];
   let isOutdated = false;
-  // Until an imported guest has taken over its disks, other nodes have only its old hypervisor's stale replicas.
+  // Until its disks are imported, a guest from another hypervisor can start only on its bound node. Other nodes have at
+  // most that hypervisor's stale replicas.
   const isBarred = awaitsImport(guest) && node !== (guest.status?.nodeName ?? node);
   for (const volume of volumes) {
     const { name, storageName } = volume;
@@ -142,14 +143,14 @@ export function rankOf({ run = 0, sequence = 0, final }: ChosenData): number {
   return run * RUN_RANKS + (final === true ? RUN_RANKS - 1 : sequence);
 }
 
-/** Whether a guest can start from the disk. One that it once ran on (`Own`) needs a run number to show its age. */
+/** Whether a guest can start from the disk. A disk that it ran on earlier (`Own`) needs a run number to be ranked. */
 function isUsable({ role, run }: DiskReport): boolean {
   return role === "Copy" || (role === "Own" && run !== undefined);
 }
 
 function isSameMoment(a: DiskReport, b: DiskReport): boolean {
   if (a.final === true || b.final === true) return a.final === b.final && a.run === b.run;
-  // Disks taken over from a synchronous copy are consistent if their stamps match, even if their snapshots differ.
+  // Disks that a failover made from a synchronous copy match if their stamps do, even if their snapshots differ.
   if (a.role === "Own" && b.role === "Own" && a.sequence !== undefined && rankOf(a) === rankOf(b)) return true;
   return a.run === b.run && a.snapshotName === b.snapshotName;
 }

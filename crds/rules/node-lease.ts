@@ -158,7 +158,7 @@ export function parseNodeMembership(annotation: string | undefined): NodeMembers
   };
 }
 
-/** Ids and votes: whole numbers from 1. */
+/** Whether the value is a positive integer, as the corosync node ids and votes in a membership report must be. */
 function isId(value: unknown): value is number {
   return typeof value === "number" && Number.isInteger(value) && value > 0;
 }

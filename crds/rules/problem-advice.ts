@@ -1,7 +1,10 @@
 /** The severity, title and remedy of each type of problem. */
 import type { Severity } from "../types.ts";
 
-/** `delaySeconds` is the wait before a notification. `command` has kubectl's arguments, with `{}` for the name. */
+/**
+ * How a type of problem is presented. `delaySeconds` is how long it must last before a notification is sent. `command`
+ * has the kubectl arguments that show details, with `{}` for the affected object's name.
+ */
 export type Advice = readonly [
   severity: Severity,
   delaySeconds: number,

@@ -26,7 +26,7 @@ export interface Problem {
   readonly title: string;
   readonly cause: string;
   readonly remedy: string;
-  /** The arguments of a kubectl command that shows more. */
+  /** The arguments of a kubectl command that shows details of the problem. */
   readonly command: string;
   readonly conditions: readonly Finding[];
   /** This problem is a consequence of another reported one. */
@@ -104,7 +104,7 @@ export function findIncidents(
   const fences = nodes.flatMap(({ metadata: { name }, status = {} }) => {
     const { fenceTime, reason = "it was lost", by = "unknown" } = status.fence?.lastFence ?? {};
     if (fenceTime === undefined) return [];
-    // A state change well after the fence means that the node has returned, even if it was lost again.
+    // If `status.state` changed over a minute after the fence, the node came back, so a current outage is a new one.
     const isAway = status.state === "Fence" || status.state === "Unknown";
     const isOver = !isAway || Date.parse(status.lastTransitionTime ?? "") > Date.parse(fenceTime) + 60_000;
     return incident("ClusterNode Fenced", name, fenceTime, `${reason} (at ${fenceTime}, proof: ${by})`, isOver);
@@ -207,7 +207,7 @@ function typeOf(kind: string, { type, reason }: Finding): string {
   return `${kind} ${aspect}` in ADVICE || !(kind in ADVICE) ? `${kind} ${aspect}` : kind;
 }
 
-/** The object's unhealthy conditions. Omits the summary Ready if a condition above severity Info gives the cause. */
+/** The object's unhealthy conditions. Omits Ready if a more specific one, above severity Info, shows the cause. */
 function badConditions(object: Subject, nowMs: number): Finding[] {
   const { kind, status } = object;
   const bad: Finding[] = (status?.conditions ?? []).filter((one) => isBad(one) && !isNormal(kind, one));

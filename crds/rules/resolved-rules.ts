@@ -26,7 +26,7 @@ interface Guests {
 }
 
 interface Nodes {
-  /** The nodes and their priorities. Explicitly listed ones may not exist. */
+  /** The nodes of an HARule or HAGroup, with their priorities. A node that is listed by name may not exist. */
   readonly nodes: NodePriority[];
 }
 
@@ -84,7 +84,10 @@ function guestsOf(
   return [...new Set([...guestNames, ...selected])];
 }
 
-/** The listed and selected nodes. An explicit priority wins, or else the highest of the matching selectors. */
+/**
+ * The nodes that an HARule or HAGroup lists or selects. A listed node keeps its own priority; any other gets the
+ * highest priority of the selectors that match it.
+ */
 function nodesOf(
   { nodes: given = [], nodeSelectors = [] }: Pick<HAGroup["spec"], "nodes" | "nodeSelectors">,
   { nodes }: Pick<Selectable, "nodes">,

@@ -36,7 +36,7 @@ export function retained<T>(
     ...newestFirst.slice(0, Math.max(1, rules.last ?? 0)),
     ...newestOf(rules.hourly, (time) => time.slice(0, 13)),
     ...newestOf(rules.daily, (time) => time.slice(0, 10)),
-    // The epoch began on a Thursday.
+    // 1970-01-01 was a Thursday, so adding 3 days makes weeks begin on Monday.
     ...newestOf(rules.weekly, (time) => Math.floor((Date.parse(time.slice(0, 10)) / DAY_MS + 3) / 7)),
     ...newestOf(rules.monthly, (time) => time.slice(0, 7)),
     ...newestOf(rules.yearly, (time) => time.slice(0, 4)),

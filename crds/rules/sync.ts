@@ -5,7 +5,10 @@ import { byAge } from "./the-cluster.ts";
 
 export const IN_SYNC = "InSync";
 
-/** Annotation of a ClusterNode: the ID of a synchronous copy to discard, if a failover cannot turn it into disks. */
+/**
+ * Annotation of a ClusterNode, set by a user: the ID of a synchronous copy that the agent should discard, because it
+ * cannot convert that copy into the guest's disks for a failover.
+ */
 export const DISCARD_SYNC_COPY_ANNOTATION = "quorate.dev/discard-sync-copy";
 
 /** Reasons of the condition InSync that other components act on. */
@@ -20,7 +23,7 @@ export const SYNC_REASONS = {
 
 /**
  * `Guest.status.synchronous`, unless it is OutOfSync or predates the guest's last start, live migration or change of
- * node. Run numbers reveal that, even if an older agent did not update the field.
+ * node. Staleness is detected by run numbers, because an older agent does not update the field.
  */
 export function syncInForce(guest: Guest | undefined): SyncRecord | undefined {
   const { synchronous: record, run, reservedRun = 0, startTime, lastNodeName } = guest?.status ?? {};
@@ -35,7 +38,7 @@ export function syncJobOf(guest: string, jobs: readonly ReplicationJob[]): Repli
   return jobs.filter((job) => asks(job) && isActiveJob(job)).sort(byAge)[0];
 }
 
-/** The job's condition InSync, if the job is meant to be in sync. */
+/** The job's condition InSync. Undefined if the job is suspended, or another is the guest's synchronous job. */
 export function syncCondition({ spec, status }: ReplicationJob): Condition | undefined {
   const found = status?.conditions?.find(({ type }) => type === IN_SYNC);
   return spec.suspend || found?.reason === SYNC_REASONS.secondary ? undefined : found;

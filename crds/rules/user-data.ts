@@ -4,7 +4,7 @@ import { loadAll, YAML11_SCHEMA } from "js-yaml";
 /** Parses a cloud-config. Returns an empty object for other user data formats. @throws on invalid YAML */
 export function cloudConfigOf(text: string): Readonly<Record<string, unknown>> {
   if (!/^\s*#cloud-config\s/.test(text)) return {};
-  // As in cloud-init, it is YAML 1.1, and the last of two equal keys counts.
+  // Parse like cloud-init: as YAML 1.1, and with the last of duplicate keys winning (`json: true`).
   const [config] = loadAll(text, { json: true, schema: YAML11_SCHEMA });
   return typeof config === "object" ? { ...config } : {};
 }

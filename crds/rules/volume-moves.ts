@@ -32,7 +32,10 @@ export function hadMoves({ status }: Guest): boolean {
   return status?.volumeMoves !== undefined || status?.volumes?.some(({ moveCount }) => moveCount) === true;
 }
 
-/** Whether a move preserves snapshots. Send streams require the same storage type, volume format and key. */
+/**
+ * Whether a volume keeps its snapshots when it moves between these storages. That takes a ZFS or btrfs send stream,
+ * which requires the same storage type, volume format and encryption key.
+ */
 export function keepsSnapshots(source: ClusterStorage, target: ClusterStorage): boolean {
   const kindOf = ({ type, volumeFormat = "File", keyFile }: ClusterStorage) => [type, volumeFormat, keyFile].join();
   return source.type !== "Directory" && kindOf(source) === kindOf(target);
@@ -45,7 +48,7 @@ interface VolumeMoveContext {
   readonly isMirrored: boolean;
 }
 
-/** Why the volume cannot move, judging by the API objects, with the remedy. */
+/** Why the volume cannot move to another storage, with the remedy. Checks only the API objects, not the host. */
 export function whyNotMovable(
   guest: Guest,
   { name, targetStorageName }: VolumeMove,
