@@ -2,7 +2,10 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "./host.ts";
 
 const TIMEOUT_MS = 30_000;
-/** Unmounts the file $1/$2 in every mount namespace. It rechecks each process, since several can share a namespace. */
+/**
+ * A shell script that unmounts the bind mounts of file $2, on the file system mounted at $1, in every mount namespace.
+ * It rereads each process's mount table, since a shared namespace may have been handled already.
+ */
 const UNBIND = `device=$(findmnt --noheadings --raw --output MAJ:MIN --mountpoint "$1") || exit 0
 for table in $(grep -lsF " $device /$2 " /proc/[0-9]*/mountinfo); do
   process=\${table%/*}

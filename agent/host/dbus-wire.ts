@@ -218,7 +218,7 @@ function alignmentOf([letter = ""]: string): number {
   return "xtd({".includes(letter) ? 8 : 4;
 }
 
-/** Takes a signature apart into complete types. */
+/** Splits a D-Bus signature into its complete types: `sa{sv}` becomes `s` and `a{sv}`. */
 function typesOf(signature: string): string[] {
   const types: string[] = [];
   let from = 0;

@@ -2,7 +2,10 @@ import { constants, open, statfs } from "node:fs/promises";
 import { FILE_SYSTEM_TYPES } from "./file-system-use.ts";
 import type { Host } from "./host.ts";
 
-/** File systems unfit for O_DIRECT: they checksum buffers that a guest may still modify, and ZFS skips its cache. */
+/**
+ * File systems unfit for O_DIRECT. If a guest modifies a buffer while it is being written, they store a wrong checksum.
+ * On ZFS, O_DIRECT also bypasses the ARC.
+ */
 const UNSAFE = [FILE_SYSTEM_TYPES.btrfs, FILE_SYSTEM_TYPES.zfs];
 
 /** Whether O_DIRECT works on this file and is safe there. */

@@ -103,7 +103,7 @@ function notWritten(path: string, cause: unknown): QuorateError {
   });
 }
 
-/** Atomically replaces the backup with a hard link to the file's current content. */
+/** Keeps a file's content before it is replaced, by atomically making `backup` a hard link to `path`. */
 async function keepBackup(path: string, backup: string): Promise<void> {
   const temporary = temporaryName(backup);
   try {
@@ -122,7 +122,7 @@ const NEVER_BLOCKS = /^(\/proc\/\d+\/root)?\/(proc\/\d+\/status|sys\/fs\/cgroup\
 /** Reads a file. Undefined if it does not exist. @throws QuorateError FileTooLarge, FileNotReadable */
 export async function readWholeFile(path: string, maxBytes: number): Promise<Buffer | undefined> {
   try {
-    // Most files that are polled do not exist. A failed asynchronous open would wake two threads each time.
+    // Test for existence synchronously: most polled files are missing, and a failed async open wakes two threads.
     if (lstatSync(path, { throwIfNoEntry: false }) === undefined) return undefined;
     if (NEVER_BLOCKS.test(path)) return readFileSync(path);
     const file = await open(path, "r");

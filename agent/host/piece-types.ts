@@ -1,4 +1,4 @@
-/** Describes a sparse, unreadable file that stands in for a piece of a disk in a backup. */
+/** A sparse file that stands for an unchanged part of a disk, so that restic reuses the previous backup's data. */
 export type Placeholder = readonly [name: string, bytes: number, mtimeSeconds: number];
 
 export interface Piece {

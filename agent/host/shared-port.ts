@@ -94,7 +94,7 @@ export function openSharedPort({ local, remote, port }: PortEnds): SharedPort {
 
 /** ICMP pings to one host. The kernels reply and take the timestamps, so a slow agent does not skew the result. */
 export interface Echo {
-  /** Sends a ping. @returns the round trip of the one before in milliseconds, if it was answered */
+  /** Sends a ping. @returns the previous ping's round-trip time in milliseconds, if it was answered */
   ping(): number | undefined;
   close(): void;
 }
@@ -124,7 +124,7 @@ export function openEcho(ends: Omit<PortEnds, "port">): Echo {
   };
 }
 
-/** A raw socket between the two addresses. @param name of the protocol, for errors */
+/** Opens a raw IP socket from `local` to `remote`. @param name the protocol's name, for error messages */
 function openRaw(name: string, protocol: number, { local, remote }: Omit<PortEnds, "port">) {
   const ip = isIPv6(local) ? IPV6 : IPV4;
   const check = (what: string, result: number) => {

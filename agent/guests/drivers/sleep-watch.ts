@@ -15,8 +15,9 @@ export interface SleepWatchOptions extends Pick<NodeContext, "clock" | "log"> {
 const SLEPT_MS = 1_000;
 
 /**
- * Freezes the guests of a host that wakes from suspend. Its watchdog was suspended too, so it may count as fenced. The
- * guests resume only after the API server accepts a Lease renewal sent after the wake-up, which rules that out.
+ * Freezes the guests of a host that wakes from suspend. Its watchdog could not fire, so the guests may have failed over
+ * without a reset. They are thawed only once the API server accepts a Lease renewal sent after the wake-up, which
+ * proves that the host was not fenced.
  */
 export class SleepWatch {
   readonly #options: SleepWatchOptions;
@@ -28,14 +29,14 @@ export class SleepWatch {
     this.#options = { ...context, ...collaborators };
   }
 
-  /** Detects a suspend of the host, and freezes or thaws its guests. @throws QuorateError NotHeld, NotReleased */
+  /** Freezes the guests after a host suspend, and thaws them after a Lease renewal. @throws NotHeld, NotReleased */
   async check(): Promise<void> {
     const { clock, awakeMs, hold, units, renewedAt, log } = this.#options;
     const sleptMs = clock.elapsedMs() - awakeMs();
     const before = this.#sleptMs;
     this.#sleptMs = sleptMs;
     if (before === undefined) {
-      // An earlier agent may have ended while the guests were frozen.
+      // The previous agent process may have frozen the guests after a host suspend, and exited before thawing them.
       if ((await hold.held()).length > 0) this.#heldAt = clock.elapsedMs();
       this.#isHeld = this.#heldAt !== undefined;
     } else if (sleptMs - before > SLEPT_MS) {

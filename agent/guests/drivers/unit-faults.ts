@@ -1,4 +1,4 @@
-/** Faults of services. */
+/** The faults that are reported for the systemd units of service guests. */
 import type { GuestFault } from "./driver.ts";
 
 export const CRASH_LOOP = "CrashLoop";

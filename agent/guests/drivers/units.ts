@@ -36,7 +36,7 @@ export interface UnitStatus {
   readonly aliasOf?: string;
   /** The unit starts at boot. */
   readonly isEnabled?: true;
-  /** Set while systemd waits to restart the failed unit. It is the restart count, and so identifies the failure. */
+  /** The unit's restart count, which identifies one failure. Set only while systemd waits to restart the unit. */
   readonly failedRun?: number;
 }
 
@@ -65,7 +65,7 @@ export class HostUnits {
     return status;
   }
 
-  /** The states by name, from a single command. Units without an answer are left out. */
+  /** Queries systemd for all these units at once. The result is keyed by unit, and omits unreported ones. */
   async statuses(units: readonly string[]): Promise<Map<string, UnitStatus>> {
     const asked = [...new Set(units)];
     if (asked.length === 0) return new Map();

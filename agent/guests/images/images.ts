@@ -16,7 +16,7 @@ import { ImageStore, isArchive, type Stored } from "./store.ts";
 const UNUSED_MS = 600_000;
 /** An image counts as needed for this long after a start asked for it. */
 const ASKED_MS = 60_000;
-/** A guest's start waits this long for its image's conversion, so that a small image does not get it refused. */
+/** How long a guest's start waits for its image's conversion before it is refused. Enough for a small image. */
 const PATIENCE_MS = 3_000;
 const PROGRESS_EVERY_MS = 5_000;
 const DOWNLOADING: Progress = { state: "Downloading", message: "the download begins" };
@@ -93,7 +93,8 @@ export class Images {
     await this.#endOutdated(images);
     const stored = await this.#store.list();
     const states = images.map((image) => this.#stateOf(image, stored.get(keyOf(image)), needed));
-    // Remove no image while the Cluster object is lost: its Guests may be restored, and uploads cannot be refetched.
+    // Remove no image while the Cluster object is missing: the Guests that use it may be missing too, and be recreated
+    // later. An uploaded image could not be fetched again.
     if (!this.#options.hasObjects()) this.#unusedSince.clear();
     else await this.#sweep(images, [...stored.keys()]);
     await Promise.all(images.map((image, at) => this.#report(image, states[at], signal)));
@@ -222,7 +223,8 @@ export class Images {
   async #endOutdated(images: readonly GuestImage[]): Promise<void> {
     const wanted = new Set(images.map((image) => `${keyOf(image)} ${sourceOf(image)}`));
     const known = new Set(images.map(({ metadata }) => metadata.uid));
-    // Spare downloads whose GuestImage is not in the cache: it may be new. Those of deleted ones expire as unused.
+    // Do not cancel a download whose GuestImage is not in the cache, because the object may be new. If it was deleted,
+    // the download is removed later, like any unused image.
     await this.#jobs.tasks.cancelAll(
       (key, source) => known.has(source.split(" ")[0]) && !wanted.has(`${key} ${source}`),
     );

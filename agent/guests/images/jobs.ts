@@ -6,7 +6,7 @@ import type { Import, Progress } from "./imports.ts";
 
 const AT_A_TIME = 3;
 
-/** A failed download is retried soon, as it resumes. After other failures, a retry repeats the whole download. */
+/** The retry backoff of an image import. Short after a broken download, which resumes; other retries start over. */
 function backoff(error: QuorateError) {
   const baseMs = error.reason === "DownloadFailed" ? 5_000 : error.class === "user" ? 300_000 : 30_000;
   return { baseMs, maxMs: 64 * baseMs };
@@ -40,17 +40,17 @@ export class Jobs {
     return { progress: this.#progress.get(key), failure: this.tasks.get(key)?.error };
   }
 
-  /** Starts the import, unless it runs, backs off after a failure, or must wait for others. */
+  /** Starts an image's import, unless it is running or backing off, or `AT_A_TIME` imports are running. */
   want(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>): Job {
     const { tasks } = this;
-    // The image is still missing, so discard a finished task that succeeded, or that failed for another URL or file.
+    // Forget the image's last import if it succeeded (the image is missing again), or failed for another URL or file.
     const last = tasks.get(key);
     if (last?.isRunning === false && (last.error === undefined || last.fingerprint !== source)) void tasks.cancel(key);
     if (tasks.isDue(key, source) && tasks.running < AT_A_TIME) this.start(key, source, first, work);
     return this.get(key);
   }
 
-  /** Starts the import at once. No other import of this key may be running. */
+  /** Starts an image's import at once. No other import of the same image (`key`) may be running. */
   start(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>) {
     const onProgress = (progress: Progress) => this.tasks.isRunning(key) && this.#progress.set(key, progress);
     this.#progress.set(key, first);

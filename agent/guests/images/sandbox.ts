@@ -20,7 +20,7 @@ export class Sandbox {
     this.#confinement = new HostConfinement(host);
   }
 
-  /** @returns whatever exit code the program had. @throws QuorateError ToolMissing; CommandError */
+  /** Runs a program in the sandbox. A nonzero exit code is not an error. @throws ToolMissing, CommandError */
   async run(folder: string, program: readonly string[], signal: AbortSignal): Promise<RunResult> {
     const { properties, problem } = await this.#confinement.of({ writes: [folder], root: false });
     const unit = `quorate-image-${createHash("sha256").update(folder).digest("hex").slice(0, 16)}.service`;

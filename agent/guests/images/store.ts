@@ -14,7 +14,7 @@ export const MAX_DISK_BYTES = 2048 * GIB;
 /** The uid that runs curl, qemu-img and the unpackers. No account has it; guests' uids begin right after it. */
 export const IMAGE_USER = 2_010_000_000;
 
-/** A complete raw image. */
+/** A fully imported guest image in this host's image store. */
 export interface Stored {
   readonly path: string;
   /** The format of the original file, such as `qcow2+xz`. */
@@ -88,7 +88,7 @@ export class ImageStore {
     return Buffer.from(hex.replaceAll(/\s/g, ""), "hex");
   }
 
-  /** @param like a digest of the wanted algorithm */
+  /** Computes a file's digest, as `sha256:…` or `sha512:…`. @param like a digest whose algorithm is to be used */
   async digestOf(path: string, like: string, signal: AbortSignal): Promise<string> {
     const algorithm = like.startsWith("sha512:") ? "sha512" : "sha256";
     const { stdout } = await this.#host.run(`${algorithm}sum`, ["--", path], { timeoutMs: LONG_TIMEOUT_MS, signal });

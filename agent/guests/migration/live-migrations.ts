@@ -33,7 +33,8 @@ export class LiveMigrations {
     marks.subscribe((mark) => {
       if (mark !== undefined) void this.#retryUntilFinished(mark);
       locks.refresh();
-      // Trigger a Lease update only when a migration begins or ends. In between, it would prolong the guest's pause.
+      // Trigger a Lease renewal only when a migration begins or ends. The other phases change while the guest is
+      // paused, and a renewal then would add to the downtime.
       if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();
     });
     this.#parts = options;
@@ -49,8 +50,8 @@ export class LiveMigrations {
   }
 
   /**
-   * Resumes the migrations saved on this host, without the API server. Call it before any guest is reported or started.
-   * A second call only replaces the signal.
+   * Continues the unfinished migrations saved on this host, without the API server. Call it before any guest is
+   * reported or started. A second call only replaces `signal`, which stops the background retries.
    */
   async begin(signal: AbortSignal): Promise<void> {
     this.#signal = signal;

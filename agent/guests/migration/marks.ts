@@ -42,7 +42,7 @@ export class MigrationMarks {
   readonly #namespace: string;
   readonly #listeners: ((mark?: MigrationMark) => void)[] = [];
   readonly #marks = new Map<string, MigrationMark>();
-  /** Guests whose state file could not be written. The write may have reached the disk regardless. */
+  /** Guests for which writing the migration's state file failed. The write may have reached the disk regardless. */
   readonly #failedWrites = new Set<string>();
   /**
    * Incoming migrations whose QEMU has exited, but whose disks a storage error keeps from being finalized or rolled

@@ -13,7 +13,7 @@ export interface Records {
   refresh(): Promise<void>;
   /** Whether the guest had a process at the last poll. True if unknown. */
   hasProcess(guest: string): boolean;
-  /** Refreshes this host's saved list of the guest's volumes, which overrides Guest.status once it runs here. */
+  /** Updates this host's saved list of a guest's volumes, which overrides Guest.status once the guest runs here. */
   prepareArrival(guest: Guest): Promise<void>;
   /** Reads the Guest from the API server with a quorum read, bypassing the cache. */
   readGuest(name: string): Promise<Guest | undefined>;

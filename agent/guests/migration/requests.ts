@@ -29,7 +29,7 @@ const check = record({
   }),
 });
 
-/** Validates a request, except for `setup`, which `Mechanics.receive` checks. @throws QuorateError ProtocolError */
+/** Validates a migration source's request. Its `setup` is left to `Mechanics.receive`. @throws ProtocolError */
 export function requestIn(message: unknown): Request {
   const { op, move } = head(message, "request");
   if (op === "check") return { op, move, ...check(message, "request") };

@@ -47,9 +47,9 @@ export class Source {
   }
 
   /**
-   * Live-migrates a guest that has no unfinished migration here. Resolves once this node has given it up to the target
-   * for good. On rejection, the guest is unharmed on this host.
-   * @throws QuorateError LiveUnavailable if it cannot move live
+   * Live-migrates a guest that has no unfinished migration here. Resolves once the phase `HandedOver` is stored, after
+   * which only the target may resume the guest. On rejection, the guest is unharmed on this host.
+   * @throws QuorateError LiveUnavailable if the guest cannot migrate live
    */
   async send(
     name: string,
@@ -89,7 +89,8 @@ export class Source {
     const { move, guestUid } = attempt;
     const mark: MigrationMark = { move, guestUid, phase: "Sending", addresses: mechanics.addressesOf(move.target) };
     await marks.set(mark);
-    // Publish the migration in the Lease first: a target that sees `status.reservedRun` without it infers an abort.
+    // Publish the migration in this node's Lease before setting the Guest's `status.reservedRun`. A target that sees
+    // the reservation, but no migration in the Lease, infers an abort.
     await records.announce(signal);
     await records.reserve(guest, move.run);
     const { snapshotAt, pausedAt } = await mechanics.send(move, guest, {
@@ -146,7 +147,7 @@ export class Source {
     await marks.remove(mark.move.guest);
   }
 
-  /** Whether the target has yet to resume the guest. If it has lost the API server, only this agent can tell it to. */
+  /** Whether the target has yet to resume the guest. Without the API server, it needs a `handOver` request for that. */
   async #isAwaited(move: Move, guest: Guest | undefined): Promise<boolean> {
     if (guest?.status?.nodeName !== move.target || runOf(guest) !== move.run) return false;
     const { isHeld, moves } = await this.#parts.records.readLease(move.target);
@@ -154,7 +155,7 @@ export class Source {
     return isHeld && isSameMove(move, report) && report?.phase !== "Resumed";
   }
 
-  /** Tells the target to resume the guest. If that fails, the target reads the decision from this node's Lease. */
+  /** Asks the target to resume the guest. If that fails, the target finds `HandedOver` in this node's Lease. */
   async #notifyTarget({ addresses }: MigrationMark, attempt: Attempt): Promise<void> {
     const { clock, log, onChange } = this.#parts;
     const { move, pausedAt } = attempt;
@@ -165,7 +166,7 @@ export class Source {
         attempt.figures = { ...attempt.figures, downtimeMilliseconds: Math.round(clock.elapsedMs() - pausedAt) };
     } catch (error) {
       log.warn({ guest: move.guest }, `${move.target} has not confirmed the handover: ${classify(error).message}`);
-      // The target may resume the guest at any time from now on, so the downtime is not known.
+      // Report no downtime: without the target's reply, it is unknown when the guest resumes there.
       delete attempt.pausedAt;
     }
     onChange();

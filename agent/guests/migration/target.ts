@@ -17,11 +17,11 @@ type Verdict = "HandedOver" | "Aborted" | "Unknown";
 export class Target {
   readonly #parts: MoveParts;
   readonly #mutex = new KeyedMutex();
-  /** Incoming migrations whose receiving QEMU was started since the agent's start. Only they may complete. */
+  /** Incoming migrations whose QEMU this agent process started. One from before an agent restart cannot complete. */
   readonly #receiving = new WeakSet<MigrationMark>();
   /** Migrations for which this agent process has already resumed the guest and made the received disks its own. */
   readonly #taken = new WeakSet<MigrationMark>();
-  /** Incoming migrations that wait for QEMU to start or for the memory. Removing an entry makes that wait fail. */
+  /** Incoming migrations that wait for QEMU's start or the guest's memory. `#waitFor` throws if one is removed. */
   readonly #waiting = new WeakSet<MigrationMark>();
 
   constructor(parts: MoveParts) {
@@ -61,8 +61,8 @@ export class Target {
     const addresses = mechanics.addressesOf(move.target);
     const mark: MigrationMark = { move, guestUid: metadata.uid ?? "", phase: "Incoming", addresses };
     await marks.set(mark);
-    // Publish the migration in the Lease, then recheck the Guest. So a concurrent start elsewhere either sees the
-    // Lease, or is seen here.
+    // Publish the migration in this node's Lease, then read the Guest again. If another node starts the guest
+    // concurrently, either that node sees this Lease, or this read sees its start.
     await records.announce(new AbortController().signal);
     const admitted = await records.admit(move);
     await records.prepareArrival(admitted);
@@ -88,7 +88,7 @@ export class Target {
     if (result.status === "rejected") throw result.reason;
   }
 
-  /** Aborts a migration that waits for a CD image or a dead source. It would block the guest's start elsewhere. */
+  /** Aborts an incoming migration that hangs on a CD image or a dead source, so the guest can start elsewhere. */
   #interrupt(mark: MigrationMark | undefined): void {
     if (mark === undefined || !this.#waiting.delete(mark)) return;
     this.#receiving.delete(mark);
@@ -145,7 +145,7 @@ export class Target {
     if (verdict === undefined) return;
     this.#interrupt(mark);
     await this.#mutex.run(move.guest, async () => {
-      // The phase may have changed during the wait for the mutex.
+      // The verdict is outdated if the migration reached another phase during the wait for the mutex.
       if (marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
     });
   }
@@ -171,8 +171,8 @@ export class Target {
   }
 
   /**
-   * Resumes an arrived guest. The migration stays in this node's Lease until the CRM has bound the guest here, or
-   * cannot do so because the source's Lease has dropped it.
+   * Resumes a guest that has migrated here. The migration stays in this node's Lease until the CRM has bound the guest
+   * to this node, or cannot do so because the migration is missing from the source's Lease.
    */
   async #arrive(mark: MigrationMark): Promise<void> {
     const { marks, records } = this.#parts;

@@ -17,14 +17,14 @@ export interface Move {
 
 /** What the running guest needs of its next host. */
 export interface Needs {
-  /** Versioned, such as pc-q35-7.2. */
+  /** QEMU's versioned machine type, such as pc-q35-7.2. */
   readonly machineType: string;
-  /** Such as 7.2.22. */
+  /** The version of the QEMU that runs the guest, such as 7.2.22. */
   readonly qemuVersion: string;
   readonly accelerator: string;
   /** The CPU features that the guest sees, or its named CPU model and flags. */
   readonly cpuFeatures: readonly string[];
-  /** Absent if any CPU vendor is acceptable. */
+  /** The CPU vendor that the migration's target must have. Absent if any is acceptable. */
   readonly cpuVendor?: string | undefined;
   readonly bridges: readonly string[];
   readonly memoryBytes: number;
@@ -71,7 +71,7 @@ export interface Progress {
   readonly total: number;
 }
 
-/** From the source to the target. Plain JSON, which the target's protocol validates. */
+/** A request from a migration's source to its target. Sent as JSON, and validated by `requestIn`. */
 export type Request =
   | { readonly op: "check"; readonly move: Move; readonly needs: Needs }
   /** Asks the target to start a receiving QEMU. `setup` describes the machine, and is opaque to the protocol. */
@@ -84,7 +84,7 @@ export interface SendOptions {
   readonly limits: Limits;
   /** Aborted on cancellation or a stall. `send` must then reject promptly, even if the target is unresponsive. */
   readonly signal: AbortSignal;
-  /** Call it at each change of phase, and about once a second. */
+  /** `Mechanics.send` calls this when the transfer enters another phase, and about once a second. */
   readonly onProgress: (progress: Progress) => void;
   /** Has the target start a receiving QEMU from `setup`. Call it once, after the disks are replicated. */
   readonly prepare: (setup: unknown) => Promise<void>;
@@ -114,7 +114,7 @@ export interface Mechanics {
   ask(request: Request, route: Route, signal: AbortSignal): Promise<void>;
   /** The addresses at which a node accepts requests, according to the cached objects. */
   addressesOf(node: string): readonly string[];
-  /** Target: accepts the source's requests at these addresses until the migration ends, even with empty caches. */
+  /** On the target, listens at `addresses` for the source until the migration ends. Needs no Kubernetes object. */
   listen(move: Move, addresses: readonly string[]): Promise<void>;
 
   /**
@@ -122,25 +122,25 @@ export interface Mechanics {
    * `resumeOnSource` or `leave`, so no snapshot resumes the guest meanwhile.
    */
   send(move: Move, guest: Guest, options: SendOptions): Promise<Sent>;
-  /** Aborts the transfer and resumes the guest on the source. Allowed only until it is given up to the target. */
+  /** Aborts the transfer and resumes the guest on the source. Forbidden once the phase `HandedOver` is stored. */
   resumeOnSource(move: Move): Promise<void>;
-  /** Ends the source's QEMU once the guest is the target's. Its disks keep all writes until a newer copy arrives. */
+  /** Ends the source's QEMU after `HandedOver`. The source's disks keep all writes until a newer copy arrives. */
   leave(move: Move): Promise<void>;
 
   /**
-   * On the target, starts a paused QEMU that waits for the memory. Until the migration ends, each copy that it writes
-   * to counts as containing only its last snapshot.
+   * On the target, starts a paused QEMU that waits for the guest's memory. The migration writes into the target's
+   * copies, but until it ends, only the data in their last snapshots count as valid.
    */
   receive(move: Move, guest: Guest, setup: unknown): Promise<void>;
   /** Target, during the downtime: resolves when the memory has arrived and the disks are durable and idle. */
   complete(move: Move): Promise<void>;
   /** Resumes the guest on the target, if its QEMU exists, then stamps the received disks with run `move.run`. */
   resume(move: Move, onRunning?: () => void): Promise<void>;
-  /** Target, after an abort: ends the process, cancels `receive` or `complete`, and rolls the copies back. */
+  /** On the target, after an abort: ends QEMU, cancels `receive` or `complete`, and rolls the guest's copies back. */
   discard(move: Move): Promise<void>;
   /**
-   * For a target that has all data but has lost the source before its commit or abort: ends QEMU and keeps the disks.
-   * Their stamp says that they have the source's writes up to `dataTime`, which may not be its last.
+   * Ends the target's QEMU and keeps its disks, if all data arrived but the source was lost before it committed or
+   * aborted. The disks are stamped with `dataTime`; the source may have resumed the guest and written more since.
    */
   salvage(move: Move, dataTime: string, seconds?: number): Promise<void>;
 }

@@ -36,7 +36,7 @@ export async function rollBackCopies(
 
 /**
  * Rolls the copies that an administrator chose for an unbound guest back to their common snapshot, as a failover would.
- * The controllers bind the guest only to consistent copies, so they are unused until then. Safe to interrupt and
+ * The guest cannot be using them, because the controllers bind it only once they are consistent. Safe to interrupt and
  * repeat.
  * @param found the guest's disks on this host
  * @returns whether the disks have changed
@@ -56,7 +56,7 @@ export async function alignChosenCopies(
   // Leave copies from a peer cluster alone: their mirror chooses the snapshot from which the standby starts.
   const isCopy = ({ replicaOf }: FoundDisk) => replicaOf !== undefined && replicaOf !== ownerId(vmid, "mirror");
   if (!disks.every((disk) => disk.vmid === vmid && disk.uid === uid && isCopy(disk))) return false;
-  // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
+  // An agent crash in `rollBackWithRecoveryPoint` can leave a ZFS volume under a temporary name. Finish that rollback.
   for (const { name: volume, storageName } of volumes)
     if (await parts.storage(storageName)?.replication?.finishRecoveryPoint({ vmid, volume })) return true;
   if (new Set(disks.map(rankOf)).size === 1) return false;

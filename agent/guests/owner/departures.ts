@@ -4,7 +4,10 @@ import type { GuestLock, LockRequest, TransferSlots } from "../../runtime/index.
 
 /** How long a migration queues under `maxParallelRuns`. Other transfers may take hours, and must not block a drain. */
 const SLOT_WITHIN_MS = 30_000;
-/** How long a migration's last phase blocks replication. Most end sooner, so that other copies need no rollback. */
+/**
+ * How long a migration's memory transfer or guest shutdown blocks replication runs. Most migrations end sooner, so
+ * copies on other nodes get no later snapshot that would have to be rolled back.
+ */
 const RUNS_WAIT_MS = 10_000;
 /** If a live migration's first replication run ends within this time, it needs no second one. */
 const ONLY_RUN_WITHIN_MS = 3_000;
@@ -34,7 +37,7 @@ export class Departures {
     locks.addState((guest) => {
       const { nodeName = node, targetNodeName = node, command, result } = record(guest) ?? {};
       if (nodeName !== node) return { operation: "Departure", name: `to ${nodeName}` };
-      // Keep the guest locked once the target has all its data: a snapshot taken here afterwards would be left behind.
+      // Keep the guest locked once the migration's target has all its data: a later snapshot would never reach it.
       const isComplete = command !== undefined && [result?.uid, this.#completed.get(guest)].includes(command.uid);
       return targetNodeName !== node && isComplete
         ? { operation: "Departure", name: `to ${targetNodeName}` }
@@ -43,9 +46,9 @@ export class Departures {
   }
 
   /**
-   * Sends most of a migrating guest's data while its regular replication continues, and then locks that out.
+   * Sends most of a migrating guest's data alongside its scheduled replication, then locks the guest exclusively.
    * @param bulk sends the data; undefined if nothing can be sent while the guest runs
-   * @param tracking QEMU's write tracking in a live migration. If it is left running, no further snapshot is needed
+   * @param tracking QEMU's write tracking in a live migration. If still on at return, no further snapshot is needed
    * @returns the exclusive lock for sending the rest. It also counts against `maxParallelRuns`
    */
   async begin(
@@ -72,7 +75,10 @@ export class Departures {
     return { ...cutover, release, [Symbol.dispose]: release };
   }
 
-  /** Sends the disks under the exclusive lock, hoping to need one run only. Returns the lock, or frees it if slow. */
+  /**
+   * Tries to make a live migration's first replication run its last, by running it with write tracking under the
+   * exclusive lock `cutover`. Returns that lock, or releases it if the run exceeds `ONLY_RUN_WITHIN_MS`.
+   */
   async #tryAsFinal(
     cutover: GuestLock,
     tracking: WriteTracking,
@@ -86,7 +92,7 @@ export class Departures {
       this.#options.clock.sleep(ONLY_RUN_WITHIN_MS, timer.signal),
     ]).finally(() => timer.abort());
     if (isQuick) return cutover;
-    // If stopping fails, QEMU's write tracking is cleaned up when it restarts, or when the migration ends.
+    // Ignore a failure: QEMU's write tracking is also cleaned up by `tracking.start`, and when the migration ends.
     await tracking.stop().catch(() => {});
     cutover.release();
     await sent;
@@ -94,14 +100,15 @@ export class Departures {
   }
 
   /**
-   * Lets replication to nodes other than `target`, and to a peer cluster, resume if copying the memory takes long.
-   * @returns a function to call when the guest is paused. It aborts those runs, and resolves when they have ended
+   * Unblocks replication to nodes other than `target`, and to a peer cluster, if a live migration's memory transfer
+   * exceeds `RUNS_WAIT_MS`.
+   * @returns a function to call when the guest is paused. It aborts these replication runs, and awaits their end
    */
   shareDuringMemory(cutover: GuestLock, target: string): () => Promise<void> {
     return this.#shareIfSlow(cutover, { operation: "MigrationMemory", name: `to ${target}`, target });
   }
 
-  /** Runs `shutdown`, and lets replication resume if it is slow. Resolves once replication is locked out again. */
+  /** Shuts a moving guest down. If that exceeds `RUNS_WAIT_MS`, allows replication runs until it has stopped. */
   async shareDuringShutdown(cutover: GuestLock, target: string, shutdown: () => Promise<void>): Promise<void> {
     const endRuns = this.#shareIfSlow(cutover, { operation: "MigrationShutdown", name: `to ${target}` });
     await shutdown().finally(endRuns);

@@ -30,7 +30,7 @@ import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-
 import { withoutUnusedGaps } from "./unused-volumes.ts";
 import { dataHere, type LocalInventory } from "./wrong-data.ts";
 
-/** Backoff for writing a recreated Guest's new uid to its disks. Short, as copies refuse replication until then. */
+/** Backoff for writing a recreated Guest's uid to its disks. Short, as replication fails while the uids differ. */
 const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
 
 export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
@@ -53,7 +53,7 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
 export class GuestOwner {
   readonly #options: GuestOwnerOptions;
   readonly #adoptions: TaskRunner;
-  /** Caches each recreated Guest's uids and volumes as a string. When it changes, the disks' uids are rewritten. */
+  /** Caches `adoptionFingerprint` for each revision of a recreated Guest. */
   readonly #fingerprints = new WeakMap<Guest, string>();
 
   constructor(context: ContextOf<GuestOwnerOptions>, collaborators: Collaborators<GuestOwnerOptions>) {
@@ -62,12 +62,12 @@ export class GuestOwner {
   }
 
   /**
-   * Prepares the guest's disks and starts it, with the checks of `start-checks.ts`. Before its process exists, the start
-   * is recorded in this node's Lease and in the Guest, so that a later failover knows where the newest data are. A
-   * running guest is left alone.
-   * @param command uid of the command that asks for it
-   * @param chosen the data that the command names
-   * @throws StartRefused when it may not start at present; QuorateError WrongData
+   * Prepares the guest's disks and starts it, with the checks of `start-checks.ts`. Before its process exists, the
+   * start is recorded in this node's Lease and in the Guest, so that a later failover knows where the newest data are.
+   * A running guest is left alone.
+   * @param command the uid of the CRM's start command
+   * @param chosen the version of the guest's data from which the CRM chose to start it
+   * @throws StartRefused if the guest may not start at present; QuorateError WrongData
    */
   async start(name: string, command: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
     using _lock = await this.#options.locks.acquire(name, { operation: "Start" }, signal).catch((error: unknown) => {
@@ -103,7 +103,8 @@ export class GuestOwner {
     await reassignAdoptedDisks(known, storage);
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
     await this.#options.sync.promote(name).catch(async (error: unknown) => {
-      // If the storage is too full to activate the synchronous copy, WrongData makes the CRM choose a node again.
+      // If the storage is too full to activate the synchronous copy, report WrongData. The CRM then chooses the guest's
+      // node again.
       if (data && classify(error).reason === "NoSpace") throw new QuorateError("WrongData", classify(error).message);
       await data?.verify();
       throw error;
@@ -175,13 +176,12 @@ export class GuestOwner {
     beforeStop?: () => Promise<void>,
   ): Promise<void> {
     const { node, namespace, departures, drivers, replication, locks } = this.#options;
-    // Wait for a restore or promotion to end: its lock on the guest would make the next call fail.
+    // Wait for a running Restore or Promotion of the guest, whose lock would make `#settle` fail.
     if (locks.isHeld(name, "Restore", "Promotion"))
       (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
     await this.#settle(this.#owned(name));
     const guest = this.#owned(name);
-    // If the guest last ran on another node, this node's data may be older than the target's copy. Then nothing is sent
-    // from here.
+    // Send nothing if the guest last ran on another node: this node's data may be older than the target's copy.
     const lastOn = guest.status?.lastNodeName;
     if (lastOn !== undefined && lastOn !== node) {
       await beforeStop?.();
@@ -198,7 +198,7 @@ export class GuestOwner {
     signal.throwIfAborted();
     await beforeStop?.();
     await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal));
-    // A volume may have moved to another storage before the lock was granted.
+    // Get the Guest again: a volume may have moved to another storage before the `cutover` lock was granted.
     const stopped = this.#owned(name);
     await replication.sendVolumes(stopped, target, signal);
     await this.#release(stopped, this.#newestHere(stopped));
@@ -278,16 +278,16 @@ export class GuestOwner {
       const guest = this.#options.guest(name);
       const mark = await readTakeOver(host, namespace, name);
       const counts = guest !== undefined && mark !== undefined && isAfterLastRun(mark, guest);
-      // Disks that were prepared for a failover stay valid until the guest runs elsewhere, not just until it is bound
-      // there. If there is no start time to compare, assume that it has run there.
+      // Disks prepared here for a failover become stale when the guest runs on another node; a mere binding there is
+      // harmless. Without a saved start time the two look alike, so a guest bound elsewhere is assumed to have run.
       if (!counts || (guest.status?.nodeName !== node && mark.startedAt === undefined))
         await removeTakeOver(host, namespace, name);
     }
   }
 
   /**
-   * Saves the ids of running guests on the host, so that their disks are found if the Kubernetes objects are lost, and
-   * writes recreated Guests' uids to their disks. Called every second while this host's Cluster object exists.
+   * Saves each running guest's vmid and volume list on the host, so that its disks are found if the Kubernetes objects
+   * are lost. Also writes recreated Guests' uids to their disks. Called every second while the Cluster object exists.
    * @param here guests that have a process on this host
    */
   async recognise(guests: readonly Guest[], here: readonly string[]): Promise<void> {
@@ -315,7 +315,7 @@ export class GuestOwner {
     if (task.error !== undefined && task.error.reason !== "StorageMissing") throw task.error;
   }
 
-  /** Stores the virtual hardware of all these guests on this host, wherever they run. */
+  /** Saves each Guest's `status.hardware` on this host, wherever the guest runs, in case the object is lost. */
   async keepHardware(guests: readonly Guest[]): Promise<void> {
     for (const guest of guests) if (guest.status?.hardware) await this.#options.memory.hardware.keep(guest);
   }

@@ -1,10 +1,10 @@
 /**
- * Adds volumes to running guests, and removes them. Each call advances as far as it can. All state is in the Guest's
- * status and in the host's copy of it.
+ * Adds volumes to running guests, and removes them. `HotVolumes.change` is polled, and each call advances as far as it
+ * can. All state is in the Guest's `status.volumes`, and in the host's saved version of that list.
  *
  * A new volume is first listed as `unused`: it is replicated, and a failover creates it where it is missing. It is
- * attached only once all copies have it and the status says so. A `detached` volume that returns to the spec waits
- * likewise, but a failover meanwhile starts the guest without it.
+ * attached only once all replication targets have it and the status lists it as used. A `detached` volume that returns
+ * to the spec also waits for replication, but a failover meanwhile starts the guest without it.
  */
 import {
   type Cluster,
@@ -40,9 +40,9 @@ import {
 import { stampRun } from "./lineage.ts";
 import { activateAll, type StartDisksOptions } from "./start-disks.ts";
 
-/** A change that has failed is retried after this long, or when the spec changes. */
+/** A failed hot-add or hot-removal of a volume is retried after this long, or when the Guest's spec changes. */
 const RETRY_MS = 20_000;
-/** Minimum interval at which retries of a stalled volume change may interrupt synchronous replication. */
+/** Retry interval of a stalled volume hot-plug during synchronous replication, which each attempt interrupts. */
 const LEAVE_AGAIN_MS = 600_000;
 
 export interface HotVolumesOptions extends StartDisksOptions {
@@ -60,7 +60,7 @@ export interface HotVolumesOptions extends StartDisksOptions {
 
 export class HotVolumes {
   readonly #options: HotVolumesOptions;
-  /** Recent failures, keyed by Guest uid, generation and volume. */
+  /** Recently failed hot-adds and hot-removals, keyed by Guest uid, generation and volume. */
   readonly #failed = new Map<string, { readonly until: number; readonly fault: GuestFault }>();
   /** The last incomplete volume change of each guest. */
   readonly #stuck = new Map<string, { readonly state: string; readonly until: number; readonly fault: GuestFault }>();
@@ -76,7 +76,8 @@ export class HotVolumes {
     if (shown?.status?.nodeName !== node) return undefined;
     const inSpec = volumesOf(shown).map((volume) => volume.name);
     const known = await memory.complete(shown, true);
-    // Also prepare never-attached volumes that cannot be hot-plugged: a live migration may have brought one here.
+    // Include `unused` (never attached) volumes even if they cannot be hot-plugged: a live migration may have brought
+    // one here as a copy, which must still be activated.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
     const kept = (await memory.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
     const wanted = [...inSpec, ...kept];
@@ -156,7 +157,8 @@ export class HotVolumes {
       await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? { ...it, unused: false } : it)));
     }
     if (detachedOn(known, volume) === node) {
-      // Stamp the returning disk with the current run number: snapshots get a stamp only if all volumes agree on it.
+      // Stamp the disk that is being reattached with the guest's current run number. Snapshots get a stamp only if all
+      // the guest's volumes have the same run number.
       await this.#stamp(known, volume);
       const job = this.#jobWithout(known, volume);
       if (job !== undefined) return waitsFor(job, volume);
@@ -191,7 +193,7 @@ export class HotVolumes {
     const withEntry = (all: readonly GuestVolumeStatus[]) =>
       all.some(({ name }) => name === volume) ? all : [...all, entry];
     const next = { ...guest, status: { ...guest.status, volumes: [...withEntry(guest.status?.volumes ?? [])] } };
-    // A disk that already exists for this listed volume is a copy from a live migration, and only needs activating.
+    // If `status.volumes` lists the volume and its disk exists, a live migration copied it here. Only activate it.
     if (isRecorded && state?.exists)
       await activateAll([{ ...ref, guest: guest.metadata.uid ?? "" }], guest, this.#options);
     else await this.#create(next, volume, state?.exists === true);

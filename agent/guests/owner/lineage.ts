@@ -17,7 +17,7 @@ interface Parts extends Pick<NodeContext, "node" | "clock"> {
   readonly storages: Pick<Storages, "of" | "localVolumes">;
 }
 
-/** Writes the run number to the disks. Call it after the Guest's status has that number, and before any write. */
+/** Stamps the disks with the run number. Call it once Guest.status has that number, before their data change. */
 export async function stampRun(
   volumes: readonly GuestVolume[],
   run: number | undefined,
@@ -43,9 +43,10 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
 }
 
 /**
- * Converts disks that the guest left here in an earlier run into a copy of their last state. The guest can then start
- * from them as from any copy, and later data on other nodes become recovery points. Safe to interrupt and repeat.
- * @param copyOf the job that owns the copy. Defaults to the id used for moves without a job.
+ * Converts stale disks, left from when the guest last ran on this node, into a copy of their last state. The guest can
+ * then start from them as from any copy, and newer data on other nodes become recovery points. Safe to interrupt and
+ * repeat.
+ * @param copyOf the replication job that owns the copy. Defaults to the id used for moves without a job.
  */
 export async function turnIntoCopy(
   disks: readonly (readonly [GuestVolume, VolumeState])[],
@@ -57,7 +58,7 @@ export async function turnIntoCopy(
   const taken = new Set(states.flatMap(({ versions }) => versions.map(({ name }) => name)));
   const name = snapshotName(job, clock.wallMs(), taken);
   const made = nextStamp(states, { atRest: true, wallMs: clock.wallMs() });
-  // The time of the disks' last write is unknown, so reuse the data time of their latest stamp.
+  // It is unknown when the guest last wrote to these disks, so the new stamp keeps the previous one's `dataTime`.
   const last = states[0]?.versions.at(-1)?.stamp;
   const known = last?.run === made?.run ? last : states[0]?.stamp;
   const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };

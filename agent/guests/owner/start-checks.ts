@@ -17,9 +17,9 @@ import { type LocalInventory, requireChosen } from "./wrong-data.ts";
 /** API reads and writes before each start, which `NodeLrm` provides with its `StartGate`. They throw StartRefused. */
 export interface StartPermit {
   /**
-   * Confirms with quorum reads that the command still allows this node to start the guest.
-   * @param before the result of an earlier call in this start
-   * @param assumed used instead of reading the Guest. Safe only if `recordStart` follows.
+   * Confirms by uncached API reads that the CRM's command still allows this node to start the guest.
+   * @param before the Guest that an earlier `confirm` of the same start returned
+   * @param assumed used instead of reading the Guest. Safe only if `recordStart` follows, which fails if it is stale
    * @returns the current Guest
    */
   confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest>;
@@ -79,7 +79,7 @@ export class StartChecks {
     this.#requireOwnVmid(name);
   }
 
-  /** Refuses starts under a recreated Cluster object until an administrator lets it take over the hosts. */
+  /** Refuses guest starts under a recreated Cluster object until an administrator runs `kubectl quorate adopt`. */
   #requireAdopted(name: string): void {
     if (this.#options.caches.isAdopted()) return;
     throw new StartRefused(

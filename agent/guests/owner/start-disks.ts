@@ -59,8 +59,8 @@ export async function prepareDisks(
 }
 
 /**
- * Adds to `status.volumes` each unlisted volume that has a copy here. A status that was restored from a backup may lack
- * it, and the volume would then be treated as new and empty.
+ * Adds to the Guest's `status.volumes` each unlisted volume that has a copy here. After an etcd restore, the status may
+ * lack a recently added volume, which would then be treated as new and empty.
  */
 async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promise<Guest> {
   if (!hadDisks(guest)) return guest;
@@ -111,7 +111,8 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   const refOf = ({ id }: VolumeState) => storages.localVolumes(guest).filter(({ volume }) => volume === id.volume);
   if (isChosen && replicas.some(({ replicaOf }) => replicaOf === undefined)) {
     const own = replicas.filter(({ replicaOf }) => replicaOf === undefined);
-    // Old disks are mixed with copies. Make the copies writable too, so that one new snapshot can cover all volumes.
+    // If some volumes are stale disks from an earlier guest run and others are copies, make the copies writable too.
+    // `turnIntoCopy` can then take one snapshot of all volumes.
     if (own.length < replicas.length) await activateAll(replicas.flatMap(refOf), guest, options);
     const disks = (await fromElsewhere(guest, options)).flatMap((state) =>
       refOf(state).map((ref) => [ref, state] as const),
@@ -182,7 +183,7 @@ async function volumesHere(guest: Guest, { node, storages }: StartDisksOptions):
     if (storage === undefined)
       throw new QuorateError("StorageMissing", `${cannot}: storage "${ref.storage}" is not on this node`);
     let [state] = await storage.inspect([ref]);
-    // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
+    // A ZFS volume seems missing if an agent crash in `rollBackWithRecoveryPoint` left it under a temporary name.
     if (state?.exists !== true && (await storage.replication?.finishRecoveryPoint(ref)) === true)
       [state] = await storage.inspect([ref]);
     if (state?.exists !== true)

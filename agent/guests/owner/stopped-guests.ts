@@ -22,7 +22,7 @@ export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers">
   readonly guest: (name: string) => Guest | undefined;
 }
 
-/** Lock operations that may start the guest or change its disks. */
+/** The kinds of guest lock whose holder may start the guest or change its disks. */
 export const CHANGING = ["Start", "Lineage", "Restore"] as const;
 /** How long a restore waits to lock the guest. A replication run that it aborts unlocks within seconds. */
 const LOCK_WITHIN_MS = 60_000;
@@ -69,13 +69,15 @@ export function stoppedGuests(
   return {
     isAtRest: async (guest) => {
       const isChanging = () => locks.isHeld(guest.metadata.name, ...CHANGING);
-      // Check for a start both before and after querying the state: one could finish just after a "Stopped" answer.
+      // Check the guest's locks both before and after querying its state. A start in progress could finish, and unlock,
+      // just after the driver has reported "Stopped".
       if (isChanging()) return false;
       const [status] = await drivers.states([guestDefinition(guest, namespace)]);
       return status?.state === "Stopped" && !isChanging();
     },
     whileStopped: async (name, restore, work, signal) => {
-      // Check before locking too, so that a refused restore does not abort a replication run.
+      // Check that the guest is stopped before locking it too: taking the lock aborts a replication run, needlessly if
+      // the Restore is then refused.
       await requireStopped(name);
       using _lock = await locks.acquire(name, { ...restore, operation: "Restore", timeoutMs: LOCK_WITHIN_MS }, signal);
       await requireStopped(name);

@@ -15,7 +15,7 @@ export interface TakeOver {
   readonly startedAt?: string;
   /** The name of the newest snapshot that all the guest's copies have, from which it starts after the failover. */
   readonly set: string;
-  /** The disks were replaced to recover writes from before a live migration, so their saved guids may not match. */
+  /** `recoverHandover` replaced the disks to recover writes from before a live migration, so `guid` may be stale. */
   readonly isReplaced?: true;
   readonly volumes: readonly {
     readonly volume: string;
@@ -26,7 +26,7 @@ export interface TakeOver {
   }[];
 }
 
-/** Lists the copies that a failover has prepared. A damaged file is ignored, which only makes a start check more. */
+/** The file that lists the copies prepared for a failover. If damaged, it is ignored, and a start rechecks them. */
 const TAKEOVER = new StateFile<TakeOver>(
   record({ guest: text, volumes: list(record({ volume: text, guid: text, snapshot: text })) }),
   { use: undefined },

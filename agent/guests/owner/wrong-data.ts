@@ -30,7 +30,7 @@ export async function requireChosen(
 ): Promise<void> {
   let data = await dataHere(guest, inventory);
   if (data.is === "NoCopy") {
-    // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
+    // A ZFS volume seems missing if an agent crash in `rollBackWithRecoveryPoint` left it under a temporary name.
     for (const volume of storages.localVolumes(guest))
       await storages
         .of(volume.storage)

@@ -1,7 +1,7 @@
 import type { UsageHistory, UsageRange, UsageValues } from "../../../controllers/relay/index.ts";
 
 const VALUES = 6;
-/** The length of a ring slot: the time step's index, then a sum and a count for each value. */
+/** The numbers that the ring buffer stores per time step: the step's index, then a sum and a count per metric. */
 const SLOT = 1 + 2 * VALUES;
 /** A sample also fills the time steps since the previous one, unless the gap is longer than this. */
 const MAX_SPAN_MS = 60_000;

@@ -46,7 +46,10 @@ interface GuestTotals extends Totals {
 interface DiskTotals {
   readonly cpuMilliseconds: number;
   readonly bytes: Pair;
-  /** Disk bytes read and written: the higher of the last two sums, which dip until an exited process is reaped. */
+  /**
+   * The higher of the last two samples of `bytes`, the disk I/O of the guest's processes. That sum dips between the
+   * exit of a process and its reaping, which adds its I/O to its parent's.
+   */
   readonly counted: Pair;
 }
 
@@ -65,7 +68,7 @@ export class NodeHistory {
   readonly #ofGuests = new Map<string, { readonly history: History; readonly atMs: number }>();
   #host: (Totals & { readonly disks: Counters }) | undefined;
   #guests = new Map<string, GuestTotals>();
-  /** The host's network interface names at the last sample. A change triggers a new lookup of whose each one is. */
+  /** The host's network interface names at the last sample. On a change, they are matched to guests again. */
   #interfaces = "";
   #cards: readonly string[] = [];
   #isBusy = false;

@@ -5,7 +5,7 @@ import { classify } from "../../../lib/errors.ts";
 import type { StorageDriver } from "../../storage/drivers/index.ts";
 
 const FRESH_MS = 30_000;
-/** The retry delay after a timeout. It is long, as a command blocked on a lost file server may never exit. */
+/** Retry delay after measuring a storage timed out. Long, as a command blocked on a lost server may never exit. */
 const AFTER_FAILURE_MS = 300_000;
 const WAIT_MS = 2_000;
 

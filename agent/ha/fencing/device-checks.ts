@@ -65,7 +65,7 @@ export class DeviceChecks {
     });
   }
 
-  /** Drops check results that another agent now provides. Keeps a lost node's results, which fencing needs. */
+  /** Drops the results for fence devices that another agent checks. Keeps a lost node's, which its fence needs. */
   #forget(): void {
     const { namespace, nodes, members } = this.#options;
     const withDevices = nodes().filter(({ spec }) => (spec.fencing.devices ?? []).length > 0);

@@ -35,7 +35,7 @@ export class FenceWork {
     this.#options = options;
   }
 
-  /** The results of fence orders that are still open, including those from before an agent restart. */
+  /** This node's results for the orders still in a ClusterNode's `status.fence`. They survive an agent restart. */
   get answers(): readonly FenceAnswer[] {
     const { node, nodes } = this.#options;
     const all = nodes();

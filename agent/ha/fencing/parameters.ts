@@ -36,13 +36,14 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
         "InvalidDevice",
         `fence device ${device.name} of ${node}: parameter ${name.slice(0, 63)} cannot be set like this; correct spec.fencing.devices`,
       );
-  // A long `delay` would make every power-off time out. Periodic status checks skip it, and would still pass.
+  // A long `delay` would make every power-off time out. The periodic device checks would not reveal that, because fence
+  // agents do not delay the action `status`.
   if (Number(values.get("delay")) > MAX_DELAY_SECONDS)
     throw new QuorateError(
       "InvalidDevice",
       `fence device ${device.name} of ${node}: parameter delay is above ${MAX_DELAY_SECONDS} s; remove it, because hosts never fence each other at the same time`,
     );
-  // The ClusterNode may contain credentials too, although that is discouraged.
+  // Also redact credentials that are set in the ClusterNode's device parameters instead of the Secret.
   const secrets = [...values].flatMap(([name, value]) =>
     CREDENTIAL.test(name) && !/^(username|login)$/.test(name) ? value : [],
   );

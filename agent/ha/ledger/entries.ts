@@ -42,8 +42,8 @@ export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {
 }
 
 /**
- * Trims an entry for publication in the Lease. Annotations that release a guest from its mirror are valid once; of the
- * used ones (`spent`), only those still on the Guest are listed.
+ * Trims a ledger entry for publication in the node's Lease. `spent` lists the used values of the single-use annotations
+ * `mirror-ended` and `without-peer`; only values that the Guest still carries are published.
  */
 export function published({ releases: _, spent = [], ...entry }: LedgerEntry, guest: Guest): LedgerEntry {
   const present = releasesOf(guest).filter((release) => spent.includes(release));

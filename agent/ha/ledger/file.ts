@@ -29,8 +29,8 @@ const LEDGER = new StateFile<StoredLedger>(
 );
 
 /**
- * The file in which version 0.2.0 tracks the single-use annotations that release a guest from its mirror. It is still
- * written and read, so that a downgrade and a later upgrade lose nothing.
+ * The file in which Quorate 0.2.0 tracks the single-use annotations `mirror-ended` and `without-peer`, which let a
+ * formerly mirrored Guest start. It is still written and read, so that a downgrade and a later upgrade lose nothing.
  */
 export const SPENT_RELEASES = new StateFile<{
   releases: readonly { uid: string; key: string; value: string; isSpent?: true }[];

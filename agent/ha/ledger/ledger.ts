@@ -51,8 +51,8 @@ export class Ledger {
   #published: string | undefined;
   #isChanged = false;
   /**
-   * Save again when the Lease's renewal count reaches this. Any etcd backup from before the last change has a lower
-   * count, so its restore is then detected.
+   * The Lease renewal count at which the ledger file is saved again. In any etcd backup from before the ledger's last
+   * change, the Lease has a lower count, so restoring that backup is then detected.
    */
   #countToStore = 0;
   #saved = { renewals: 0, at: -Infinity };
@@ -66,8 +66,8 @@ export class Ledger {
     const { host, namespace, caches, log } = this.#options;
     const { guests, ...header } = await readLedger(host, namespace).catch((error: unknown): StoredLedger => {
       log.error(`cannot read the ledger: ${classify(error).message}`);
-      // Without the file, assume the worst: each single-use annotation that releases a guest from its mirror has been
-      // used, and any other host may have run guests while this one was off.
+      // Without the ledger file, assume the worst: each Guest's single-use `mirror-ended` or `without-peer` annotation
+      // has been used, and any other host may have run guests while this one was off.
       const entries = caches.guests().map((guest) => ({ uid: guest.metadata.uid ?? "", spent: releasesOf(guest) }));
       return { renewals: 0, absent: [], guests: entries };
     });
@@ -105,7 +105,7 @@ export class Ledger {
     this.#changed();
   }
 
-  /** Lease annotations: the next renewal count, and what this host remembers but the Guest objects have lost. */
+  /** Lease annotations: the next renewal count, and the ledger entries that are newer than their Guest objects. */
   annotations(): Record<string, string> {
     this.#enterGuests();
     const ahead = (guest: Guest) =>
@@ -137,7 +137,7 @@ export class Ledger {
     for (const { key } of RELEASE_ANNOTATIONS) {
       const value = annotations[key];
       if (value === undefined) continue;
-      // This annotation's value identifies the mirror, so its earlier use under any Guest uid counts.
+      // The value of `mirror-ended` identifies the mirror, so it is spent even if a Guest with another uid used it.
       const entries = key === MIRROR_ENDED_ANNOTATION ? [...this.#entries.values()] : this.#entriesOf(guest);
       if (entries.some(({ spent }) => spent?.includes(releaseName(key, value)))) delete annotations[key];
     }
@@ -174,7 +174,8 @@ export class Ledger {
 
   #changed(): void {
     this.#isChanged = true;
-    // Wait for a Lease renewal sent after this change. The next one may already be in flight, so add two.
+    // Save the ledger again with the count of a Lease renewal that is sent after this change. The next renewal may
+    // already be in flight, so add two.
     this.#countToStore = this.#header.renewals + 2;
   }
 }

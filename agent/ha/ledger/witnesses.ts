@@ -6,7 +6,7 @@ import type { Ledger } from "./ledger.ts";
 /** The facts from a node's Lease that help to decide whether etcd was restored from a backup. */
 export interface WitnessReport {
   readonly node: string;
-  /** Identifies the Lease's current tenure. An admin's confirmation that the host is off must name it. */
+  /** The Lease's `holder@leaseTransitions`, which `kubectl quorate confirm-off` writes to the ClusterNode. */
   readonly term: string;
   /** The node's agent has renewed its Lease since this agent's own renewals began. */
   readonly isRenewed: boolean;
@@ -30,7 +30,7 @@ interface WitnessesOptions extends Pick<NodeContext, "node" | "clock"> {
  */
 export class Witnesses {
   readonly #options: WitnessesOptions;
-  /** By node: the admin's confirmation that it is off, as it was when the check for an etcd restore began. */
+  /** Each ClusterNode's annotation from `kubectl quorate confirm-off`, when the check for an etcd restore began. */
   #confirmations: ReadonlyMap<string, string | undefined> | undefined;
   /** By node: the id of the last corosync ring shared with it while an etcd restore was not yet ruled out. */
   readonly #rings = new Map<string, string>();
@@ -43,7 +43,7 @@ export class Witnesses {
     return this.#options.ledger.verification.verifiedBootId === this.#options.bootId;
   }
 
-  /** Tracks the membership, once a second. @param ringId undefined unless this host has quorum and its Lease */
+  /** Records corosync's members every second. @param ringId corosync's ring id; unset without quorum or Lease */
   observe(ringId: string | undefined): void {
     const { caches, members } = this.#options;
     if (!this.isVerified)
@@ -59,8 +59,9 @@ export class Witnesses {
   }
 
   /**
-   * Repeats the check for an etcd restore after a gap in Lease renewals, which can hide both a backup and its restore.
-   * Two-node clusters are exempt, because they could then start no guest while one agent is down.
+   * Requires a new check for an etcd restore after a gap in this node's Lease renewals: a backup taken and restored
+   * within the gap would leave the Lease unchanged. Two-node clusters are exempt, because they could then start no
+   * guest while one agent is down.
    */
   expire(): void {
     const { caches, ledger } = this.#options;
@@ -68,7 +69,7 @@ export class Witnesses {
       ledger.setVerification(undefined, ledger.verification.absent ?? []);
   }
 
-  /** Returns the nodes that must still renew their Lease to rule out an etcd restore. With none, records success. */
+  /** The nodes whose Lease renewal is still needed to rule out an etcd restore. If none, `isVerified` turns true. */
   verify(testimonies: readonly WitnessReport[]): string[] {
     if (this.isVerified) return [];
     const awaited = this.#awaited(testimonies);
@@ -91,8 +92,9 @@ export class Witnesses {
   }
 
   /**
-   * Whether an etcd restore can be ruled out without this node: it went down before this host, has been in a corosync
-   * ring with this host since, or an admin has confirmed it off or overridden quorum.
+   * Whether an etcd restore can be ruled out without a Lease renewal by the given node. It can if that node went down
+   * before this host, its Lease shows a corosync ring that it shared with this host during the check, or an
+   * administrator has confirmed it off or set `spec.quorumOverride`.
    */
   #isExcused({ node: name, term, ringId }: WitnessReport): boolean {
     const { caches, clock, ledger } = this.#options;
@@ -101,7 +103,8 @@ export class Witnesses {
     if (ringId !== undefined && ringId === this.#rings.get(name)) return true;
     if (Date.parse(caches.cluster()?.spec.quorumOverride?.expirationTime ?? "") > clock.wallMs()) return true;
     const confirmation = offConfirmationOf(node);
-    // Accept a new `confirm-off` annotation even if it does not match the Lease: the resulting fence changes that.
+    // Accept a new `kubectl quorate confirm-off` even if it names another holder than the node's Lease has: the
+    // confirmation makes the CRM fence the node, which changes the holder.
     const isNew = this.#confirmations !== undefined && confirmation !== this.#confirmations.get(name);
     return confirmation === term || (confirmation !== undefined && isNew);
   }

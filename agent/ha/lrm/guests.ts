@@ -24,8 +24,9 @@ export interface GuestsHere {
 }
 
 /**
- * Builds a stand-in HAResource for a guest without HA. Until the CRM has written a command, it is Stopped, which lets
- * `spec.onBoot` work without controllers. Older controllers request a start only by `status.migrationUid`.
+ * Builds a stand-in HAResource for a guest without HA. Its state is Stopped until the CRM has written a command, so
+ * `spec.onBoot` works without controllers. Controllers of earlier releases write no command, and request a start only
+ * by the Guest's `status.migrationUid`.
  */
 export function substituteResource(guest: Guest): AnyResource {
   const resource = implicitResource(guest);

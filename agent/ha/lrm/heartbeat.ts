@@ -57,7 +57,7 @@ export class Heartbeat {
     return quorate || (isolation !== "Reset" && this.#options.lease.isHeld);
   }
 
-  /** Whether the wait for a lost node's reset has just ended, so that its fence may only need this Lease renewed. */
+  /** Whether a lost node's watchdog has just been due. To fence it, the CRM then needs renewals of this Lease. */
   #isClosing(): boolean {
     return this.#closings(this.#options.clock.elapsedMs()).some((since) => since >= 0 && since < CLOSING_MS);
   }
@@ -100,7 +100,7 @@ export class Heartbeat {
     this.#silentSince = silencesIn(inputs.membership).map((silentMs) => now - silentMs);
     this.#membership = membership;
     const { renewIntervalMs, lease, keeper } = this.#options;
-    // Without quorum, only these renewals prevent a reset, so they are sent twice as often.
+    // Without quorum, only Lease renewals keep the watchdog from resetting the host, so renew twice as often.
     const usual = inputs.quorate ? renewIntervalMs : renewIntervalMs / 2;
     const interval = this.#isClosing() ? CLOSING_RENEWAL_MS : usual;
     const isReported = this.#reportOf(inputs) === (this.#pendingReport ?? this.#lastReport);

@@ -77,8 +77,8 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
 }
 
 /**
- * What this host does without quorum. `Reset` if its armed keeper ignores Lease renewals, whatever the Cluster says.
- * Without a usable Cluster object no node could take over, so the host keeps running.
+ * What this host does without quorum: the Cluster's `spec.ha.isolation`, or `Reset` if its armed keeper ignores Lease
+ * renewals. Without a usable Cluster object no guest could fail over, so the host keeps running.
  */
 function isolationOf(caches: NodeContext["caches"], { keeper, membership }: LrmInputSources): IsolationPolicy {
   const needsQuorum = keeper.status?.armed === true && keeper.status.leaseMaxAgeMs === undefined;

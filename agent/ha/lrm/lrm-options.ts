@@ -68,7 +68,10 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
   readonly renewIntervalMs: number;
   /** How long the agent may act after sending a renewal. At most the Lease duration that fencing assumes. */
   readonly leaseMs: () => number;
-  /** How long a lost node must be out of corosync, or silent on its links, to count as reset. Unset if unknown. */
+  /**
+   * The Cluster's `fenceDelay` and `silenceDelay`, if known: how long a lost node must be out of corosync's membership,
+   * or silent on corosync's links, until its watchdog must have reset it.
+   */
   readonly proofDelays: () => { readonly fenceMs: number | undefined; readonly silenceMs: number | undefined };
   /** By guest: the command result that this agent wrote before it restarted. */
   readonly knownResults: LrmState["done"];
@@ -79,7 +82,7 @@ export interface CommandResult {
   readonly outcome: Outcome;
   /** The node that executed the command. */
   readonly nodeName: string;
-  /** Whether the watchdog was armed when the result was determined. */
+  /** Whether this host's watchdog was armed when the command's result was determined. */
   readonly armed: boolean;
   readonly message?: string;
 }

@@ -217,7 +217,7 @@ export class Lrm {
   /** Reloads the caches once after each acquisition of the Lease: guests may have moved away before it. */
   #listOnce({ storeWentBack }: Observed): void {
     const { epoch } = this.#state;
-    // After an etcd restore, relist only when the controllers have finished their corrections.
+    // After an etcd restore, reload the caches only once the controllers have corrected the restored objects.
     if (epoch === undefined || storeWentBack) this.#listedEpoch = undefined;
     if (epoch === undefined || storeWentBack || this.#isListed || this.#listing !== undefined) return;
     this.#listing = this.#attempt("read what is to run here", async () => {
@@ -252,7 +252,8 @@ export class Lrm {
         );
       case "releaseLease":
         if (effect.cause === "shutdown") this.#end.require(effect.type);
-        // An armed host without quorum resets once its Lease is released, so disarm first. A failure retries both.
+        // Disarm the watchdog first: without quorum, it resets the host once the Lease is released. If disarming fails,
+        // both steps are retried.
         if (effect.cause === "isolation" && !(await this.#disarm())) return false;
         return this.#release(inputs, signal);
       case "renewLease":

@@ -43,12 +43,12 @@ export interface Beat {
 
 export interface NodeLeaseOptions extends Pick<NodeContext, "node" | "namespace" | "clock"> {
   readonly client: Pick<KubeApi, "get" | "create" | "replace">;
-  /** Identifies this boot of the host as the holder. A restarted agent is the same holder, a rebooted host is not. */
+  /** The host's boot id, part of the Lease's holder name. So the holder survives an agent restart, not a reboot. */
   readonly bootId: string;
   readonly leaseSeconds: number;
   /**
    * For this long after a renewal, the agent recreates a deleted Lease as still held, with the same `leaseTransitions`.
-   * That is safe, because the CRM takes an armed host's Lease only after its reset.
+   * The CRM cannot have taken the Lease meanwhile: it first waits until an armed watchdog must have reset the host.
    */
   readonly renewalGoodMs: () => number;
   /** The host's persistent record, which reveals an etcd restore even after a reboot. */
@@ -72,7 +72,7 @@ export interface LeaseObservation {
   readonly wentBackSince?: string;
   /** `elapsedMs` just before the last successful write of this agent was sent. */
   readonly renewedAt?: number;
-  /** `elapsedMs` just before the last successful read or write was sent. */
+  /** `Clock.elapsedMs` just before the last successful read or write of the Lease was sent. */
   readonly readAt?: number;
 }
 
@@ -115,7 +115,8 @@ export class NodeLease {
     if (lease === undefined) return { holder: "missing", epoch: 0, verdict, ...past, ...seen };
     const { holder } = this.#facts(lease);
     const epoch = leaseEpoch(lease);
-    // The Lease counts as held only once its `leaseTransitions` is in the host's file, for a restarted agent to check.
+    // The Lease counts as held only once its `leaseTransitions` is saved in the `LeaseFile`. A restarted agent needs
+    // that number to detect that the host was fenced.
     const isKept = holder !== "self" || epoch === this.#past?.epoch;
     return { holder: holder === "earlier" || !isKept ? "none" : holder, epoch, verdict, ...past, ...seen };
   }
@@ -126,7 +127,7 @@ export class NodeLease {
     return holder === "self" && verdict === "known" && lost === undefined && wentBackSince === undefined;
   }
 
-  /** Whether the Lease may still promise the CRM that guests stopped by a shutdown cannot start here. */
+  /** Whether the Lease may still have the `vacated` annotation, which lists guests that cannot start here. */
   get mayBeVacated(): boolean {
     return this.#readAt === undefined || parseVacated(this.#lease?.metadata.annotations) !== undefined;
   }
@@ -158,8 +159,8 @@ export class NodeLease {
           `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
         );
       }
-      // After a reboot, keep publishing which guests the shutdown blocked from starting here, until the host has
-      // quorum. The CRM can then still recover them if this agent fails first.
+      // After a reboot, keep the `vacated` annotation (guests that cannot start here) until the host has quorum. The
+      // CRM can then still fail these guests over if this agent dies before that.
       const stays = beat.onlyIfFree === true ? parseVacated(lease.metadata.annotations) : undefined;
       return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat, stays) }, call);
     }, signal);
@@ -225,7 +226,8 @@ export class NodeLease {
   release(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {
       if (lease === undefined || leaseHolder(lease) !== this.#holder) return lease;
-      // Release and report in one write: a second write would conflict with the CRM, which takes a free Lease at once.
+      // Clear the holder and update the annotations in one write. A second write would conflict with the CRM, which
+      // takes a free Lease at once.
       return releaseLease(this.#options.client, lease, call, this.#annotationsFor(beat));
     }, signal);
   }
@@ -247,7 +249,8 @@ export class NodeLease {
     this.#lease = lease;
     this.#readAt = sentAt;
     if (lease !== undefined) this.#held = leaseHolder(lease) === this.#holder;
-    // The Lease records a detected etcd restore, so that a restarted agent keeps waiting.
+    // An annotation of the Lease records a detected etcd restore, so that a restarted agent also waits for the
+    // controllers to correct the objects.
     const noted = lease?.metadata.annotations?.[STORE_WENT_BACK_ANNOTATION];
     if (noted !== undefined) this.#wentBackSince ??= noted;
     const { ledger, clock } = this.#options;
@@ -317,7 +320,7 @@ export class NodeLease {
     const beat = Math.max(last, this.#facts(after).beat ?? 0);
     if (this.#past === undefined && !isOurs) return;
     const past = { epoch, beat, ...(lost === undefined ? {} : { lost }) };
-    // A plain renewal counts even if the file write below fails. An acquisition counts only once it is in the file.
+    // A Lease renewal takes effect even if saving it in the `LeaseFile` fails. An acquisition must be saved first.
     if (epoch === known && this.#past !== undefined) this.#past = past;
     await this.#keep(past);
   }

@@ -127,7 +127,7 @@ export class NodeLrm {
     });
   }
 
-  /** Remembers the LRM's latest inputs and passes them on. Awaits nothing, so that they cannot become stale. */
+  /** Records the LRM's latest inputs, and returns them. Synchronous, so that they are still current for the LRM. */
   #observed(inputs: LrmInputs): LrmInputs {
     this.#last = inputs;
     void this.#shutdowns.observe(inputs.guests);
@@ -135,9 +135,9 @@ export class NodeLrm {
   }
 
   #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {
-    // A single start proceeds at once. Two suggest that more follow, so they wait to share API requests.
+    // A lone guest start proceeds at once. Concurrent starts wait briefly for more, so that all share API requests.
     const gather = barrier(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
-    // Concurrent guest starts can share one renewal and its signal: all their signals abort when the agent stops.
+    // Concurrent guest starts share one Lease renewal. Any start's signal will do: all abort when the agent stops.
     const renew = sharedCall((signal: AbortSignal) => this.#lrm.renewLeaseNow(signal));
     return {
       confirm: (...asked) => gather().then(() => gate.confirm(...asked)),
@@ -280,6 +280,6 @@ async function writeResult(
   }
   const object = caches.guest(guest);
   if (object?.status?.nodeName !== node || object.status.lifecycle?.command.uid !== result.uid) return;
-  // Patch, because a server-side apply would remove this field manager's other status fields.
+  // Patch, because a server-side apply would remove the other fields that this agent has set in Guest.status.
   await patchStatus({ client, node }, GUESTS, object, { commandResult: { message: null, ...completed } });
 }

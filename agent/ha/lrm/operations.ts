@@ -50,7 +50,7 @@ export class GuestOperations {
     return this.#parts.owner.handOver(guest, signal);
   }
 
-  /** @returns a message for the command's result, once the guest is gone from this host */
+  /** Moves a guest to the node `target`. Resolves once it has left, with a message for the command's result. */
   move(guest: string, target: string, mode: "live" | "restart", signal: AbortSignal): Promise<string | undefined> {
     return this.#move(guest, target, mode, signal).catch(async (error: unknown) => {
       throw (await this.#hasShutDown(guest)) ? shutDown(guest) : error;

@@ -24,7 +24,10 @@ export class OthersQuorum {
     this.#options = options;
   }
 
-  /** @param isNewLoss this host had quorum since the last call, so earlier reads are discarded. @throws ApiError */
+  /**
+   * Whether the other hosts' Leases show that they have stable quorum without this host. @throws ApiError
+   * @param isNewLoss this host had quorum since the last call, so earlier reads of the Leases are discarded
+   */
   async continuesWithoutThisHost(isNewLoss: boolean): Promise<boolean> {
     const { client, namespace, node, clock, answers } = this.#options;
     const { items } = await client.list(LEASES, { namespace });

@@ -8,7 +8,7 @@ export interface RestoreWaitOptions extends Pick<NodeContext, "namespace" | "clo
   readonly client: Pick<KubeApi, "list">;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
-  /** Reloads the caches after an etcd restore, so that the host compares what it remembers with the restored Guests. */
+  /** Reloads the watch caches after an etcd restore, so that the host's ledger is compared with the restored Guests. */
   readonly reread: () => Promise<void>;
   /** The Cluster's StoreWentBack condition: True while the controllers correct the objects after an etcd restore. */
   readonly condition: () => ReturnFacts["condition"] | undefined;

@@ -5,7 +5,7 @@ import type { LrmGuestView } from "./step/index.ts";
 /** `Ran`: the guest was seen running. `Moving`: it ran when its move was ordered. `Stopped`: the move stopped it. */
 type Phase = "Ran" | "Moving" | "Stopped";
 
-/** Tracks moving guests across agent restarts. If it is lost, a guest that shut itself down is started again. */
+/** The file with each moving guest's `Phase`. If it is lost, a guest that shut itself down is started again. */
 export const FILE = new StateFile<{ name: string; phase: Phase }[]>(list(record({ name: text, phase: text })), {
   use: [],
 });
@@ -42,7 +42,7 @@ export class SelfShutdowns {
     await this.#store();
   }
 
-  /** Whether the guest ran when its move was ordered, and the move has not stopped it. */
+  /** Whether the guest was running when the CRM ordered its move, and the agent has not stopped it for that move. */
   ranIntoMove(guest: string): boolean {
     return this.#phases.get(guest) === "Moving";
   }

@@ -6,7 +6,7 @@ type FinalAction = "disarmWatchdog" | "releaseLease" | "vacate";
 /** Prevents anything but the agent from starting the given guests, even after a reboot. */
 export interface StartBarring {
   set(guests: readonly string[]): Promise<void>;
-  /** Allows the guests to start until the host reboots. */
+  /** Undoes `set`: lets systemd start these guests until the host reboots. */
   lift(guests: readonly string[]): Promise<void>;
 }
 
@@ -16,7 +16,7 @@ export interface ShutdownEndOptions {
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
 }
 
-/** The final actions of a shutdown. `disarm` and `release` are retried until they call `ShutdownEnd.done`. */
+/** A shutdown's last steps. `disarm` (watchdog) and `release` (Lease) repeat until they call `ShutdownEnd.done`. */
 interface ShutdownActions {
   readonly disarm: () => Promise<unknown>;
   readonly release: () => Promise<unknown>;
@@ -25,7 +25,7 @@ interface ShutdownActions {
   readonly guestsUnderHa: readonly string[];
 }
 
-/** How long the final actions are retried before the host shuts down without them. */
+/** How long a shutdown retries disarming the watchdog and releasing the Lease before it proceeds regardless. */
 const PENDING_MS = 15_000;
 
 export class ShutdownEnd {
@@ -79,8 +79,8 @@ export class ShutdownEnd {
   }
 
   /**
-   * Blocks the HA guests from starting here, and says so in the Lease. The CRM can then recover them elsewhere, even if
-   * this host boots again without an agent.
+   * Blocks the HA guests from starting here, and lists them in the Lease's `vacated` annotation. The CRM can then fail
+   * them over, even if this host boots again without an agent.
    */
   async #vacate({ beat, guestsUnderHa }: ShutdownActions): Promise<void> {
     await this.#options.attempt("report that this host is vacated", async () => {

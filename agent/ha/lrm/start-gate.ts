@@ -51,8 +51,9 @@ export class StartGate {
   }
 
   /**
-   * Records all Leases when this agent's renewals begin, or resume after a gap. Another node's Lease is trusted only
-   * once it has changed since, because it could come from an etcd backup. @throws ApiError
+   * Records the heartbeat of every node's Lease when this agent begins renewing its own, or resumes after a gap.
+   * Another node's Lease could come from an etcd backup, so it is trusted only once its heartbeat has changed.
+   * @throws ApiError
    */
   async begin(): Promise<void> {
     const { client, namespace, witnesses } = this.#options;
@@ -72,7 +73,7 @@ export class StartGate {
     if (this.#options.lease.isHeld) this.#awaitedWitnesses(leases, beats);
   }
 
-  /** Discards the recorded Lease heartbeats after an etcd restore: a restored Lease differs, and would seem renewed. */
+  /** Discards the recorded Lease heartbeats after an etcd restore, or a rolled-back one would look like a renewal. */
   forget(): void {
     this.#options.witnesses.forget();
     this.#began = undefined;
@@ -80,7 +81,7 @@ export class StartGate {
 
   /** The hosts that must still renew their Lease to rule out an etcd restore. @param beats their earlier heartbeats */
   #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
-    // If the recorded heartbeats were reset while the Leases were being read, no Lease counts as renewed.
+    // If `begin` or `forget` ran while the Leases were being read, `beats` is outdated, and no Lease counts as renewed.
     const noted = beats === this.#began?.beats ? beats : undefined;
     return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, noted) })));
   }
@@ -97,9 +98,9 @@ export class StartGate {
     const since = clock.elapsedMs() - at;
     if (since >= Math.max(REPORT_WITHIN_MS, leaseMs())) return [];
     const now = new Map(leases.map(({ node, beat }) => [node, beat === undefined ? undefined : formatBeat(beat)]));
-    // Also wait for members without a Lease: etcd may have been restored to a time before they joined.
+    // Wait for every corosync member to renew, even one without a Lease: a restored etcd may predate its joining.
     const awaited = new Set(since < REPORT_WITHIN_MS ? members() : []);
-    // An isolated host is not a member, but may run guests as long as it renews its Lease.
+    // Also wait for hosts outside corosync's membership that hold their Lease: they may run guests while they renew it.
     for (const { node, holder } of since < leaseMs() ? leases : [])
       if (node !== own && isAgentOf(node, holder)) awaited.add(node);
     return [...awaited].filter((node) => now.get(node) === beats.get(node)).sort();
@@ -148,7 +149,7 @@ export class StartGate {
     return object as Guest;
   }
 
-  /** @throws StartRefused if the Guest object comes from an etcd backup, or too few hosts have ruled that out */
+  /** @throws StartRefused if a host's ledger is newer than the Guest, or an etcd restore is not yet ruled out */
   #askLedgers(guest: Guest, leases: readonly NodeLeaseFact[], awaited: readonly string[]): void {
     const { namespace, ledger } = this.#options;
     const { name } = guest.metadata;
@@ -162,19 +163,25 @@ export class StartGate {
     }
   }
 
-  /** Cancels a delayed start from an older copy if the guest's last node is back. @throws QuorateError WrongData */
+  /**
+   * Cancels a failover that had to wait for the etcd restore check, if the node on which the guest last ran is back.
+   * That node has newer data than the local copy. @throws QuorateError WrongData
+   */
   #reconsiderCopy({ metadata: { name }, status }: Guest, command: string, leases: readonly LeaseFact[]): void {
     const { node, clock, members } = this.#options;
     const [early, lastOn = node] = [this.#early.get(name), status?.lastNodeName];
     if (early?.command !== command || lastOn === node) return;
     const message = `Guest "${name}" is not started from its copy, because ${lastOn} is back`;
     if (members().includes(lastOn)) throw new QuorateError("WrongData", message);
-    // The returning host's agent may renew its Lease before its corosync has joined.
+    // The guest's last node may be coming back: its agent can renew the Lease before its corosync has joined.
     const isJoining = leases.some((lease) => lease.node === lastOn && isRenewed(lease, this.#began?.beats));
     if (isJoining && clock.elapsedMs() - early.at < REPORT_WITHIN_MS) throw new StartRefused("NotHeardYet", message);
   }
 
-  /** @throws StartRefused unless this site is the guest's primary, and has stayed up since that was confirmed */
+  /**
+   * Refuses the start of a mirrored guest unless this site is its primary, and has stayed up since that role was
+   * confirmed. The peer site may have been promoted during an outage. @throws StartRefused
+   */
   async #askMirror(guest: Guest, leases: readonly LeaseFact[]): Promise<void> {
     const { client, namespace, lease } = this.#options;
     const { name } = guest.metadata;
@@ -182,7 +189,8 @@ export class StartGate {
       client.get(GUEST_MIRRORS, { namespace, name }),
       client.list(CLUSTERS, { namespace }),
     ]).catch(unreadable(name));
-    // Collect boot ids only from Leases that were seen to change: a host that is off leaves its last id there.
+    // Collect the boot ids of the hosts that are up. Only renewed Leases count, since a host that is off leaves its
+    // last boot id in its Lease.
     const renewed = leases.flatMap(({ node, beat }) =>
       beat === undefined || (this.#began?.beats.get(node) ?? formatBeat(beat)) === formatBeat(beat) ? [] : beat.bootId,
     );

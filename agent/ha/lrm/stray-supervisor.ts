@@ -53,7 +53,8 @@ export class StraySupervisor {
     let other: string | undefined;
     try {
       const status = (await read(name))?.status;
-      // Check the Lease after reading the HAResource, so that no guest is killed because of a restored etcd backup.
+      // An HAResource from an etcd backup could name the wrong node, and get the only running instance killed. So after
+      // reading it, check this node's Lease for signs of an etcd restore.
       if (await isPresent()) other = runsForCertainOn(node, factOf(status));
       if (other === undefined) since = undefined;
       else {

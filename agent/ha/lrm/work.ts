@@ -10,7 +10,7 @@ import type { LrmWork, Outcome } from "./step/index.ts";
 /** How long a start, stop or move is retried after transient errors, such as a lock, before it fails. */
 const TRY_FOR_MS = 30_000;
 const RETRY_MS = 500;
-/** The reasons with which a mirror refuses a start. Such starts are retried with backoff. */
+/** The `StartRefused` reasons for a mirrored guest that may not yet run at this site. They are retried with backoff. */
 const HOLDS: ReadonlySet<string> = new Set(["WaitsForPeer", "MirrorMissing", "StaleEpoch"]);
 
 /** The running and finished operations on this host's guests, at most one per guest. */
@@ -101,7 +101,7 @@ export class WorkTable {
             ...(HOLDS.has(error.reason) && { isHeld: true }),
           });
         if (failure.reason === "WrongData") return end("WrongData", failure.message.slice(0, 1000));
-        // After a boot, the host's network may come up later than the agent.
+        // Retry `BridgeMissing` too: after a boot, the host's network may come up later than the agent.
         const mayPass = failure.class === "transient" || failure.reason === "BridgeMissing";
         const passes = mayPass && this.#clock.elapsedMs() < giveUpAt;
         if (!passes || signal.aborted) return end("Failed", resultMessage(failure));

@@ -15,7 +15,7 @@ export interface RebootParts extends Pick<NodeContext, "host" | "clock"> {
 /** Reboot requests expire. An older one was restored from a backup or reapplied, and nobody waits for it. */
 const VALID_MS = 60_000;
 
-/** Reboots the host if its ClusterNode requests that for the current boot id, unless a guest or quorum needs it. */
+/** Reboots the host when its ClusterNode requests that, unless guests run on it or quorum needs its vote. */
 export class Reboots {
   readonly #parts: RebootParts;
   readonly #bootId: string;

@@ -40,7 +40,7 @@ export async function answerShutdown(host: Host, answer: ShutdownAnswer): Promis
   await ANSWER.write(host, ANSWER_PATH, answer);
 }
 
-/** @returns undefined if the answer file is missing or invalid */
+/** Reads the agent's reply to a host shutdown request. Undefined if its file is missing or invalid. */
 export async function readShutdownAnswer(host: Host): Promise<ShutdownAnswer | undefined> {
   return ANSWER.read(host, ANSWER_PATH).catch(() => undefined);
 }

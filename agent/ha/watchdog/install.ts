@@ -54,9 +54,9 @@ const START_LIMIT_MS = 60_000;
 /**
  * Installs this release and configuration of the keeper on the host, and starts it. Idempotent.
  *
- * The watchdog keeps running while an armed keeper restarts. So a replacement requires a fresh proof of quorum and a
- * successful self-check of the new release. If the new keeper does not pet within half the watchdog's timeout, the old
- * release is restored, unless the new one reports that it is waiting for corosync to settle.
+ * The watchdog keeps running while an armed keeper restarts. So it is replaced only if it has just verified quorum, and
+ * the new release passes `--self-check`. If the new keeper does not pet within half the watchdog's timeout, the old
+ * release is reinstalled, unless the new keeper is only waiting until it can trust corosync's quorum.
  *
  * @returns whether anything changed
  * @throws QuorateError KeeperExpiring, KeeperNotPetting (transient, not replaced), KeeperNotStarted (rolled back)
@@ -90,7 +90,7 @@ export async function installKeeper(
   const running = state === "active" ? await client(host).status() : undefined;
   const isStarting = state === "activating";
   if (isStarting && (await isLeftArmed(host))) {
-    // Repair an invalid configuration at once, or the keeper would fail to start until the watchdog resets the host.
+    // Repair an invalid keeper.json at once. The keeper cannot start with it, so the watchdog would reset the host.
     if (!isValidConfig(before.config)) await host.writeFileAtomic(CONFIG_PATH, configText, { mode: 0o644 });
     throw new QuorateError("KeeperNotPetting", "the armed keeper is still starting, and is replaced after that");
   }
@@ -98,7 +98,7 @@ export async function installKeeper(
   try {
     await host.writeFileAtomic(CONFIG_PATH, configText, { mode: 0o644 });
     await installUnit(host, UNIT_NAME, unitText);
-    // A keeper that is starting may have read the previous configuration.
+    // Also restart a keeper that is still starting: it may have read the previous keeper.json.
     const restarts = running !== undefined || (isStarting && !isInstalled);
     await start(host, release.version, { restarts, isArmed: running?.armed === true }, checked.timeoutSeconds, clock);
   } catch (error) {
@@ -176,7 +176,7 @@ function checkConfig(configText: string): KeeperConfig {
   }
 }
 
-/** Copies the program to the host. The folder gets its final name only when it is complete and synced to disk. */
+/** Copies a Quorate release to the host. `folder` appears only once it is complete and synced to disk. */
 async function copyRelease(host: Host, release: Release, folder: string): Promise<void> {
   if (await host.folders.isThere(folder)) return;
   const partial = `${VERSIONS}/.${release.version}.partial`;

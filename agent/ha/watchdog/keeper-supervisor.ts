@@ -16,8 +16,8 @@ export interface KeeperSupervisorOptions extends Pick<NodeContext, "host" | "clo
   /** Whether the host is shutting down, in which case the keeper is not installed or updated. */
   readonly goesDown: () => boolean;
   /**
-   * Publishes the longest timeout that this host's watchdog has or is about to get.
-   * @returns the timeout that the Cluster allows, in seconds, read after that write. @throws QuorateError
+   * Writes to the ClusterNode's status the longest timeout that this host's watchdog has or is about to get.
+   * @returns the watchdog timeout that the Cluster allows after that write, in seconds. @throws QuorateError
    */
   readonly announce: () => Promise<number | undefined>;
   /** Called when the watchdog becomes armed or ordered to expire, or is no longer so. */
@@ -27,7 +27,7 @@ export interface KeeperSupervisorOptions extends Pick<NodeContext, "host" | "clo
 const DEFAULT_DEVICE = "/dev/watchdog0";
 /** Retry interval for loading a missing watchdog driver, and for finding the process that holds the device. */
 const DEVICE_RETRY_MS = 30_000;
-/** How often an installed keeper is checked for outside changes. */
+/** How often the keeper's installation is checked again, in case someone else has changed it. */
 const INSTALLED_MS = 10_000;
 /** After corosync was stalled, the keeper distrusts its quorum for the consensus timeout plus this margin. */
 const SETTLE_MARGIN_MS = 500;
@@ -95,7 +95,7 @@ export class KeeperSupervisor {
     return known.length === 0 ? undefined : Math.max(...known);
   }
 
-  /** Host directory of the installed program. Undefined before installation and after removal. */
+  /** The host directory of the Quorate release that the keeper runs. Undefined while no keeper is installed. */
   get program(): string | undefined {
     return this.#retired ? undefined : this.#program;
   }
@@ -105,7 +105,7 @@ export class KeeperSupervisor {
     return this.#problem ?? this.#noDevice?.error.message;
   }
 
-  /** Why the device could not be armed at the last try. Undefined if it could, or if the device was not the reason. */
+  /** Why the watchdog could not be armed at the last try. Set only if the cause was the watchdog device. */
   get armingProblem(): string | undefined {
     return this.#status?.armed === true ? undefined : this.#armingProblem;
   }
@@ -124,7 +124,8 @@ export class KeeperSupervisor {
     const { quorumProofAge, contactAge, leaseAge } = cluster?.status?.timings ?? {};
     const livesByLease = cluster?.spec.ha.isolation !== "Reset" && leaseAge !== undefined;
     const proofAge = quorumProofAge?.milliseconds;
-    // Use the timeout in the status, which the CRM allows for when it fences. The spec's may not be accepted yet.
+    // Use the watchdog timeout in the Cluster's status, on which the CRM bases its wait before a fence. The controllers
+    // may not have accepted the one in the spec yet.
     const timeoutSeconds = cluster?.status?.config?.watchdogTimeoutSeconds;
     // Use corosync's effective timeouts, which depend on its configuration and the number of nodes.
     const { tokenMilliseconds, consensusMilliseconds } = corosync.status?.running ?? {};
@@ -168,8 +169,9 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Passes the expiry of `spec.quorumOverride`, which lets a minority run guests, to the keeper, which enforces it even
-   * if the host is cut off. Clears it once corosync runs a later configuration.
+   * Sends the keeper the expiry time of the Cluster's `spec.quorumOverride`, which lets a minority of hosts run guests.
+   * The keeper enforces that expiry even without the API server. It is cleared once corosync runs a configuration from
+   * after the override.
    */
   async #syncOverride(): Promise<void> {
     const { caches, clock, corosync } = this.#options;
@@ -192,7 +194,7 @@ export class KeeperSupervisor {
     await this.#refreshStatus();
   }
 
-  /** @returns whether anything was changed */
+  /** Installs or updates the keeper with this configuration. @returns whether anything changed */
   async #install(config: InstallKeeperOptions["config"]): Promise<boolean> {
     const { host, clock, release } = this.#options;
     if (this.#retired) return false;
@@ -206,15 +208,15 @@ export class KeeperSupervisor {
       this.#program = KEEPER_PROGRAM;
       return changed;
     } finally {
-      // Report the next Lease renewal again: after an upgrade, the keeper may not know that an agent has run since
-      // boot.
+      // Report the next Lease renewal to the keeper again. An upgraded keeper may otherwise announce to the other hosts
+      // that no agent has run here since boot.
       this.#hasSentRenewal = false;
       await this.#readConfigured();
       this.#intended = undefined;
     }
   }
 
-  /** Serializes installing and arming, so that the watchdog is armed with the timeout that was published to the CRM. */
+  /** Serializes keeper installs and arming, so that the watchdog gets the timeout that was published to the CRM. */
   async #serialized<T>(work: () => Promise<T>): Promise<T> {
     const mine = this.#queue.then(work);
     this.#queue = mine.catch(() => undefined);
@@ -248,7 +250,8 @@ export class KeeperSupervisor {
    */
   async renewing(renew: () => Promise<boolean>): Promise<void> {
     const livesByLease = this.#status?.armed === true && this.#status.leaseMaxAgeMs !== undefined;
-    // The first renewal also notifies the keeper that an agent has run in this boot.
+    // A disarmed keeper needs one Lease renewal too, or it announces to the other hosts that no agent has run here
+    // since boot.
     const isOfUse = livesByLease || (this.#status?.armed === false && !this.#hasSentRenewal);
     const sentAtMs = isOfUse ? await this.#client.clock().catch(() => undefined) : undefined;
     if (!(await renew()) || sentAtMs === undefined) return;
@@ -324,7 +327,7 @@ export class KeeperSupervisor {
     try {
       this.#status = await this.#client.disarm();
     } catch (error) {
-      // The keeper may have closed the device despite the error.
+      // The keeper may have disarmed the watchdog despite the error.
       await this.#refreshStatus();
       throw error;
     }

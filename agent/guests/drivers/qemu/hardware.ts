@@ -52,7 +52,8 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
   const { hardware: before, machineType, cpuModel } = guest.spec;
   const uuid = guest.spec.uuid?.toLowerCase() ?? (before === undefined ? facts.newUuid() : before.uuid);
   const uefiVariablesBytes = facts.uefiVariablesBytes ?? before?.uefiVariablesBytes;
-  // Pin an unversioned machine type only once every node reports its types, or one might be unable to run the guest.
+  // Replace plain `q35` by a versioned machine type only once every node has reported the types that it supports.
+  // Otherwise the chosen version might be too new for one of them.
   const canChoose = before?.machineType === ANY_Q35 && !facts.others.includes(undefined);
   const recordedType = canChoose ? undefined : before?.machineType;
   const model = cpuModel ?? before?.cpuModel ?? shared(facts, (node) => cpuModelsOf(node, facts.own)) ?? "host";
@@ -71,8 +72,8 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
 }
 
 /**
- * Reconstructs the hardware of a machine that ran under a release without hardware records. QEMU then filled the PCI
- * slots in this order, and there was no UUID. Undefined for a machine that never ran.
+ * Reconstructs the hardware of a machine that ran under a Quorate release without `status.hardware`. Such a machine had
+ * no UUID, and QEMU filled its PCI slots in the order of `names`. Undefined for a machine that never ran.
  */
 export function legacyHardware(guest: Guest): GuestHardware | undefined {
   const { machine, source, volumes = [] } = guest.spec;

@@ -26,7 +26,7 @@ import { withHotDevices } from "./hardware.ts";
 export interface Running {
   readonly host: Host;
   readonly qmp: Qmp;
-  /** The stored definition with the machine's current devices. */
+  /** The running machine's definition as saved on this host, including hot-plugged devices. */
   readonly record: Machine;
   save(record: Machine): Promise<void>;
   /** The uid of the QEMU process, and the host features that it can use. */
@@ -59,7 +59,8 @@ export async function moveCard(machine: Running, { name, bridge, vlan }: GuestNe
 /** Hot-adds a card, or completes an interrupted add. Rolls back on failure. @param order the spec's networks */
 export async function addCard(machine: Running, network: GuestNetwork, order: readonly GuestNetwork[]): Promise<void> {
   const { host, qmp, record } = machine;
-  // Leave out the static IP settings: they take effect only at a boot, and must remain a pending change.
+  // Save the card without its static IP settings. They take effect only when the guest boots, so they must still be
+  // reported as a pending change.
   const { address: _address, gateway: _gateway, ...card } = network;
   const place = ({ name }: GuestNetwork) => order.findIndex((each) => each.name === name);
   const cards = record.spec.networks ?? [];

@@ -29,7 +29,8 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
     cards: tapsOf(started),
     fault: await replug(host, tapsOf(started)),
     blockNodes: () => presentNodes((name, args) => monitors.command(guest, name, args), { definition: started }),
-    // If no guest agent has the channel open, QEMU would queue connections to it, and their commands.
+    // Whether qemu-guest-agent has its channel open. If not, QEMU would queue connections to agent.sock, along with the
+    // commands sent on them.
     isAgentListening: async () => {
       type Channel = { filename: string; "frontend-open": boolean };
       const channels = (await monitors.command(guest, "query-chardev")) as Channel[];
@@ -39,8 +40,8 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
 }
 
 /**
- * Saves the current definition for a running machine whose start, by an earlier release, saved none. Omits the networks
- * unless all their taps are on the specified bridges.
+ * Saves the current definition as the one that a running machine was started with, since earlier Quorate releases saved
+ * none. Omits the networks unless all their tap devices are on the bridges that the spec names.
  */
 async function recordOlder(host: Host, guest: Machine): Promise<Machine> {
   const joined = await Promise.all(tapsOf(guest).map((tap) => isJoined(host, tap)));

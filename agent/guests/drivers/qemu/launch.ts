@@ -39,8 +39,8 @@ export interface LaunchParts {
 }
 
 /**
- * Prepares the host for a machine, and starts its unit. All validation precedes `options.beforeLaunch`.
- * @returns a device node that swtpm still needs after the start. The TPM's unit removes it
+ * Prepares the host for a machine, and starts its systemd unit. All validation precedes `options.beforeLaunch`.
+ * @returns in an incoming migration, the TPM state's device file, which swtpm opens later. swtpm's unit removes it
  */
 export async function launchMachine(
   given: Machine,
@@ -82,8 +82,8 @@ export async function launchMachine(
       description: `Quorate guest ${guestId(guest)}`,
       folder,
       log: "qemu.log",
-      // The unit starts only while the `permit` file exists. The agent deletes it, not an ExecStartPre: at a reload,
-      // systemd 252 drops a privileged one from a transient unit.
+      // The unit starts only while the `permit` file exists. The agent deletes that file itself, because systemd 252
+      // drops a privileged ExecStartPre from a transient unit at a daemon-reload.
       properties: [...properties, `ConditionPathExists=${permit}`],
       command: [...as.prefix, emulator, ...args],
     })

@@ -75,7 +75,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
       this.#outcomes.delete(guestId(guest));
       return {};
     }
-    // Resolve images before taking the mutex: that may be slow, and must not delay snapshots.
+    // Look up the CD images' paths first. That may be slow, and inside `whenUndisturbed` it would delay snapshots.
     const paths = new Map(changedCds(record, guest).map((drive) => [drive.image, image(drive.image)]));
     await Promise.allSettled(paths.values());
     await whenUndisturbed(guest, async () => {
@@ -193,7 +193,7 @@ function hasHotPlug({ followsSpec, spec }: Machine): boolean {
   return followsSpec === true && spec.hotPlug === "Enabled";
 }
 
-/** Only lists the volume changes. The caller applies them, since that needs the storages and the Guest's status. */
+/** Lists the volumes to hot-add and hot-remove. `HotVolumes`, which has access to the storages, does the rest. */
 async function volumeChanges({ qmp, record }: Running, guest: Machine): Promise<Outcome> {
   if (record.spec.hotPlug !== "Enabled") return {};
   if (!hasHotPlug(record))

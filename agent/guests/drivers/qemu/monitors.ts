@@ -3,14 +3,14 @@ import type { GuestKey } from "../driver.ts";
 import { GuestAgent, MonitorAccess, QmpClient, type QmpConnection, type QmpEvent } from "../machine/index.ts";
 import { guestId, runtimeFolder } from "../names.ts";
 
-/** The socket to which the node's agent stays connected. */
+/** The QMP socket of a machine to which the agent stays connected. */
 export const HELD_MONITOR = "agent-qmp.sock";
 /**
  * The QMP socket for short connections, by administrators or by a host shutdown while the agent hangs. Machines of
  * earlier releases have only this one.
  */
 export const SHARED_MONITOR = "qmp.sock";
-/** The socket of a live migration, whose commands may take long. */
+/** A separate QMP socket for live migrations, whose commands may take long. */
 export const MIGRATION_MONITOR = "migration-qmp.sock";
 
 const MIGRATION_CONNECT_MS = 60_000;
@@ -40,7 +40,7 @@ export class Monitors extends MonitorAccess<QmpClient> {
     return GuestAgent.connect(this.host.path(runtimeFolder(key)));
   }
 
-  /** Whether the agent's own QMP socket exists. The shared socket may be silent because a person occupies it. */
+  /** Whether the machine has the QMP socket reserved for the agent. An administrator may occupy the shared one. */
   isReachable(key: GuestKey): Promise<boolean> {
     return this.#has(key, HELD_MONITOR);
   }

@@ -15,7 +15,7 @@ import { HELD_MONITOR, MIGRATION_MONITOR, SHARED_MONITOR } from "./monitors.ts";
 
 /** The host-specific inputs of QEMU's command line, in addition to the machine's definition. */
 export interface Setup extends Backends {
-  /** MiB for translated code; TCG only. */
+  /** The size of the code cache of TCG, QEMU's CPU emulator. Unused with KVM. */
   readonly translationBufferMiB?: number | undefined;
   readonly uefi?: Uefi | undefined;
   /** The exact memory size, overriding the definition's size in whole MiB. */
@@ -58,7 +58,8 @@ export function qemuArguments(guest: Machine, setup: Setup): string[] {
     ]),
     ...["-chardev", "socket,id=console,path=console.sock,server=on,wait=off,logfile=console.log,logappend=on"],
     ...["-serial", "chardev:console", "-vnc", "unix:vnc.sock"],
-    // Pause on a panic or watchdog, so that the agent can read the cause even if it is down at that moment.
+    // Pause the machine when its kernel panics or its virtual watchdog fires. QEMU's run state then keeps the cause,
+    // even if the agent is down at that moment.
     ...["-action", "panic=pause,watchdog=pause", ...json("-device", { driver: "pvpanic" })],
     ...deviceArguments(guest, setup),
     ...tpmArguments(guest.spec),

@@ -33,7 +33,7 @@ import { readStarted, removeStarted, startedMachines } from "./started.ts";
 export interface QemuOptions extends MachineOptions {
   /** The other nodes' reported capabilities; none by default. A new machine gets hardware that all can run. */
   readonly otherNodes?: () => readonly (NodeMachines | undefined)[];
-  /** The size of TCG's code cache, 32 to 512. Default: half the machine's memory. */
+  /** The code cache size of TCG, QEMU's CPU emulator: 32 to 512 MiB. Default: half the machine's memory. */
   readonly translationBufferMiB?: number;
 }
 
@@ -188,7 +188,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     if (active !== "active") return { state: UNIT_STATES[active] };
     const ask = async () => {
       const status = await this.runStates.status(guest);
-      // Read the uid only once QEMU responds. Before that, the process may still be switching its user.
+      // Read the Unix uid of QEMU's process only once QMP responds. Before that, it may still be switching users.
       await this.#parts.users.identify(guest, pid);
       return { pid, ...(startedAt && { startedAt }), ...status };
     };

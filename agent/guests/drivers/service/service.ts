@@ -74,7 +74,7 @@ export class ServiceDriver implements GuestDriver {
     return this.#running(await markedServices(this.#host));
   }
 
-  /** The guests of those `units` that may still run. A guest's name is empty if the host has not saved it. */
+  /** Maps each of `units` that may still run to its guest. The name is empty if the unit has no marker file. */
   async #running(units: readonly string[]): Promise<GuestProcess[]> {
     const statuses = await this.#units.statuses(units);
     const running: GuestProcess[] = [];
@@ -100,7 +100,8 @@ export class ServiceDriver implements GuestDriver {
   }
 
   async start(guest: GuestProcess, { disks, beforeLaunch }: StartOptions): Promise<void> {
-    // A block device is not mounted, so the service would write to the host's own, unreplicated disk.
+    // Refuse volumes that are block devices: nothing mounts them, so the service would write to the host's own,
+    // unreplicated disk instead.
     const block = disks.find(({ device }) => device !== undefined);
     if (block !== undefined)
       throw invalid(
@@ -199,7 +200,7 @@ function isAlias(unit: string, real: string): GuestFault {
   return { reason: UNIT_IS_ALIAS, message: `${unit} is an alias of ${real}; set spec.service.unit to ${real}` };
 }
 
-/** A unit that systemd does not report may still run. */
+/** Whether a unit has certainly stopped. False if systemd reported no status for it. */
 function hasEnded(unitStatus: UnitStatus | undefined): boolean {
   return unitStatus?.active === "inactive" || unitStatus?.active === "failed";
 }

@@ -35,7 +35,7 @@ export class StartBar {
     await this.#host.removeFile(LIFTED);
   }
 
-  /** Lets all units start in this boot, and blocks the given ones after the next. */
+  /** Lets all service guests start until the host reboots. After a reboot, `units` must wait for the agent. */
   async lift(units: readonly string[]): Promise<void> {
     if (this.#lifted?.join() === units.join()) return;
     const inPlace = this.#lifted;
@@ -54,7 +54,7 @@ export class StartBar {
     const install = async (unit: string) => {
       const present = (await host.readFile(dropInOf(unit)))?.toString();
       if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
-      // Replace an earlier release's drop-in and reload systemd, or it would block the unit in this boot too.
+      // An earlier Quorate release's drop-in would block the unit in this boot too. Replace it, and reload systemd.
       else if (present !== DROP_IN) await installDropIn(host, unit, DROP_IN_NAME, DROP_IN);
     };
     // Write the drop-ins concurrently: each takes two fsyncs, and the LRM handles no command meanwhile.

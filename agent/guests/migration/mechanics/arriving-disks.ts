@@ -59,7 +59,7 @@ export class ArrivingDisks {
     });
   }
 
-  /** Rolls the copies back to their snapshots, and destroys the volumes that were sent in full. */
+  /** Undoes an aborted migration's writes: rolls replicated volumes back, and destroys volumes sent in full. */
   drop(): Promise<void> {
     return this.#settle(async ({ copied, whole }) => {
       for (const ref of copied) await incomingOf(this.#parts, ref).drop(ref);

@@ -114,12 +114,13 @@ export class HostMechanics implements Mechanics {
   }
 
   /**
-   * Called on the source once the target runs the guest. Prepares replication back to this node. Until its first run,
-   * the local disks, which have all writes from before the migration, can serve a failover.
+   * Called on the source once the target runs the guest. Prepares replication back to this node. Until that has run
+   * once, a failover can use the local disks, which have all writes from before the migration.
    */
   #arrived(move: Move, sending: Sending): void {
     const { guest, copied: volumes, versions } = sending.sender;
-    // Ends the source's QEMU, unless this migration is already over: a process would then belong to a later start.
+    // Ends the source's QEMU, but only while this migration is current. Afterwards, a QEMU process of the guest would
+    // belong to a later start on this node.
     const left = async () => (this.#sending.get(move.guest) === sending ? this.leave(move) : undefined);
     const behind = { target: move.target, run: move.run, volumes, versions, left };
     sending.unwanted = this.#options.replication.prepareReverseRun(guest, behind) ? [] : volumes;

@@ -33,7 +33,7 @@ export interface LiveParts extends Pick<NodeContext, "node" | "namespace" | "hos
   >;
 }
 
-/** What the target needs to build the machine. */
+/** What a live migration's target needs to start a QEMU that matches the source's. */
 export interface Setup {
   readonly machine: RunningMachine;
   /** By volume, the snapshot that the target has; QEMU sends only later writes. Other local volumes go in full. */

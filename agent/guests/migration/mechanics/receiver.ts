@@ -38,7 +38,7 @@ export class Receiver {
     this.#guest = guest;
   }
 
-  /** Makes the copies writable, and starts a paused machine that waits for the memory. */
+  /** Makes the guest's local copies writable, and starts a paused QEMU that waits for the source's memory. */
   async prepare(setup: Setup): Promise<void> {
     const { drivers, replication } = this.#parts;
     const { signal } = this.#ended;
@@ -58,7 +58,7 @@ export class Receiver {
     this.#flushed.catch(() => {});
   }
 
-  /** Waits for the memory and flushes the disks. The source requests it once all its writes are acknowledged. */
+  /** Waits for the guest's memory, and flushes its disks. Called once all the source's disk writes have arrived. */
   async complete(): Promise<void> {
     const completed = this.#prepared().completed(
       AbortSignal.any([this.#ended.signal, AbortSignal.timeout(COMPLETE_WITHIN_MS)]),

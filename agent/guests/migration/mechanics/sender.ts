@@ -166,7 +166,8 @@ export class Sender {
     };
     const before = await newest();
     let expected = this.#bytes.run;
-    // Estimate the size for the progress display in the background. The transfer itself reports a failing target.
+    // Estimate the bytes to send in the background, for the progress display. Errors are ignored: if the target fails,
+    // so does the replication run below.
     this.#bytesWithoutCopy().then(
       (lacking) => (expected += lacking),
       () => {},

@@ -15,7 +15,7 @@ import { mayAct, type World } from "./world.ts";
 /** The next group in the boot order proceeds if no guest of the current one has started for this long. */
 const TURN_TIMEOUT: Milliseconds = 120_000;
 
-/** HAResource states in which a guest will start after its host boots. `Freeze` and `Fence` end once it is back. */
+/** HAResource states in which a guest starts after its host boots. The host's return ends `Freeze` and `Fence`. */
 const ABOUT_TO_START = new Set<DecidedState | undefined>(["RequestStart", "Started", "Freeze", "Fence"]);
 
 /** Whether the guest's start must still wait for guests that precede it in the host's boot order. */
@@ -67,7 +67,8 @@ function resume(boot: BootOrder, world: World): readonly Change[] {
   const delays = turn.map((id) => (hasStarted(id, world) ? (boundGuest(id, world)?.delay ?? 0) : 0));
   const delayUntil = Math.max(boot.delayUntil, now + Math.max(0, ...delays));
   if (!isStuck && left.length > 0) return [{ state: { boot: { turns: [left, ...later], since: now, delayUntil } } }];
-  // `onBoot` guests whose group timed out join the last group, which has no timeout. Nothing else would start them.
+  // If a group of the boot order times out, its unstarted `onBoot` guests join the last group, which has no timeout.
+  // They have no start command, so only the boot order can start them.
   const again = left.filter((id) => boundGuest(id, world)?.onBoot === true);
   const turns = again.length === 0 ? later : [...later.slice(0, -1), [...(later.at(-1) ?? []), ...again]];
   const events = left.map((id) => lrmEvent("boot.passed-over", id, { seconds: TURN_TIMEOUT / 1000 }));

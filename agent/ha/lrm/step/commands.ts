@@ -143,7 +143,8 @@ function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Cha
   // Stop a guest in a crash loop, which systemd would restart forever. It then counts as crashed.
   if (running === true && guest.failure !== undefined && guest.lock === undefined && !isOnDemand(guest.withoutHa))
     return stop(asked);
-  // Report Ok for an HA guest only once the watchdog is armed: the CRM relies on that to fence by timeout.
+  // Report Ok for a running HA guest only once the watchdog is armed. If this host is lost later, the CRM relies on the
+  // watchdog to have ended the guest.
   if (running === true) return ended === undefined && isGuarded ? answer(id, command.uid, "Ok", world) : undefined;
   if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;
   // systemd starts nothing during a host shutdown, and the failure would use up one of the guest's restarts.
@@ -172,7 +173,8 @@ function refuseUnguarded(id: string, uid: string, world: World): Change | undefi
 function stopOnce(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   if (guest.running !== false) return stop(asked);
-  // Wait briefly for the watchdog: the CRM can fence by timeout only if the result was reported while it was armed.
+  // Delay the stop's result briefly until the watchdog is armed. The CRM trusts the watchdog to reset a lost host only
+  // if the guest's last result was reported while it was armed.
   const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || hasArmingTimedOut(world);
   return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
 }

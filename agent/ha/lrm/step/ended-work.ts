@@ -25,7 +25,7 @@ export function takeEndedWork(world: World): readonly Change[] {
   return changes.length === 0 ? changes : [...changes, { state: { held: backoffs(world) } }];
 }
 
-/** Cap on the backoff of a refused start. The retry must come before the refusal expires from the Guest's status. */
+/** Cap on the backoff of a refused guest start. Below `REFUSAL_MS`, so that Guest.status keeps showing the reason. */
 const LONGEST_BACKOFF_MS = 15_000;
 
 /** Computes the backoff of starts that a mirror blocks. Each delay equals the time blocked so far, up to a cap. */

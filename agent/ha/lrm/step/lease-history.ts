@@ -32,7 +32,8 @@ export function judgeLease(past: LeaseHistory | undefined, seen: LeaseSeen | und
   if (seen.epoch < past.epoch) return "wentBack";
   // A higher `leaseTransitions` with this host as the holder comes from its own write, whose response was lost.
   if (seen.epoch > past.epoch) return seen.holder === "self" ? "known" : "taken";
-  // Another holder can have the same `leaseTransitions` only if it took the Lease after an etcd restore.
+  // Each acquisition raises `leaseTransitions`. So another holder with the same value as this host's must have taken
+  // the Lease after an etcd restore had lowered it.
   if (seen.holder === "crm" || seen.holder === "other") return "taken";
   return seen.beat === undefined || seen.beat < past.beat ? "wentBack" : "known";
 }

@@ -85,8 +85,8 @@ function keep(world: World): readonly Change[] {
 }
 
 /**
- * Releases the Lease of a host that has left its cluster. Without quorum, the agent may write only to a free Lease, and
- * the controllers need those writes to learn that corosync is off here.
+ * Releases the Lease of a host that has left its cluster. The host has no quorum, so its agent may renew the Lease only
+ * while it has no holder. From those renewals, the controllers learn that corosync is off here.
  */
 function giveBack({ view }: World): readonly Change[] {
   if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];
@@ -128,7 +128,7 @@ export function releaseWhenDue(world: World): readonly Change[] | undefined {
     return mayClose ? release("disarm", world) : [];
   }
   if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;
-  // Stay active while arming fails, so that it is retried and the CRM learns when it succeeds.
+  // Keep the LRM active while arming the watchdog fails, so that arming is retried and the CRM learns of a success.
   if (view.watchdog.problem !== undefined || (policy.guardsWhatMayRun && hasGuarded(world))) return undefined;
   return [{ events: [lrmEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }, ...release("idle", world)];
 }
@@ -139,8 +139,8 @@ function hasGuarded(world: World): boolean {
 }
 
 /**
- * Whether the watchdog may be disarmed, because the CRM does not rely on it to stop any running guest of this node.
- * That holds for a guest in `Freeze` or `Error`, or one whose current command has no result yet.
+ * Whether the watchdog may be disarmed: if this host were lost, the CRM would not assume that a reset has ended any of
+ * its running guests. It does not for a guest in `Freeze` or `Error`, or whose current command has no result yet.
  */
 function crmKnows({ view, state, policy }: World): boolean {
   if (!policy.closesWhenCrmKnows) return true;

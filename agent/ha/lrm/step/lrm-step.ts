@@ -35,8 +35,8 @@ export const DEFAULT_LRM_PARAMETERS: LrmParameters = {
 };
 
 /**
- * The state with which an agent begins.
- * @param results HAResource.status.result of the guests here. Their commands are not repeated.
+ * The LRM's state when the agent starts.
+ * @param results HAResource.status.result of this node's guests. A command that has a result is not executed again.
  */
 export function initialLrmState(results: Readonly<Record<string, { uid: string; outcome: Outcome }>> = {}): LrmState {
   return {
@@ -72,7 +72,7 @@ export function lrmStep(state: LrmState, view: LrmView, now: Milliseconds, param
   return decide(state.exited ? [] : PARTS, new Draft(state, view, now, parameters));
 }
 
-/** Chooses what a shutdown does with the guests, and reports the LRM's new mode. A later `lrmStep` carries it out. */
+/** Plans what a shutdown does with the guests, and reports the LRM's mode. Later `lrmStep` calls follow the plan. */
 export function requestShutdown(
   state: LrmState,
   view: LrmView,

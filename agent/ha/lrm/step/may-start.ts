@@ -22,7 +22,7 @@ export interface StartFacts {
   /** Other corosync members that have not renewed their Lease since this agent began to renew its own. */
   readonly unheard?: readonly string[];
   readonly object: GuestFact | undefined;
-  /** The Guest at the beginning of this start, which determined the choice of disks. */
+  /** The Guest as read before its disks were prepared for this start. If it has changed, the start is refused. */
   readonly before?: GuestFact;
   readonly resource: ResourceFact | undefined;
 }
@@ -110,7 +110,7 @@ function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | unde
   return undefined;
 }
 
-/** Refuses the start until the other nodes have renewed their Leases: a restored Lease may omit a running guest. */
+/** Refuses a start until the other nodes renew their Leases: one from an etcd backup may omit a running guest. */
 function refuseUntilNodesReport({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
   if (unheard.length === 0) return undefined;
   return no("NotHeardYet", `${unheard.join(", ")} has not renewed its Lease since ${node} began to renew its own`);

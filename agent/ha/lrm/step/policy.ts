@@ -1,13 +1,13 @@
 /**
- * Switches for the behaviour in which Quorate differs from the HA manager that the simulator compares it with. The
- * agent always uses `QUORATE_LRM_POLICY`, where all are true.
+ * Switches for LRM behaviour that the simulator turns off to compare Quorate with a reference HA manager. The agent
+ * always uses `QUORATE_LRM_POLICY`, where all are true.
  */
 export interface LrmPolicy {
   /** Even an idle agent holds its Lease. It releases it only when it exits and no HA guest runs here. */
   readonly leaseIsHeartbeat: boolean;
   /** The watchdog stays armed as long as guests may run here. */
   readonly guardsWhatMayRun: boolean;
-  /** The watchdog is disarmed only once the CRM has stopped relying on it to end any guest of this node. */
+  /** The watchdog stays armed while the CRM would count on a reset to end this node's guests if it were lost. */
   readonly closesWhenCrmKnows: boolean;
   /** A start or a command result waits up to `watchdogPatience` for the watchdog to be armed. */
   readonly waitsForWatchdog: boolean;

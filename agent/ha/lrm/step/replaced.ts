@@ -21,16 +21,19 @@ export interface Replacement {
   readonly readAt: Milliseconds;
 }
 
-/** How long the membership in another node's Lease is trusted: two renewal intervals plus a margin. */
+/** How long after a renewal the corosync membership in another node's Lease is trusted: two intervals and a margin. */
 const FRESH: Milliseconds = 5_000;
-/** How long the others must have quorum without this host. When a partition heals, it may just be the last to join. */
+/**
+ * How long the other hosts must have quorum without this host before it stops its guests. When a network partition
+ * heals, this host may merely be the last to rejoin.
+ */
 const SETTLES: Milliseconds = 400;
 /** Minimum time from losing quorum to stopping the guests: about what the other hosts need to form a membership. */
 const AFTER_A_CUT: Milliseconds = 4_000;
 /** Minimum wait before stopping the guests if the local corosync does not respond: it may only be restarting. */
 const AFTER_SILENCE: Milliseconds = 10_000;
 
-/** Tracks since when the other Leases show quorum without this host. @param before unset if it just lost quorum */
+/** Tracks since when other nodes report quorum without this host. @param before unset right after losing quorum */
 export function observePeers(
   before: Replacement | undefined,
   reports: readonly PeerMembership[],

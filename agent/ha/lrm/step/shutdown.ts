@@ -14,7 +14,7 @@ const PLAN_TIMEOUTS: Readonly<Record<ShutdownPlan, Milliseconds>> = {
   drain: 540_000,
   "already-drained": 60_000,
 };
-/** Time allowed after the last stop for the guests to be observed as stopped. */
+/** How long a host shutdown waits, after its last guest stop has ended, for all guests to be observed as stopped. */
 const SETTLES: Milliseconds = 15_000;
 
 /** With the policy `conditional`, guests wait for a rebooting host, and fail over from one that powers off. */
@@ -76,7 +76,8 @@ export function shutDown(world: World): readonly Change[] {
   const stops = stopsGuests(plan, world);
   const stopping = stops ? stopGuests(world) : [];
   if (stopping.length > 0 || workRuns(world)) return stopping;
-  // Guests in `Freeze` (HA paused) run through an agent restart. If any other runs, keep the Lease and the watchdog.
+  // Guests in `Freeze` (HA paused) keep running while the agent restarts, and need no watchdog. If any other HA guest
+  // runs, the agent exits with the Lease held and the watchdog armed.
   const isKept = (id: string) => !stops && plan === "freeze" && named(world.view.guests, id)?.state === "Freeze";
   return runningHere(world.view).every(isKept) ? [...release("shutdown", world), EXIT] : [EXIT];
 }
@@ -119,7 +120,7 @@ function waitedFor(plan: ShutdownPlan, world: World): number {
   return others + (epoch !== undefined || mayRun(world).length > 0 ? activeGuests(world).length : 0);
 }
 
-/** How many guests without HA are still to be moved away by the maintenance. */
+/** How many guests without HA the CRM has yet to move off this node before its host shuts down. */
 function leavingWithoutHa({ view }: World): number {
   return Object.values(view.guests).filter(({ node, state, withoutHa = "Unset" }) => {
     return (
@@ -132,7 +133,8 @@ function leavingWithoutHa({ view }: World): number {
 
 /**
  * Ends a host shutdown. If all HA guests have stopped, disarms the watchdog and releases the Lease.
- * @param keepsLease the guests should wait for this host, but their HA is not paused: a free Lease would fail them over
+ * @param keepsLease set if the guests are to wait for this host's return, but the CRM has not paused their HA. It would
+ * fail them over if the Lease were released
  */
 function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   const { view, state, before, now } = world;
@@ -150,7 +152,7 @@ function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   return isHeld || neverHeld ? [{ effects: [{ type: "disarmWatchdog", cause: "shutdown" }] }, EXIT] : [EXIT];
 }
 
-/** Stops each guest once. A host shutdown includes guests without HA, so that their last writes are replicated. */
+/** Stops each HA guest once for a shutdown. A host shutdown stops the others too, to replicate their last writes. */
 function stopGuests(world: World): readonly Change[] {
   const { view, state } = world;
   const begun = begunWork(world);

@@ -1,14 +1,14 @@
 /** The facts that decide when an agent may resume operations after an etcd restore. */
 export interface ReturnFacts {
-  /** When the agent detected the restore, as recorded in its Lease (RFC 3339). */
+  /** When the agent detected the etcd restore, as recorded in its Lease (RFC 3339). */
   readonly since: string;
-  /** The agent has seen the condition StoreWentBack=True, so the controllers have detected the restore. */
+  /** The agent has seen StoreWentBack=True on the Cluster, so the controllers have detected the etcd restore. */
   readonly sawTrue: boolean;
   /** The Cluster's StoreWentBack condition: True while the controllers correct the objects after an etcd restore. */
   readonly condition?: { readonly status: string; readonly lastTransitionTime: string };
   /** The other nodes that this host's corosync has as members. */
   readonly members: readonly string[];
-  /** Each node's Lease heartbeat at this agent's first read after the restore. */
+  /** Each node's Lease heartbeat at this agent's first read after the etcd restore. */
   readonly beatsThen: ReadonlyMap<string, string>;
   readonly beatsNow: ReadonlyMap<string, string>;
 }

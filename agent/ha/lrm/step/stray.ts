@@ -13,8 +13,8 @@ export interface StrayFact {
 }
 
 /**
- * The other node that verifiably runs the guest: it has reported success for the current command with an armed
- * watchdog. Only then is the local process known to be a duplicate.
+ * For a guest that runs here, the other node that certainly runs it too: that node has reported success for the guest's
+ * current command, with its watchdog armed. Only then is the local process known to be a duplicate.
  */
 export function runsForCertainOn(
   here: string,

@@ -52,7 +52,7 @@ export interface BootGuest {
   readonly vmid: number;
   /** The guest's `startOrder`. Guests without one start last. */
   readonly order?: number;
-  /** The delay between this guest's start and the next one's. */
+  /** How long the next guests in the host's boot order wait after this one has started. */
   readonly delay: Milliseconds;
   /** The guest starts once when its host boots (`spec.onBoot`). Neither HA nor its run strategy keeps it running. */
   readonly onBoot: boolean;
@@ -75,7 +75,7 @@ export interface LrmWork {
   readonly action: "start" | "stop" | "move";
   readonly mode?: "live" | "restart";
   readonly target?: string;
-  /** Absent while the operation runs. */
+  /** How the guest's start, stop or move ended. Absent while it is in progress. */
   readonly outcome?: Outcome;
   readonly message?: string;
   /** The start was refused for a harmless reason, such as an image that is still downloading. No warning is emitted. */
@@ -129,7 +129,7 @@ export interface LrmView {
     /** Why the last attempt to arm the watchdog failed, such as a missing or busy device. */
     readonly problem?: string;
   };
-  /** The objects have not been relisted since the Lease was acquired. They may be stale, so no operation starts. */
+  /** The watch caches may be stale: they were not reloaded since the Lease was acquired. No operation starts. */
   readonly unlisted?: boolean;
   /** The guests that belong to this node or are moving to it, by name. */
   readonly guests: Readonly<Record<string, LrmGuestView>>;
@@ -137,7 +137,7 @@ export interface LrmView {
   readonly bound?: readonly BootGuest[];
   /** HA guests that run on this host, but belong to another node and are not moving here. */
   readonly strays: readonly string[];
-  /** HA guests that run here while it is still open which node they belong to. They cause no StrayGuest warning. */
+  /** HA guests that run here although the CRM has not yet chosen their node. They cause no StrayGuest warning. */
   readonly undecided?: readonly string[];
   /** An HA guest is migrating here live, and may resume at any moment. The watchdog must stay armed. */
   readonly receives?: boolean;
@@ -166,7 +166,7 @@ export interface LrmState {
   readonly epoch?: number;
   /** How the current command of a guest ended: guest -> uid and outcome. */
   readonly done: Readonly<Record<string, { readonly uid: string; readonly outcome: Outcome }>>;
-  /** Failed starts on this node since the last success. */
+  /** By guest: how many starts have failed on this node since its last successful one. */
   readonly startRetries: Readonly<Record<string, number>>;
   /** Crash counters, by guest. */
   readonly runs?: Readonly<Record<string, LrmRuns>>;
@@ -183,9 +183,9 @@ export interface LrmState {
   readonly shutdownPlan?: ShutdownPlan;
   readonly shutdownSince?: Milliseconds;
   readonly shutdownHeardAt?: Milliseconds;
-  /** The wait for the CRM has timed out, so the host stops its guests itself. */
+  /** A host shutdown has timed out waiting for the CRM to move the guests or pause their HA, and stops them. */
   readonly shutdownGivenUp?: true;
-  /** When a shutdown had finished all stops but still saw guests running. Starts a grace period for stale data. */
+  /** When a host shutdown had finished all stops but still saw guests running. It then waits for a fresher poll. */
   readonly shutdownStoppedAt?: Milliseconds;
   /** Set while this isolated host stops its guests for a failover: since when, and which it has tried to stop. */
   readonly isolation?: {
@@ -259,7 +259,7 @@ export interface LrmParameters {
   readonly policy: LrmPolicy;
   readonly maxWorkers: number;
   readonly maxMoves: number;
-  /** The length of the intervals in which the LRM counts its idle time. With 0, each tick of its loop counts. */
+  /** The unit of time in which `idleRounds` is counted. With 0, each tick of the LRM's loop is one round. */
   readonly roundLength: Milliseconds;
   /** How many intervals of `roundLength` must pass without active HA guests before the watchdog is disarmed. */
   readonly idleRounds: number;

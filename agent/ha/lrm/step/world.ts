@@ -27,7 +27,7 @@ export function mayAct(world: World): boolean {
   return holdsLease(world) && quorate && storeReadable && unlisted !== true && !watchdog.expiring;
 }
 
-/** How many more operations may start. */
+/** How many more guest starts, stops and moves may begin under the limit `maxWorkers`. */
 export function freeWorkers(world: World): number {
   const running = Object.values(world.view.work).filter((work) => work.outcome === undefined);
   return Math.max(0, world.parameters.maxWorkers - running.length - begunWork(world).length);
