@@ -14,15 +14,15 @@ interface ReconcilerParts {
 interface ReconcilerOptions extends Pick<WorkQueueOptions, "name" | "reconcile" | "transfersData"> {
   /** A fingerprint of each key's inputs. A key is requeued when its fingerprint changes or disappears. */
   readonly fingerprints: () => ReadonlyMap<string, string>;
-  /** Whether a change aborts the key's running reconcile. */
+  /** Whether a change of this key's fingerprint aborts its running reconcile. */
   readonly cancels?: (key: string) => boolean;
   /** Retried until it succeeds, before any key is reconciled. */
   readonly prepare?: () => Promise<unknown>;
-  /** A source of changes besides the caches. */
+  /** Subscribes to changes outside the agent's caches that can affect `fingerprints`. */
   readonly subscribe?: (onChange: () => void) => void;
 }
 
-/** Feeds a work queue from the agent's caches until aborted. Idle until the Cluster object has taken over this host. */
+/** Reconciles each key whose fingerprint changes, until `signal` aborts. Idle while `caches.isAdopted()` is false. */
 export async function runReconciler(
   { caches, clock, log }: ReconcilerParts,
   { name, transfersData = false, reconcile, fingerprints, cancels, prepare, subscribe }: ReconcilerOptions,

@@ -6,7 +6,7 @@ import { applyStatus, ConflictError, executeApply, identityOf } from "../../lib/
 interface WriteOptions {
   /** This field manager's status fields as last observed. If they equal the new ones, nothing is written. */
   readonly current?: unknown;
-  /** The field manager, by default the node's. A value that starts with `/` is appended to the node's. */
+  /** The server-side apply field manager. Default: `agentManager(node)`, to which a value like `/x` is appended. */
   readonly manager?: string;
   /** Fail with a conflict unless the object still has this revision. */
   readonly resourceVersion?: string | undefined;

@@ -41,7 +41,10 @@ export async function applyAccess(controlPlane: ControlPlane): Promise<void> {
   await untilPoliciesAreEnforced(controlPlane);
 }
 
-/** Waits for all admission policies. They load in order, so it adds a temporary one, and waits for its refusal. */
+/**
+ * Waits until the API server enforces all admission policies. They load in order, so this adds a temporary policy last,
+ * and waits until that one rejects a request.
+ */
 async function untilPoliciesAreEnforced(controlPlane: ControlPlane): Promise<void> {
   const name = "policy-probe";
   const common = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name } };

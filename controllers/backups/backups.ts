@@ -1,4 +1,4 @@
-/** Leads each Backup through its phases, and chooses the node that reads it. Pure. */
+/** Advances each Backup through its phases, and chooses the node that uploads the guest's data. Pure. */
 import {
   BACKUP_IN_USE_LABEL,
   BACKUPS,
@@ -44,7 +44,10 @@ export function planBackups(world: World): Work[] {
   });
 }
 
-/** Whether a completed Backup's BackupStore was deleted. The Backup object can then go: the store can recreate it. */
+/**
+ * Whether a completed Backup's BackupStore was deleted. The Backup object can then be deleted too: it is recreated from
+ * the restic repository if the BackupStore returns.
+ */
 function storeIsGone(world: World, { spec, status }: Backup): boolean {
   return status?.phase === "Completed" && storeNamed(world, spec.storeName) === undefined;
 }
@@ -77,7 +80,7 @@ function advance(world: World, backup: Backup, guest: Guest | undefined): Work[]
   if (guest === undefined) return fail("UnknownGuest", `there is no Guest "${guestName}"`);
   if (store === undefined) return fail("StoreMissing", `there is no BackupStore "${storeName}"; create it`);
   const home = guest.status?.nodeName;
-  // If the guest moves before the snapshot, its new node takes the snapshot.
+  // If the guest changed nodes during `Snapshotting`, fall through, and assign the Backup to its new node.
   if (phase === "Running" || (phase === "Snapshotting" && home === nodeName))
     return world.isLost(nodeName) ? fail("NodeLost", `${nodeName} was lost while it made the backup`) : [];
   if (phase === "Waiting") return chooseReader(world, backup, guest, store);
@@ -118,7 +121,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
     world.backups.filter(({ status }) => status?.phase === "Running" && status.nodeName === node).length;
   const canHome = reachesStore(home, store) && !world.isLost(home);
   const earlier = newest(backupsOf(world, guest).filter(hasEnded));
-  // Read on the guest's own node for a manual backup, and after a failure, which a bad copy may have caused.
+  // Upload from the guest's own node if the backup is manual, or if the last one failed, perhaps because of a bad copy.
   const isHurried = canHome && (backup.spec.policyName === undefined || earlier?.status?.phase === "Failed");
   const [copy] = isHurried ? [] : current.toSorted((a, b) => load(a) - load(b));
   if (copy !== undefined) return to("Running", "Uploading", `it is read from the copy on ${copy}`, copy);

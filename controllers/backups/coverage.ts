@@ -12,7 +12,7 @@ const OVERDUE_MS = 6 * 3_600_000;
 
 interface Age {
   readonly guest: string;
-  /** The data time of the guest's last good backup. Not finite without one. */
+  /** The time of the data in the guest's last completed, undamaged Backup, in Unix ms. -Infinity without one. */
   readonly lastMs: number;
   /** When the next backup is due. Undefined while the policy is suspended. */
   readonly dueMs: number | undefined;
@@ -48,7 +48,7 @@ export function freshness(ages: readonly Age[], wallMs: number): Finding {
   return { type: "Fresh", status: "False", reason: "Overdue", message };
 }
 
-/** The names of the guests with disks that no policy selects. */
+/** The names of the guests that have disks, but are not selected by any BackupPolicy. */
 export function unselected(guests: readonly Guest[], policies: readonly BackupPolicy[]): string[] {
   return guests
     .filter((guest) => isSelected({}, guest) && hasData(guest))

@@ -95,7 +95,10 @@ function backupIfDue(world: World, policy: BackupPolicy, guest: Guest, own: read
   return [create(BACKUPS, { metadata, spec }, MANAGERS.backups)];
 }
 
-/** Chooses the node that maintains the store, and requests maintenance after changes and once an hour. */
+/**
+ * Chooses the node that maintains a BackupStore's repository. Triggers that maintenance through `status.request`:
+ * hourly, when a verification is due, and after changes to the store, its Backups or their retention.
+ */
 export function planStore(world: World, store: BackupStore): Work[] {
   const { metadata, spec, status = {} } = store;
   const candidates = nodesOf(world, store);
@@ -136,7 +139,7 @@ export function planStore(world: World, store: BackupStore): Work[] {
   const wanted = { observedGeneration: metadata.generation, nodeName, request, nextVerificationTime };
   if (Object.entries(wanted).some(([key, value]) => (status[key as keyof typeof wanted] ?? null) !== value))
     return [statusPatch(BACKUP_STORES, store, wanted)];
-  // Report an invalid schedule in the condition Verified only if that does not overwrite a failed verification.
+  // Report an invalid `spec.verification` schedule in the condition Verified, unless that shows a failed verification.
   const invalid =
     "problem" in due && !isDamaged(store) && !isUnverified(store)
       ? conditionWrites({ type: "Verified", status: "Unknown", reason: "InvalidSchedule", message: due.problem })

@@ -91,7 +91,10 @@ export function planRestore(world: World, restore: Restore): Work[] {
   return [ifRefused(create(GUESTS, made, MANAGERS.backups), refused)];
 }
 
-/** Tracks a Restore into an existing guest. If its node is down, it waits; it fails if the guest has moved too. */
+/**
+ * Tracks a Restore into an existing guest. While the restoring node is lost, the Restore waits, or fails if the guest
+ * is no longer bound to that node.
+ */
 function followInPlace(world: World, restore: Restore, guest: Guest | undefined, to: PhaseTransition): Work[] {
   const { nodeName = "" } = restore.status ?? {};
   if (world.isLost(nodeName))
@@ -106,7 +109,8 @@ function followInPlace(world: World, restore: Restore, guest: Guest | undefined,
 }
 
 function whyNotInPlace({ metadata }: Restore, isLate: boolean): string | undefined {
-  // The annotation marks a Restore that already ran. Reapplying it, as from a backup, must not roll the guest back.
+  // RESTORE_ANNOTATION marks a Restore that already ran. If that object is reapplied, as from a backup of the
+  // Kubernetes objects, it must not overwrite the guest's disks again.
   if (RESTORE_ANNOTATION in (metadata.annotations ?? {}))
     return "this Restore was carried out before; create a new one";
   return isLate ? "this Restore was not begun within ten minutes; create a new one" : undefined;
@@ -147,14 +151,14 @@ function definitionOf({ status }: Restore): Guest {
 }
 
 /**
- * Builds the restored Guest: the same machine under its original name, otherwise a clone. Neither starts automatically,
- * because the original may still run somewhere.
+ * Builds the Guest that a Restore creates. Under its original name it keeps its identity; under another it is a clone.
+ * It never starts automatically, because the original guest may still run somewhere.
  */
 function newGuest(world: World, restore: Restore, backup: Backup, node: string | undefined) {
   const was = definitionOf(restore);
   const name = restore.status?.guestName ?? "";
   const isSame = name === was.metadata.name;
-  // Under a new name, put the original's name in `spec.source.backup`: the Libvirt driver detects a clone by that.
+  // A Guest restored under a new name records the original name, from which the Libvirt driver detects a clone.
   const guestName = isSame ? was.spec.source?.backup?.guestName : was.metadata.name;
   const source = {
     backup: { storeName: backup.spec.storeName, id: backup.status?.id ?? "", ...(guestName && { guestName }) },
@@ -184,7 +188,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     })),
     ...(machine !== undefined && { machine: withoutReferences(machine) }),
     ...(container !== undefined && { container: withoutImage(container) }),
-    // Drop `template.overrides`: the spec already includes them, and reapplying them would undo the changes above.
+    // Drop `template.overrides`: the spec already includes them, and reapplying them would undo the Restore's edits.
     ...(template?.takenSpec && { template: { name: template.name, takenSpec: template.takenSpec } }),
     ...(runStrategy !== undefined && { runStrategy: runStrategy === "Always" ? ("Halted" as const) : runStrategy }),
     ...(isSame && isFree && vmid !== undefined && { vmid }),
@@ -207,7 +211,8 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
  */
 function mirrorIdOf({ guestMirrors }: World, restore: Restore, { metadata }: Guest): string | undefined {
   const record = guestMirrors.find((each) => each.metadata.name === metadata.name);
-  // At a standby, use an unrelated id. With the GuestMirror's id, the restored disks would replace the mirror's copy.
+  // At a standby site, return an id that matches no GuestMirror. Otherwise the disks restored from the backup would
+  // replace the mirror's standby copy.
   if (record?.status?.role === "Standby") return restore.metadata.uid;
   return record?.spec.id ?? metadata.annotations?.[MIRROR_ANNOTATION];
 }

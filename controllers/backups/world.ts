@@ -25,9 +25,9 @@ export interface World
     | "backups"
     | "guestMirrors"
   > {
-  /** By the name of the guest. */
+  /** The Backups of each guest, by guest name. */
   readonly backupsOf: ReadonlyMap<string, readonly Backup[]>;
-  /** Nodes whose agent answers, sorted. */
+  /** The sorted names of the nodes whose agent is renewing its Lease. */
   readonly alive: readonly string[];
   /** Whether a node is fenced, removed, or silent for a minute: longer than an agent restart, which backups survive. */
   readonly isLost: (node: string) => boolean;
@@ -36,7 +36,7 @@ export interface World
 
 export type Explanation = Pick<Finding, "reason" | "message">;
 
-/** Conditional on the resourceVersion, because an agent writes the same status. */
+/** A status patch that fails if the object's resourceVersion has changed, because agents write the same status. */
 export function statusPatch(type: ResourceType, { metadata }: KubeObject, status: object): Write {
   const { uid, resourceVersion } = metadata;
   return patch(type, metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.backups, "status");

@@ -47,7 +47,7 @@ export interface MalformedRequest {
   readonly problem: string;
 }
 
-/** Whose identity the request asks for, or what is wrong with it. */
+/** Validates a PKCS #10 certificate request. @returns the identity in its subject, or why the request is invalid */
 export async function readRequest(pem: string): Promise<ParsedRequest | MalformedRequest> {
   let request: x509.Pkcs10CertificateRequest;
   try {

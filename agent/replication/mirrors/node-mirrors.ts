@@ -102,7 +102,10 @@ export class NodeMirrors {
     });
   }
 
-  /** Runs until `signal` aborts. Without quorum, it only exchanges state with peers, and stops demoted guests. */
+  /**
+   * Runs this node's mirrors until `signal` aborts. While the host lacks quorum, it only exchanges mirror state with
+   * peers, and stops the guests for which this site is becoming the standby.
+   */
   async run(signal: AbortSignal, isQuorate: () => boolean): Promise<void> {
     const { clock, log, caches } = this.#parts;
     this.#mayAct = () => !signal.aborted && this.#parts.isInTouch() && isQuorate();
@@ -128,14 +131,18 @@ export class NodeMirrors {
     return this.#parts.mirrors().filter(isFollowing).map(volumeUidOf);
   }
 
-  /** How long the vmid's recovery points must stay, so that a peer cannot evade `minimumRetention` by a rollback. */
+  /**
+   * The minimum lifetime of a mirrored guest's recovery points: the span of its ClusterPeer's `minimumRetention`. A
+   * peer's rollback moves snapshots into a recovery point, and must not make them expire sooner.
+   */
   retainedMs(vmid: number): number {
     const mirror = this.#parts.mirrors().find(({ status }) => status?.vmid === vmid);
     return gridSpanMs((mirror && this.#parts.peer(mirror.spec.peerName))?.spec.accept?.minimumRetention ?? "");
   }
 
   /**
-   * Checks the mirror state on the guest's disks, because the objects may be lost or restored from a backup.
+   * Before a guest starts, checks the mirror role and epoch that are stored on its disks. Its Guest and GuestMirror are
+   * not enough: they may have been lost, or restored from an old backup.
    * @throws StartRefused if the disks show that the guest may run at the peer
    */
   async requireDisks(guest: Guest): Promise<void> {
@@ -203,14 +210,17 @@ export class NodeMirrors {
     for (const name of this.#contacts.keys()) if (this.#parts.peer(name) === undefined) this.#contacts.delete(name);
     if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).reconcile(peer);
     if (isInTouch()) this.#demotions.reconcile(this.#mayAct());
-    // A host that shuts down sends even without quorum, which the last hosts lack when all shut down together.
+    // During a host shutdown, send to the peer even without quorum: in a full cluster shutdown, the last hosts lose it.
     if (this.#mayAct() || (isInTouch() && this.#parts.shutdown.requested)) this.#sender.reconcile();
     if (!this.#mayAct()) return;
     this.#holder.reconcile();
     this.#endings.reconcile();
   }
 
-  /** Sends a stopped guest's last writes to the peer. Waits only in a host shutdown, so as not to delay restarts. */
+  /**
+   * Requests a mirror run with a stopped guest's last writes. Waits for the run only during a host shutdown, so that it
+   * does not delay a restart of the guest.
+   */
   async #finalSync(guest: string, signal: AbortSignal): Promise<void> {
     const { clock, shutdown, mirror } = this.#parts;
     if (mirror(guest) === undefined) return;
@@ -222,7 +232,7 @@ export class NodeMirrors {
     while (waits() && !signal.aborted && clock.elapsedMs() < endMs) await clock.sleep(LAST_POLL_MS);
   }
 
-  /** Updates the peer connections. Revoked trust roots take effect even while the own certificate cannot be renewed. */
+  /** Updates the peer connections. Revoking a peer's CA works even while this agent cannot renew its certificate. */
   async #keepLinks(): Promise<void> {
     const { namespace, caches, clock, replication } = this.#parts;
     // The Cluster's annotations list revoked peer CAs. Without the Cluster, no peer is trusted.
@@ -269,7 +279,7 @@ export class NodeMirrors {
 
   #target(mirror: GuestMirror): ReplicationTarget {
     const { peerName } = mirror.spec;
-    // Until the peer names a receiving node, use any of its nodes, which will report why it refuses.
+    // Until the peer names a receiving node, send to any connected one. Its error shows why the peer is not ready.
     const node = mirror.status?.peer?.nodeName ?? this.#links.of(peerName)[0]?.node;
     if (node !== undefined) return this.#links.target(mirror, node);
     const why = this.#links.failureOf(peerName)?.message ?? "see its status";

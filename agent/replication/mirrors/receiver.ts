@@ -57,7 +57,7 @@ export class Receiver {
   readonly #described = new Map<number, VolumeState[] | undefined>();
 
   /**
-   * @param onChange the volumes of the guest may have changed
+   * @param onChange called when a peer's request may have changed the volumes of this vmid
    * @param aheadMs by how much a peer's clock is ahead of this site's
    */
   constructor(parts: MirrorParts, onChange: (vmid: number) => void, aheadMs: (peer: string) => number) {
@@ -122,7 +122,10 @@ export class Receiver {
     return grant;
   }
 
-  /** Reads the volumes, and checks the Guest uid and epoch stored on them: the GuestMirror may be from a backup. */
+  /**
+   * Reads the guest's volumes, and checks the sender against the Guest uid and epoch stored on them. The GuestMirror is
+   * not enough, because it may have been restored from an old backup.
+   */
   async #inspect({ name, id, epoch }: Sender, { volumes }: Grant): Promise<VolumeState[]> {
     const states = await inspectVolumes(volumes, (volume) => driverOf(this.#parts, volume));
     for (const [i, { exists, guest, replicaOf, id: volume }] of states.entries()) {
@@ -188,13 +191,14 @@ export class Receiver {
       case "discard": {
         const present = request.versions.filter(({ id }) => state.versions.some((snapshot) => snapshot.id === id));
         if (present.some(({ id }) => id === state.versions.at(-1)?.id)) throw refused("remove the newest snapshot");
-        // Keep snapshots within the ClusterPeer's `minimumRetention`. The sender asks again after each mirror run.
+        // Do not delete snapshots that the ClusterPeer's `minimumRetention` covers. The sender repeats its deletion
+        // request after each mirror run.
         const history = state.versions.filter((snapshot) => snapshot.job === job);
         const kept = [this.#parts.clock, hostClock(this.#parts.clock)].flatMap((clock) => [
           ...keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", clock.wallMs()),
         ]);
-        // Keep the newest snapshot that all volumes have. The sender's list may be stale, if another host of the peer
-        // has rolled volumes back since.
+        // Never delete the newest snapshot that all volumes have. The sender may request that by mistake, if another
+        // host of the peer has rolled the volumes back since the sender listed them.
         const whole = latestSet(context.states)?.name;
         const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));
         return { op: "discard", ...target, versions: present.map(own).filter(({ id }) => !keptIds.has(id)) };
@@ -223,8 +227,8 @@ export class Receiver {
     const snapshots = states.flatMap((state) => state.versions);
     const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
-    // Pick a new run number only for an epoch's first snapshot. The Guest's run number follows these stamps, so it
-    // would otherwise grow with every snapshot.
+    // Pick a new run number only for an epoch's first snapshot. `Guest.status.run.number` is raised to match the
+    // received stamps, so adding one each time would make it grow with every snapshot.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = received;
@@ -255,7 +259,10 @@ export class Receiver {
     };
   }
 
-  /** Runs `work`. If it is a rollback, first keeps its snapshot as incremental base for nodes that have later ones. */
+  /**
+   * Runs a peer's request (`work`). A rollback removes snapshots that other nodes' copies may end with, so this first
+   * records the snapshot to roll back to as an incremental base for those nodes.
+   */
   async #keepingMarks(request: Change, volume: SizedVolume, state: VolumeState, work: () => Promise<Result>) {
     if (request.op !== "branch-off") return work();
     const { id } = request.to;

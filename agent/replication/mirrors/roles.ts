@@ -60,7 +60,8 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
  * rolled back to the last complete snapshot, and their content is kept as recovery points.
  */
 async function abandonRestore(vmid: number, held: readonly HeldData[], parts: MirrorParts): Promise<void> {
-  // Ignore the snapshots of the interrupted restore (job id `<vmid>-0`), which it takes one volume at a time.
+  // Ignore the snapshots that the interrupted disk restore took (job id `<vmid>-0`). It takes them one volume at a
+  // time, so they are not a consistent set.
   const states = held.map(({ state }) => ({
     ...state,
     versions: state.versions.filter(({ job }) => job !== `${vmid}-0`),
@@ -69,7 +70,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
   for (const { volume, state } of held.filter(isOwn)) {
     const { replication } = driverOf(parts, volume);
     const snapshot = state.versions.find(({ name }) => name === set?.name);
-    // Wait, to avoid a name clash: recovery points are named by the second, and the restore may just have made one.
+    // Avoid a name clash: recovery point names have one-second resolution, and the disk restore may just have used one.
     await parts.clock.sleep(1_000);
     if (snapshot === undefined) await replication.setAside(volume, parts.clock.wallMs());
     else
@@ -89,7 +90,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
 export async function recordEpoch(copies: readonly HeldData[], epoch: number, parts: MirrorParts): Promise<void> {
   for (const { volume, state } of copies) {
     const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
-    // Store the epoch on the mirror's last snapshot if possible: the peer's next send may roll back later ones.
+    // Prefer the mirror's own last snapshot: the peer's next send may remove later ones, and an epoch stored on them.
     const snapshot = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
     if (snapshot?.stamp !== undefined && epochOn([state]) < epoch)
       await driverOf(parts, volume).replication.stamp(volume, { ...snapshot.stamp, epoch }, snapshot);
@@ -110,7 +111,8 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   if (set === undefined || held[0] === undefined)
     throw new QuorateError("DataMissing", `node "${node}" has no complete copy of the guest`);
   const job = ownerId(held[0].volume.vmid, "mirror");
-  // If all volumes are copies, an interrupted restore's journal is obsolete. It would block the guest or roll it back.
+  // If all volumes are copies, any journal of an interrupted snapshot or backup restore is obsolete. Remove it, or it
+  // would block the guest's start or roll its disks back.
   if (!found.some(isOwn)) await parts.host.removeFile(journalFile(held[0].volume.vmid));
   // Copies from an incomplete mirror run become recovery points, as they are inconsistent with the other volumes.
   for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {

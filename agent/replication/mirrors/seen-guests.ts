@@ -2,10 +2,10 @@ import { list, record, StateFile, text } from "../../runtime/index.ts";
 import { BackgroundFile } from "./background-file.ts";
 import type { MirrorParts } from "./parts.ts";
 
-/** The uids of guests that were seen mirrored. If the file is lost, the snapshots of ended mirrors are not removed. */
+/** The state file with the uids of Guests that had a mirror. If it is lost, ended mirrors leave snapshots behind. */
 export const FILE = new StateFile<{ guests: readonly string[] }>(record({ guests: list(text) }), { use: undefined });
 
-/** Remembers across agent restarts which guests had a mirror, so that its snapshots can be removed when it ends. */
+/** Persists which guests had a mirror, so that even a restarted agent removes the snapshots of an ended mirror. */
 export class SeenGuests {
   /** By Guest uid: when the Guest last had the mirror annotation, on the monotonic clock. */
   readonly seenAt = new Map<string, number>();

@@ -65,7 +65,7 @@ export class Sender {
   readonly #options: SenderOptions;
   readonly #tasks: TaskRunner;
   readonly #done = new Map<string, CompletedRun>();
-  /** By guest: the epoch, receiving node and so on at the start of its mirror run. A change cancels the transfer. */
+  /** By guest: `runKeyOf` its GuestMirror when the mirror run began. The run is cancelled if that key changes. */
   readonly #runKeys = new Map<string, string>();
   /** Guests that were stopped or restored since their last mirror run began, with the monotonic time of that. */
   readonly #last = new Map<string, number>();

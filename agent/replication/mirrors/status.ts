@@ -3,7 +3,7 @@ import { classify } from "../../../lib/errors.ts";
 
 const LONGEST_MESSAGE = 1000;
 
-/** The merge patch that turns one value into the other. */
+/** The JSON merge patch that turns `old` into `wanted`. */
 export function replacing(old: unknown, wanted: unknown): unknown {
   if (!isRecord(old) || !isRecord(wanted)) return wanted ?? null;
   const keys = new Set([...Object.keys(old), ...Object.keys(wanted)]);

@@ -9,8 +9,8 @@ export interface SizedVolume extends GuestVolume {
 }
 
 /**
- * `guest`, if it belongs to the mirror. If it has no vmid yet, as when a Promotion has just created it, the result has
- * the mirror's.
+ * Returns `guest` if it belongs to the GuestMirror. A Guest without a vmid, such as one that a Promotion has just
+ * created, is returned with the GuestMirror's vmid.
  */
 export function mirroredGuest(mirror: GuestMirror, guest: Guest | undefined): Guest | undefined {
   if (guest === undefined || !isGuestOf(mirror, guest)) return undefined;
@@ -38,12 +38,12 @@ export function isContainer({ status }: GuestMirror): boolean {
   }
 }
 
-/** Whether this site's volumes should be standby copies, even if its ClusterPeer does not accept the guest. */
+/** Whether this site is the mirror's standby and its demotion is over, so that the guest's volumes should be copies. */
 export function isReleased({ status }: GuestMirror): boolean {
   return status?.role === "Standby" && status.phase !== "Demoting";
 }
 
-/** The error for something that `spec.accept` does not allow, worded so that it makes sense at both sites. */
+/** The error for something that `ClusterPeer.spec.accept` does not allow. Its message makes sense at both sites. */
 export function notAccepted(peer: string, what: string, field: string): QuorateError {
   const message = `the standby site does not accept ${what}; there, see spec.accept.${field} of ClusterPeer "${peer}"`;
   return new QuorateError("NotAccepted", message);

@@ -7,7 +7,7 @@ const DAY_MS = 86_400_000;
 export const NOTICE_MS = DAY_MS;
 
 export interface ExpiryCandidate extends Pick<StoredRecoveryPoint, "name" | "keptAt" | "bytes"> {
-  /** The point never expires. It does not count towards the size limit either, or it would displace others. */
+  /** The recovery point never expires. `maxPoolPercent` ignores its size, which would make others expire early. */
   readonly isExempt: boolean;
 }
 
@@ -18,7 +18,7 @@ export function endByAge({ keptAt }: Pick<StoredRecoveryPoint, "keptAt">, { maxA
   return keptAt + maxAgeDays * DAY_MS;
 }
 
-/** The recovery points that are due an expiry warning, by name. The oldest expire first, until the rest fit. */
+/** The recovery points due an expiry warning, by name: any near `maxAgeDays`, and the oldest over `maxPoolPercent`. */
 export function inExcess(
   recoveryPoints: readonly ExpiryCandidate[],
   limits: RecoveryPointLimits,
@@ -29,7 +29,7 @@ export function inExcess(
   const share = (poolBytes * limits.maxPoolPercent) / 100;
   let used = 0;
   for (const point of recoveryPoints.filter(({ isExempt }) => !isExempt).sort((a, b) => b.keptAt - a.keptAt)) {
-    // A point that alone exceeds `maxPoolPercent` expires itself. It is not counted, so older ones can stay.
+    // A recovery point that alone exceeds `maxPoolPercent` expires. Omit it from the total, so older ones can stay.
     if (point.bytes <= share) used += point.bytes;
     if (wallMs >= endByAge(point, limits) - NOTICE_MS) excess.set(point.name, "TooOld");
     else if (Math.max(used, point.bytes) > share) excess.set(point.name, "TooLarge");

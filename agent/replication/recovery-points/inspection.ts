@@ -5,12 +5,12 @@ import { jobVmid } from "../../storage/drivers/index.ts";
 import { newestCompleteSet } from "../jobs/index.ts";
 import type { DriverWithRecoveryPoints } from "./point.ts";
 
-/** How long a job's annotation to inspect its copy is valid. A stale one must not recreate a discarded point. */
+/** How long INSPECT_ANNOTATION on a ReplicationJob is valid. An old one must not recreate a deleted recovery point. */
 const VALID_MS = 300_000;
 
 interface Inspection {
   readonly vmid: number;
-  /** When the user asked to inspect the copy, in Unix milliseconds, rounded down to a second. Names the points. */
+  /** When the user asked to inspect the copy, in Unix ms rounded down to a second. Used in recovery point names. */
   readonly keptAt: number;
 }
 

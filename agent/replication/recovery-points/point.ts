@@ -74,7 +74,8 @@ export function newObject(
   const usual = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(stored.keptAt).toLowerCase()].join(
     ".",
   );
-  // Two storages may each create a point of the volume in the same second. The later name gets a storage suffix.
+  // Two storages may each create a recovery point of one volume in the same second. The second RecoveryPoint object
+  // then gets its storage's name as a suffix.
   const isTaken = others.some(
     ({ metadata, spec }) => metadata.name === usual && spec.location.storage !== storage.name,
   );

@@ -74,10 +74,13 @@ const expiringPoints = gauge(
  */
 export class RecoveryPoints {
   readonly #options: RecoveryPointsOptions;
-  /** Only triggers reconciliation. Decisions use consistent reads from the API server. */
+  /** This cache only triggers reconciles. They read the RecoveryPoints from the API server, to avoid stale specs. */
   readonly #watched: WatchCache<RecoveryPoint>;
   readonly #again: Recheck;
-  /** When this agent warned of each point's expiry, by uid. The grace period is monotonic, as clocks can jump. */
+  /**
+   * When this agent warned of each RecoveryPoint's expiry, by uid. The delay until its destruction is measured with
+   * `elapsedMs`, because the wall clock can jump.
+   */
   readonly #warned = new Map<string | undefined, { readonly elapsedMs: number; readonly wallMs: number }>();
   #checked: string | undefined;
   #retryAt = Number.POSITIVE_INFINITY;
@@ -151,7 +154,7 @@ export class RecoveryPoints {
     for (const point of points) await this.#reconcile(point, limits, excess.get(point.stored.name), signal);
   }
 
-  /** Lists a storage's recovery points. Creates missing objects, and deletes objects whose data is gone. */
+  /** Lists a storage's recovery points. Creates missing RecoveryPoint objects, and deletes any whose data are gone. */
   async #pointsIn(storage: DriverWithRecoveryPoints, self: ClusterNode): Promise<Point[]> {
     const { client, host, caches, storages, node, namespace } = this.#options;
     const recoveryPoints = await storage.recoveryPoints.list();
@@ -189,7 +192,7 @@ export class RecoveryPoints {
   async #hasMoved(found: Found): Promise<boolean> {
     const name = storageOfVolume(found);
     const other = name === undefined || name === found.storage.name ? undefined : this.#options.storages.of(name);
-    // A failure of the other storage must not hide the recovery points of this one.
+    // Ignore a failure of the volume's new storage, so that the recovery points on its old storage are still listed.
     const [state] = (await other?.inspect([found.stored.volume]).catch(() => undefined)) ?? [];
     return state?.exists === true;
   }
@@ -292,7 +295,7 @@ export class RecoveryPoints {
     await execute(client, remove(RECOVERY_POINTS, object));
   }
 
-  /** Throws if the object has changed since it was listed. Work on other points may have taken a long time. */
+  /** Throws if the RecoveryPoint was edited, deleted or recreated since it was listed, which may be long ago. */
   async #requireUnchanged({ object: { metadata } }: Point): Promise<void> {
     const now = (await this.#options.client.get(RECOVERY_POINTS, metadata))?.metadata;
     if (now?.uid !== metadata.uid || now?.generation !== metadata.generation)
@@ -309,7 +312,7 @@ export class RecoveryPoints {
     this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
   }
 
-  /** Maps a RecoveryPoint's name to a guest of this node that still has to copy it into a new volume. */
+  /** By RecoveryPoint name: a guest of this node with an unfilled volume whose `source.recoveryPointName` names it. */
   #readers(): Map<string, string> {
     const { caches, node } = this.#options;
     const readers = new Map<string, string>();

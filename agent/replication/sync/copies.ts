@@ -30,22 +30,22 @@ export interface Reading {
   readonly restores: string;
 }
 
-/** A copy's job and newest snapshot, saved so that the copy can be restored after synchronous writes are applied. */
+/** A copy's job and newest snapshot before synchronous writes are applied to it, saved for rolling it back. */
 export interface Base extends SnapshotRef {
   readonly volume: string;
   readonly job: JobId;
 }
 
 /**
- * The target's state for the disk clones that receive one guest's synchronous writes. The inherited times are those of
- * the last read of `Guest.status.synchronous` that confirmed the clones as current.
+ * The target node's state for the disk clones that receive one guest's synchronous writes. The `Reading` fields
+ * describe the last read of `Guest.status.synchronous` that confirmed the clones as current.
  */
 export interface SyncCopy extends Session, Reading {
   readonly source: string;
   readonly run: number;
   readonly volumes: readonly VolumeRef[];
   readonly isConfirmed: boolean;
-  /** Why `InSync` in the Guest's status may be stale: etcd was restored, or this host rebooted and could miss that. */
+  /** Why `InSync` in the Guest's status may be stale: an etcd restore, or a host reboot that may have hidden one. */
   readonly doubt?: "Reboot" | "Restore";
   /** This node has seen `InSync` in the Guest's status, so the synchronous copy is complete and crash-consistent. */
   readonly wasInSync?: boolean;
@@ -75,7 +75,7 @@ export const FILE = new StateFile<SyncCopy>(
 
 /**
  * Updates a synchronous copy's state after a read of its Guest that was answered at `now`. An etcd restore, a reboot or
- * a long gap between reads clears `isConfirmed` for good, because `InSync` may then be stale.
+ * a long gap between reads permanently clears `isConfirmed`, because `InSync` in the Guest's status may then be stale.
  */
 export function afterReading(copy: SyncCopy, reading: Reading, now: number): SyncCopy {
   if (copy.restores !== reading.restores) return { ...copy, isConfirmed: false, doubt: "Restore" };
@@ -86,9 +86,9 @@ export function afterReading(copy: SyncCopy, reading: Reading, now: number): Syn
 }
 
 /**
- * The stamp of a synchronous copy whose `InSync` status the target can no longer confirm. It ranks above all snapshots
- * of its guest run or, after a reboot or etcd restore, those up to the last confirmation. Its time is backdated,
- * because that confirmation may have followed an etcd restore that was detected later.
+ * The stamp of a synchronous copy whose `InSync` status the target can no longer confirm. The stamp ranks above all
+ * snapshots of its guest run. After a reboot or etcd restore, it ranks only above the snapshots taken before the target
+ * last confirmed `InSync`. Its `dataTime` is backdated, because etcd may have been restored unnoticed just before then.
  * @returns undefined if the newest snapshot may have newer data
  */
 export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp): Stamp | undefined {

@@ -19,21 +19,21 @@ export function dispositionOf(
   const { nodeName, lastNodeName = copy.source, run } = guest?.status ?? {};
   if (!copy.wasInSync) return "Discard";
   if (copy.use === "RecoveryPoint") return "SetAside";
-  // The synchronous writes are already in this node's volumes, so discarding removes only the bookkeeping.
+  // The synchronous writes are already in this node's volumes, so discarding the synchronous copy loses no data.
   if (copy.isPromoted && (guest === undefined || lastNodeName === node)) return "Discard";
   const laterRuns = (run?.number ?? 0) - copy.run;
-  // The synchronous copy became disks here, but the guest has not started since. They may be its newest data.
+  // The synchronous copy became the guest's disks here, and no start has followed, so they may have its newest data.
   if (copy.isPromoted && laterRuns <= 0) return nodeName === copy.source ? "AskSource" : "Wait";
   if (copy.isPromoted) return nodeName === node ? "Wait" : "SetAside";
   // If a volume is no longer a copy, a migration has brought newer data than the synchronous copy has. A mirror's
   // promotion cannot be the cause, because it saves the synchronous copy first.
   if (volumes.some(({ exists, replicaOf }) => exists && replicaOf === undefined)) return "Discard";
   if (haveAllOfRun(volumes, copy.run)) return "Discard";
-  // The guest is arriving here, so wait: a live migration may be writing to the copies. If the Guest object was
-  // recreated instead, its start turns the synchronous copy into recovery points.
+  // The guest is moving to this node, so leave the copies alone: a live migration may be writing to them. A recreated
+  // Guest can also match here; its start turns the synchronous copy into recovery points.
   if (lastNodeName === node) return "Wait";
-  // If the guest has started twice since, it may have failed over to an older copy and then moved back. The source's
-  // disks would then lack the synchronous writes, so keep those as recovery points.
+  // After two later guest runs, the guest may have failed over to an older copy and then moved back to the source node.
+  // The disks there would lack the synchronous copy's writes, so keep those as recovery points.
   return lastNodeName === copy.source && laterRuns <= 1 ? "AskSource" : "SetAside";
 }
 
@@ -61,8 +61,9 @@ export function holdsWrites(inventory: DiskInventory | undefined, guest: Guest |
 }
 
 /**
- * Whether the source's disks must include all writes of the synchronous copy. Not so for a guest that is stopped with a
- * higher run number: its disks may since have been restored, or replaced from an older copy.
+ * Whether the source node's disks are certain to include all writes of the synchronous copy. False if the guest is
+ * stopped, and has a higher run number than the copy: its disks may since have been restored from a snapshot or backup,
+ * or replaced from an older copy.
  */
 export function continuesSession(guest: Guest | undefined, copy: SyncCopy): boolean {
   const { run, state } = guest?.status ?? {};
@@ -75,7 +76,7 @@ export function basesOf(volumes: readonly VolumeState[]): Base[] {
   );
 }
 
-/** The volume's last snapshot from a ReplicationJob. A fallback for state files that name none to roll back to. */
+/** The volume's last snapshot from a ReplicationJob. It is the rollback target if `SyncCopy.bases` is absent. */
 function lastReceived(volume: VolumeState): Base[] {
   const noJob = `${volume.id.vmid}-0`;
   const last = volume.versions.findLast(({ job = noJob }) => job !== noJob && !isRetainedId(job));
@@ -92,8 +93,8 @@ export function baseToRestore(volume: VolumeState, { run, bases }: SyncCopy): Ba
     (each) => each.volume === id.volume && versions.some((snapshot) => snapshot.id === each.id),
   );
   const newest = versions.at(-1);
-  // A copy needs no rollback, unless an interrupted guest start made it one: that snapshots the synchronous writes
-  // under the placeholder job id `<vmid>-0`.
+  // A volume that is already a copy needs no rollback, unless its job id is the placeholder `<vmid>-0`. An interrupted
+  // guest start leaves such a copy, with the synchronous writes in a snapshot after `base`.
   if (replicaOf !== undefined && (replicaOf !== `${id.vmid}-0` || newest?.id === base?.id)) return undefined;
   return ((replicaOf === undefined ? volume : newest)?.stamp?.run ?? 0) > run ? undefined : base;
 }

@@ -4,7 +4,7 @@ import { HostSyncSource, HostSyncTarget, type SyncExport } from "./mechanics/ind
 import type { SyncMechanics, SyncParts } from "./parts.ts";
 
 const REQUEST = record({ guest: text, id: text });
-/** Names a connection for synchronous replication, in the field that otherwise names a migration. Old agents refuse. */
+/** Sent in place of a migration's name to open a channel for synchronous replication. Older agents reject it. */
 const CHANNEL = "synchronous";
 
 export function hostMechanics(parts: SyncParts): SyncMechanics {

@@ -4,7 +4,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { SyncCopy } from "./copies.ts";
 import type { SyncParts } from "./parts.ts";
 
-/** The delay before applying synchronous writes to the copies is retried. Each attempt may fill the pool again. */
+/** The backoff after applying synchronous writes to the copies ran out of space. Each retry may fill the pool again. */
 export const AFTER_NO_SPACE_MS = 60_000;
 
 export function noSpace(parts: SyncParts, copy: SyncCopy, cause?: unknown): QuorateError {

@@ -19,7 +19,7 @@ export class NodeSync {
   readonly #mechanics: SyncMechanics;
   readonly #target: Target;
   readonly #sources = new Map<string, Source>();
-  /** The guests that may have a synchronous copy here, with their status at the last check, and its time. */
+  /** By guest that may have a synchronous copy here: a fingerprint of its status, and the time, at the last check. */
   readonly #cloned = new Map<string, { readonly record: string; readonly at: number } | undefined>();
   /** The running reconciles, including their backoff after an error, keyed by `source <guest>` or `target <guest>`. */
   readonly #busy = new Map<string, Promise<void>>();
@@ -58,7 +58,7 @@ export class NodeSync {
     const copy = await syncCopies.ofVmid(ref.vmid);
     if (copy === undefined || !covers(copy, ref)) return;
     if (!(await this.#target.reconcile(copy.guest))) return;
-    // Only the copy's own job must be stopped here. The storage driver rejects a removal by any other.
+    // A removal by a job that does not maintain this copy needs no check here: the storage driver rejects it.
     if ((await storages.of(ref.storage)?.inspect([ref]))?.[0]?.replicaOf !== job) return;
     if (copy.use === "RecoveryPoint") throw notSaved(this.#parts, copy);
     const message = `${node} keeps the synchronous copy of "${copy.guest}" until its writes are safe elsewhere`;
@@ -72,12 +72,12 @@ export class NodeSync {
     if (copy && syncInForce(caches.guest(copy.guest))?.id !== copy.id) await this.#target.reconcile(copy.guest);
   }
 
-  /** Before a guest starts here, makes its synchronous copy its disks, if the Guest's status shows that as InSync. */
+  /** Before a guest starts here, turns its synchronous copy into its disks, if `status.synchronous` is InSync. */
   async promote(guest: string): Promise<void> {
     if (this.#cloned.has(guest) || (await this.#parts.syncCopies.all()).has(guest)) await this.#target.promote(guest);
   }
 
-  /** Sends a snapshot to the guest's synchronous target, because moving the guest ends synchronous replication. */
+  /** Sends a snapshot to the synchronous target before the guest changes nodes, which ends synchronous replication. */
   beforeMove(guest: string, signal: AbortSignal): Promise<void> {
     return runBeforeMove(this.#parts, guest, signal);
   }
@@ -123,7 +123,7 @@ export class NodeSync {
       ...caches.guests().flatMap(({ metadata, status }) => (status?.synchronous ? metadata.name : [])),
     ].filter((name) => caches.guest(name)?.status?.nodeName === node);
     if (this.#knowsSessions && wanted.length + this.#sources.size === 0) return;
-    // Skip guests whose reconcile is running now: if it ends during `observe`, the observed state may be stale.
+    // Skip guests whose reconcile is running now: it could change their replication state after `observe` has read it.
     const busy = new Set(this.#busy.keys());
     const [sessions, held] = await Promise.all([this.#mechanics.source.observe(), this.#mechanics.source.held()]);
     this.#knowsSessions = true;

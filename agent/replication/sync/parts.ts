@@ -28,7 +28,7 @@ export interface SyncMechanics {
 
 /**
  * Splits a guest's replicated volumes into `disks`, which replicate synchronously, and `others`, sent only as
- * snapshots: UEFI variables, TPM state, and volumes awaiting hot-plug. The last count only after their first copy.
+ * snapshots: UEFI variables, TPM state, and any volume awaiting hot-plug of which the target already has a copy.
  */
 export function syncVolumes(
   { caches, storages }: SyncParts,

@@ -185,8 +185,8 @@ export class Source {
     if (action.type === "Hold") return this.#hold(guest, job);
     if (action.type === "Join") return this.#join(guest, job, signal);
     if (action.type !== "Replicate") return;
-    // Release the guest's lock, or an operation that is queued for it would block the replication run. That is safe:
-    // the guest's driver itself refuses changes that would break synchronous replication.
+    // Release the guest's `Synchronous` lock, or the replication run would queue behind an operation that waits for it.
+    // That is safe: the guest's driver itself refuses changes that would break synchronous replication.
     if (view.conflict !== undefined) this.#unlock();
     void this.#replicate(guest, job, signal);
   }
@@ -202,7 +202,10 @@ export class Source {
     throw new QuorateError("DataMissing", "its disks cannot be read here, so its copy stays on record as in sync");
   }
 
-  /** Sets the status to OutOfSync, and only then detaches the guest from its target. `guest` must be freshly read. */
+  /**
+   * Sets `Guest.status.synchronous` to OutOfSync, and only then stops sending the guest's writes to the target node.
+   * `guest` must be freshly read from the API server.
+   */
   async #leave(guest: Guest | undefined, id: string | undefined, { reason, message, hold }: Leave): Promise<void> {
     const { node, clock } = this.#parts;
     const { nodeName, lastNodeName, synchronous } = guest?.status ?? {};
@@ -259,7 +262,7 @@ export class Source {
     } catch (error) {
       const reason = signal.aborted ? "OtherOperation" : "JoinFailed";
       if (!signal.aborted) this.#failedJoins++;
-      // InSync was never written for this attempt, so it is safe to detach the guest before updating its status.
+      // The Guest's status never showed this attempt as InSync, so the target can be detached before OutOfSync is set.
       await source.leave({ guest: this.#name, id });
       await this.#leave(await this.#read(), undefined, { type: "Leave", reason, message: classify(error).message });
     }
@@ -278,7 +281,10 @@ export class Source {
     });
   }
 
-  /** Sends a snapshot to the target, and returns false on failure. Awaiting it would delay noticing a lost target. */
+  /**
+   * Sends a snapshot to the synchronous target, and returns false on failure. `reconcile` must not await this, or it
+   * would not notice a lost target during the transfer.
+   */
   async #replicate(guest: Guest, job: ReplicationJob, signal: AbortSignal): Promise<boolean> {
     const { clock, log } = this.#parts;
     if (this.#run && clock.elapsedMs() - (this.#run.endedAt ?? Infinity) < PAUSE_MS) return false;

@@ -19,7 +19,7 @@ import type { SourceStatus } from "./mechanics/index.ts";
 const RENEW_MS = 3_600_000;
 /** A disk resize that keeps failing interrupts synchronous replication at most this often. */
 const GROW_AGAIN_MS = 600_000;
-/** For this long after synchronous replication restarts, the job's InSync condition may be left over from before. */
+/** For this long after synchronous replication restarts, its job's InSync condition may be stale, and is ignored. */
 const SHOWN_WITHIN_MS = 15_000;
 /** The longest delay between another host's corosync ping and the keeper's noticing it. */
 const PING_NOTICED_MS = 600;
@@ -38,7 +38,7 @@ export interface SourceView {
   readonly isHeld: boolean;
   /** Describes an operation on the guest, such as a migration, for which synchronous replication must stop. */
   readonly conflict: string | undefined;
-  /** This node has quorum and, if the synchronous target has failed, has heard from a majority since then. */
+  /** This node has quorum and, if the synchronous target has failed, contact with a corosync majority since then. */
   readonly hasMajority: boolean;
   /** A replication run to the target has just succeeded, and it began after any failure of synchronous writes. */
   readonly isCaughtUp: boolean;
@@ -54,7 +54,7 @@ export interface Leave {
   readonly type: "Leave";
   readonly reason: string;
   readonly message: string;
-  /** The guest stays paused until it is in sync again. */
+  /** Keeps the guest paused until its synchronous target is in sync again. */
   readonly hold?: boolean;
 }
 
@@ -103,18 +103,19 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   const { guest, job, conflict, sessionAgeMs } = view;
   const record = syncInForce(guest);
   if (job === undefined) return leave("Inactive", "no job asks for it");
-  // Without a majority, do not write OutOfSync: the guest may be about to fail over to the synchronous copy.
+  // A node cut off from the corosync majority must not set `Guest.status.synchronous` to OutOfSync: the guest may be
+  // about to fail over to the synchronous copy.
   if (!view.hasMajority || guest === undefined) return WAIT;
   if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed", pauses(view));
   if (view.running === false) {
     if (conflict !== undefined) return leave("OtherOperation", conflict);
-    // Stay InSync until the stopped guest's last snapshot has arrived. Only the synchronous copy protects its last
-    // writes until then.
+    // Keep `Guest.status.synchronous` InSync until the target has the stopped guest's final snapshot. Until then, only
+    // the synchronous copy protects the guest's last writes.
     return shownReason(view) === SYNC_REASONS.complete
       ? leave("Pending", "the guest was stopped, and joins after its start")
       : WAIT;
   }
-  // Restarting synchronous replication discards the writes that the target received, so send them as a snapshot first.
+  // Restarting synchronous replication discards the target's synchronous copy, so first send its data as a snapshot.
   const afterRun = (action: Action): Action => (view.isCaughtUp ? action : { type: "Replicate" });
   if (session.state !== "Joined") {
     const failed = leave("TargetFailed", session.message ?? "the target does not answer", pauses(view));
@@ -128,8 +129,8 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))
     return leave("OtherOperation", `volume "${grown.name}" grows`);
   if (!needsRenewal(view)) return WAIT;
-  // With `onTargetFailure: Pause`, pause the guest before replication restarts, so that a snapshot has all its writes.
-  // Send another snapshot beforehand, to keep that pause short.
+  // With `onTargetFailure: Pause`, pause the guest before synchronous replication restarts, so that a snapshot has all
+  // its writes. Also replicate just before pausing, so that this snapshot is small and the pause short.
   if (pauses(view) && !view.isHeld) return afterRun({ type: "Hold" });
   return afterRun(leave("Renewing", "the target gets new clones", pauses(view)));
 }
@@ -142,7 +143,7 @@ function needsRenewal(view: SourceView): boolean {
   return shownReason(view) === SYNC_REASONS.unconfirmed || view.sessionAgeMs >= RENEW_MS;
 }
 
-/** Whether a volume awaits hot-plug. The guest's locks do not show that while its first copies are being sent. */
+/** Whether a volume awaits hot-plug. No guest lock indicates this while the new volume is first being replicated. */
 export function awaitsVolume(guest: Guest): boolean {
   return volumesOf(guest).some(({ name }) => pendingVolumes(guest).has(name));
 }
@@ -158,13 +159,14 @@ function leave(reason: string, message: string, hold = false): Leave {
 }
 
 /**
- * Whether this host heard from a majority in the last `withinMs` before `quorum` was read. Corosync's own flag stays
- * set for seconds after a partition. A QDevice's vote counts only once the silent members have left the membership.
- * @param membershipChangeMs assumed if a member's silence is unknown: corosync drops a host that is silent for longer
+ * Whether corosync members with a majority of the votes pinged this host within `withinMs` before `quorum` was read.
+ * Corosync's quorate flag is not enough: it stays set for seconds after a partition. A QDevice's vote counts only once
+ * the unreachable members have left the membership.
+ * @param membershipChangeMs the assumed age of a member's last ping if unknown: corosync drops a host after that long
  */
 export function hasMajorityContact(quorum: Quorum | undefined, withinMs: number, membershipChangeMs: number): boolean {
   if (quorum?.state !== "Running" || withinMs < PING_NOTICED_MS) return false;
-  // Milliseconds since each member's last ping. This host does not ping itself, so it counts as just heard.
+  // Milliseconds since each corosync member's last ping. This host does not ping itself, so its own entry is 0.
   const silences = new Map(quorum.contact?.silences).set(quorum.nodeId, 0);
   const inContact = quorum.members.filter(
     ({ nodeId }) => (silences.get(nodeId) ?? membershipChangeMs) <= withinMs - PING_NOTICED_MS,

@@ -44,7 +44,7 @@ export class Target {
   readonly #parts: SyncParts;
   readonly #clones: SyncTarget;
   readonly #mutex = new KeyedMutex();
-  /** By guest with a leftover synchronous copy here: since when the source's DiskInventory has listed its disks. */
+  /** By guest with a leftover synchronous copy here: since when the source node has reported the guest's disks. */
   readonly #heldSince = new Map<string, number>();
 
   constructor(parts: SyncParts, clones: SyncTarget) {
@@ -52,7 +52,10 @@ export class Target {
     this.#clones = clones;
   }
 
-  /** Exports clones of the copies for synchronous writes. @param from the authenticated source node. */
+  /**
+   * Exports writable clones of the guest's copies over NBD, to receive its synchronous writes.
+   * @param from the authenticated source node
+   */
   prepare(from: string, session: Session): Promise<SyncExport> {
     const { node, caches, replication, syncCopies, report } = this.#parts;
     const { guest: name, id } = session;
@@ -79,7 +82,7 @@ export class Target {
     });
   }
 
-  /** Keeps the guest's synchronous copy, discards it, or makes it recovery points. @returns whether it remains */
+  /** Keeps the guest's synchronous copy, discards it, or saves it as recovery points. @returns whether it remains */
   reconcile(name: string): Promise<boolean> {
     return this.#mutex.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
@@ -116,7 +119,10 @@ export class Target {
     });
   }
 
-  /** Discards the synchronous copy if redundant, or else makes it recovery points. @returns it, if it has to stay */
+  /**
+   * Discards the synchronous copy if it is redundant, and otherwise saves it as recovery points.
+   * @returns the synchronous copy, if it cannot be saved yet
+   */
   async #end({ guest, copy }: Found, volumes: readonly VolumeState[]): Promise<SyncCopy | undefined> {
     if (dispositionOf(copy, guest, this.#parts.node, volumes) !== "Discard") return this.#setAside(copy);
     return void (await this.#discard(copy.guest));
@@ -135,7 +141,10 @@ export class Target {
     return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
   }
 
-  /** Checks the synchronous copy against its Guest, and discards or saves it if due. Undefined if none remains. */
+  /**
+   * Checks a synchronous copy against its Guest's status. If synchronous replication has ended, the copy may be
+   * discarded or saved as recovery points. @returns the copy and its Guest, or undefined if no copy remains
+   */
   async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
     const { node, clock, log, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
@@ -150,8 +159,8 @@ export class Target {
       );
       return void (await this.#discard(name));
     }
-    // A start from this synchronous copy ran out of space, and only another start retries it. So after the backoff,
-    // report the copies as usable again.
+    // A guest start from this synchronous copy ran out of space. After the backoff, show the copies as usable in the
+    // DiskInventory again, because only another guest start retries applying the synchronous writes.
     if (before.use === "Start" && !this.#awaitsSpace(before) && syncCopies.noSpaceAt.delete(name)) await report();
     const { guest: named, reading } = await this.#read(name, cluster);
     const guest = named?.status?.vmid === before.volumes[0]?.vmid ? named : undefined;
@@ -174,13 +183,13 @@ export class Target {
     const isOrderly =
       guest !== undefined && continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
     const heldMs = await this.#heldBySource({ guest, copy });
-    // The Guest is deleted and the source does not report its disks. Make recovery points rather than wait forever.
+    // The Guest is deleted, so the source node may never report its disks. Save the writes as recovery points now.
     if (heldMs === undefined && guest === undefined) return setAside();
     if (heldMs === undefined || (!isOrderly && heldMs < SOURCE_HOLDS_MS)) return { guest, copy };
     return copy.isPromoted || !continues ? setAside() : void (await this.#discard(name));
   }
 
-  /** Whether an administrator has asked to destroy this guest's disks here. */
+  /** Whether this node's `DiskInventory.spec.remove` lists the guest of this synchronous copy. */
   async #isRemoved({ volumes }: SyncCopy): Promise<boolean> {
     const { client, namespace, node } = this.#parts;
     const { remove = [] } = (await client.get(DISK_INVENTORIES, { namespace, name: node }))?.spec ?? {};
@@ -196,7 +205,10 @@ export class Target {
     return copy?.use && (await this.#promoted(copy));
   }
 
-  /** For how many ms the source node has been a corosync member and listed the guest's disks, if it still does. */
+  /**
+   * For how many ms the source node has been both a corosync member and listing the guest's disks in its DiskInventory.
+   * Undefined if either is not the case now.
+   */
   async #heldBySource({ guest, copy }: Found): Promise<number | undefined> {
     const { caches, client, clock, corosync, namespace } = this.#parts;
     const [{ quorum }, sourceId] = [corosync, caches.node(copy.source)?.status?.nodeId];
@@ -261,8 +273,8 @@ export class Target {
       return copy;
     }
     await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
-    // Stamp the synchronous writes with their own guest run. The copy's snapshots may be from a later one, whose stamp
-    // would make these old data count as the newest.
+    // Stamp the synchronous writes with the guest run that made them. The copy's snapshots may be from a later run, and
+    // reusing their stamp would rank these old writes as the newest data.
     const stamp = { run: copy.run, sequence: 1, dataTime: rfc3339(copy.askedWallMs) };
     if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
     else copy = await this.#promote(copy, stamp);

@@ -59,7 +59,10 @@ const SWITCH: Row = {
   Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal", "VolumeChange", "VolumeMove"],
   Refused: ["Start", "Lineage", "RestoreDownload"],
 };
-/** What a migration's late phases block. Replication and mirror runs may continue: the cutover can abort them. */
+/**
+ * The operations blocked while a migration copies the guest's memory or shuts the guest down. Replication and mirror
+ * runs may continue, because `MigrationCutover` can abort them.
+ */
 const ONLY_RUNS: Row = {
   Waits: ["Snapshot", "Backup", "Promotion", "VolumeChange"],
   Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"],
@@ -96,7 +99,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
     Refused: ["Start", "Lineage"],
   },
   MigrationTransfer: { Refused: [...RESTORES, "MigrationTransfer", "Removal", "VolumeChange"], Aborts: ["Promotion"] },
-  // Snapshots and backups wait from this phase on, because the migration's target would not receive them.
+  // From `MigrationMemory` on, snapshots and backups wait: the migration's target would not receive new snapshots.
   MigrationMemory: ONLY_RUNS,
   MigrationShutdown: ONLY_RUNS,
   MigrationCutover: {
@@ -123,11 +126,14 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
 
 export interface Holder {
   readonly operation: Operation | State;
-  /** Follows the operation's description in messages: an object's name, or a phrase such as `to n2`. */
+  /** A detail that lock messages append to the operation: an object's name, or a phrase such as `to n2`. */
   readonly name?: string | undefined;
   /** The node to which the operation sends. Two transfers of a guest to one node never overlap. */
   readonly target?: string | undefined;
-  /** The restore repairs half-restored disks. It may run during a planned promotion of the peer, which waits for it. */
+  /**
+   * Set for a snapshot or backup restore onto disks that an interrupted restore left half written. It may run during a
+   * planned promotion of the peer site, because that promotion waits for the disks to be repaired.
+   */
   readonly isRepair?: boolean | undefined;
 }
 

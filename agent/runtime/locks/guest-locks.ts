@@ -17,7 +17,7 @@ export interface GuestLock extends Disposable {
   readonly release: () => void;
   /**
    * Switches the held lock to another operation, ahead of waiting requests. The new operation must be one that aborts
-   * whatever could run beside the old one. Resolves when those operations have released their locks.
+   * every operation that may share the guest with the old one. Resolves when the aborted ones have released the lock.
    */
   readonly convert: (request: LockRequest) => Promise<void>;
 }
@@ -178,12 +178,16 @@ export class GuestLocks {
     }
   }
 
-  /** The first guest state, lock holder or earlier request that blocks `request`. `conflict` selects one kind. */
+  /**
+   * The first guest state, lock holder or earlier request that blocks `request`.
+   * @param conflict considers only blockers with this effect, such as `Refused`
+   */
   #blocker(guest: string, request: LockRequest, conflict?: Conflict, own?: Entry): Holder | undefined {
     const entries = this.#entries.get(guest) ?? [];
     const states = this.#statesOf(guest);
     const place = own === undefined ? entries.length : entries.indexOf(own);
-    // A request that waits for a guest state, such as a migration, lets later ones pass: they may be what ends it.
+    // A lock request that is blocked by a guest state, such as a migration, does not block later requests. One of them
+    // may be needed to end that state.
     const isAhead = (entry: Entry, i: number) =>
       i < place && states.every((state) => conflictOf(state, entry.request) === "Runs");
     const others = entries.filter((entry, i) => entry !== own && (entry.grant === undefined || isAhead(entry, i)));

@@ -46,7 +46,7 @@ export class LockStatus {
     this.#options = options;
   }
 
-  /** Publishes the locks seen in two consecutive calls, and clears stale ones. Called about once a second. */
+  /** Shows each lock that lasts for two calls in its Guest's status, and clears stale ones. Called every second. */
   async report(): Promise<void> {
     const { node, caches } = this.#options;
     const previous = this.#previous;
@@ -69,7 +69,7 @@ export class LockStatus {
       const holder = holders.find((each) => each.operation === operation);
       if (holder !== undefined) return { lock, message: `${name} is busy: ${describeHolder(holder)}` };
     }
-    // Replication runs are normally not shown, but are named while they delay an operation such as a backup.
+    // The Guest's status shows a replication run's lock only while an operation such as a backup is waiting for it.
     for (const [operation] of SHOWN) {
       const request = locks.waiting(name).find((each) => each.operation === operation);
       if (request !== undefined) return { message: `${request.message}; ${describeHolder(request)} waits` };
@@ -80,7 +80,8 @@ export class LockStatus {
   #write(guest: Guest, holder: Shown | undefined): Promise<void> | undefined {
     const { lock: shown, lockHolder } = guest.status ?? {};
     if (holder === undefined && lockHolder === undefined) return undefined;
-    // Leave `status.lock` unset during an upgrade: an older agent would never start a guest that moves to it with one.
+    // Leave `status.lock` unset while agent versions differ. If the guest moved to an older agent's node with that
+    // field set, the agent would never start it.
     const versions = new Set(this.#options.caches.nodes().flatMap(({ status }) => status?.agent?.version ?? []));
     const manual = manualLock(guest);
     // Set `status.lock` only once `status.lockHolder` has been stored. An older CRD drops that field, and the lock

@@ -10,7 +10,7 @@ export interface TransferSlot extends Disposable {
 export class TransferSlots {
   readonly #limit: () => number;
   readonly #taken = new Set<{ readonly kind: TransferKind }>();
-  /** One callback per transfer that waits in `take`. They get a freed slot before any scheduler is notified. */
+  /** One callback per transfer that waits in `take`. These get a freed slot before the callbacks of `subscribe`. */
   readonly #waiting = new Set<() => void>();
   readonly #schedulers = new Set<() => void>();
 

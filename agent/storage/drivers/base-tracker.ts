@@ -43,8 +43,8 @@ export function isNeeded(
 ): boolean {
   if (newestOn.some((node) => node !== ANY_NODE && counts(node))) return true;
   if (!newestOn.includes(ANY_NODE)) return false;
-  // A node whose copy has a newer snapshot does not need this one. A `newestOn` list with ANY_NODE is no proof of that:
-  // it predates the guest's start from this volume, and may be outdated.
+  // A node that is in a newer snapshot's `newestOn` does not need this snapshot. Lists that also contain ANY_NODE do
+  // not count: they were written before the guest started from this volume, and may be outdated.
   const isSettled = (node: string) =>
     versions.some(
       (other) => other.order > order && other.newestOn?.includes(node) === true && !other.newestOn.includes(ANY_NODE),
@@ -68,7 +68,7 @@ export interface Marking {
 }
 
 /**
- * Merges `marks`, which say with which snapshot a node's copy ends, into the snapshots' `newestOn` lists. Store the
+ * Merges `marks`, which name the newest snapshot of each node's copy, into the snapshots' `newestOn` lists. Store the
  * updates in order: additions come first, so an interruption exposes no base to pruning. Unknown snapshots are ignored.
  */
 export function markUpdates(snapshots: readonly Snapshot[], marks: readonly CopyMark[]): Marking[] {
@@ -143,14 +143,17 @@ export class BaseTracker {
     const mayHave = [
       ...had.filter(({ name }, i) => i === 0 || name === whole),
       ...(base?.job === undefined ? [] : [base]),
-      // Also protect this job's earlier snapshots. If the transfer stops at one, the copy looks complete and is not
-      // rolled back, so that snapshot is the next incremental base.
+      // Also protect this job's intermediate snapshots from pruning. If the transfer stops after one, the target's copy
+      // looks complete and is not rolled back, so that snapshot is the next incremental base.
       ...own.filter(({ name }, i) => i === 0 || i === own.length - 1 || jobOfSnapshot(volume, name) === job),
     ];
     await storage.mark(volume, [{ node }, ...mayHave.map(({ id }) => ({ node, id, also: true as const }))], versions);
   }
 
-  /** Which snapshot each node's copy ends with (`newest` for this node), so that the target keeps those bases. */
+  /**
+   * Lists the snapshot that each node's copy ends with, using `newest` for this node. The replication target gets this
+   * list, and keeps those snapshots as incremental bases.
+   */
   marksFor({ versions }: VolumeState, newest: Snapshot): CopyMark[] {
     const { source, others } = this.#run;
     const marked = new Set<string>();

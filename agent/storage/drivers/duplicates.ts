@@ -13,7 +13,7 @@ import type { Snapshot, SnapshotRef } from "./snapshot.ts";
  */
 export function seemsDuplicated(state: VolumeState, base: Snapshot): boolean {
   const later = after(state, base);
-  // Run numbers differ between a mirror's sites, so prefer this node's stamp of `base` to the sender's.
+  // Prefer the local stamp of the snapshot `base`: a sender at another site numbers the guest's runs differently.
   const own = state.versions.at(-later.length - 1)?.stamp ?? base.stamp;
   const isOfRun = ({ job, stamp }: Snapshot) => job !== undefined && stamp?.run === own?.run;
   return (

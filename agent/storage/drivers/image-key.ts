@@ -10,7 +10,8 @@ export async function imageKey(
 ): Promise<{ key: string; bytes: number }> {
   // Include the inode and times in the key, because an image file may be replaced under the same name.
   const identity = (await runOnFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
-  // An unpacked archive is specific to its id map, and is only known to fit the quota it was unpacked with.
+  // For a container, the key includes the uid/gid map, which determines the owners of the unpacked files, and the
+  // quota, because the archive may not fit a smaller one.
   const shape =
     fileSystem === undefined
       ? ""

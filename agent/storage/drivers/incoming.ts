@@ -28,8 +28,8 @@ export interface IncomingCopies {
   /** After a failed migration, reverts the copy to its snapshot. Does nothing if `open` was not called on it. */
   drop(id: VolumeId): Promise<void>;
   /**
-   * On the migration's source, rolls the disk back to its newest snapshot, and turns it into a copy of the job that
-   * took the snapshot `snapshot`.
+   * On a live migration's source node, rolls the disk back to its newest snapshot, and turns it into a copy.
+   * @param snapshot a snapshot id. The replication job that took this snapshot will maintain the copy
    */
   leave(id: VolumeId, snapshot: string): Promise<void>;
   /** The space that a running guest's disk occupies on the storage. */

@@ -3,7 +3,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 /** Identifies a guest's volume within one storage. */
 export interface VolumeId {
   readonly vmid: number;
-  /** The name in the guest's spec: `root`, `data-1`. */
+  /** The volume's name in the Guest's spec, such as `root` or `data-1`. */
   readonly volume: string;
 }
 

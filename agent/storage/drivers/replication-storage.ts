@@ -28,7 +28,7 @@ export interface SendStep {
 export interface ExpectedStream {
   readonly from?: string;
   readonly to: string;
-  /** Overrides the snapshot name in the stream, because the guest has a different vmid at another site. */
+  /** Overrides the stream's snapshot name. That name contains the vmid, which differs between a mirror's sites. */
   readonly name?: string;
   /** The stream resumes an interrupted receive. If unset, partially received data is discarded. */
   readonly resumes?: true;
@@ -127,7 +127,7 @@ export interface ReplicationStorage {
    */
   moveCursor?(id: VolumeId, to: SnapshotRef | undefined, old: readonly SnapshotRef[]): Promise<void>;
 
-  /** Lists which jobs protect the named snapshots from deletion, as `zfs holds` does, if the storage can tell. */
+  /** Lists which jobs protect the named snapshots from deletion, like `zfs holds`, if the storage supports that. */
   holdsOn?(id: VolumeId, names: readonly string[]): Promise<{ name: string; job: JobId }[]>;
 
   /** Protects the named snapshots from deletion on behalf of `job`, as `zfs hold` does. Idempotent. */

@@ -33,11 +33,14 @@ export type SnapshotRef = Pick<Snapshot, "id" | "name" | "isCursor">;
 /** Wildcard in a snapshot's `newestOn` list: any node may need the snapshot. Never a valid node name. */
 export const ANY_NODE = "*";
 
-/** States that a node's copy ends with the snapshot `id`, which must be kept. Without `id`, the node needs none. */
+/** Protects the snapshot `id` from pruning, as the newest in `node`'s copy. Without `id`, `node` needs no snapshot. */
 export interface CopyMark {
   readonly node: string;
   readonly id?: string;
-  /** Also keeps the snapshots recorded for the node earlier, as its copy may end with any. Implied for `ANY_NODE`. */
+  /**
+   * Adds `id` to the snapshots protected for `node` instead of replacing them, because its copy may end with any of
+   * them. Implied for `ANY_NODE`.
+   */
   readonly also?: true;
 }
 

@@ -59,8 +59,8 @@ export function nextStamp(
   if (own.sequence > 0) return own;
   const { run } = own;
   const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
-  // The sequence is at least the guest run's age in seconds. Counting local snapshots is not enough: a deleted job's
-  // snapshots, with higher sequences, may survive only on its copy.
+  // Make the stamp's sequence at least the guest run's age in seconds. The highest local sequence plus one may be too
+  // low: a deleted ReplicationJob's later snapshots may survive only on its target node.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
   const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
   return { run, sequence, ...(atRest && { final: true }), dataTime: rfc3339(wallMs) };

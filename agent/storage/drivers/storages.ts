@@ -52,8 +52,8 @@ export class Storages {
 
   /**
    * The guest's volumes on unshared storages, except new ones without a disk and ones with `ifMissing: CreateEmpty`.
-   * Volumes waiting to be hot-plugged come first. Replication sends in this order, so a copy that has a snapshot of the
-   * other volumes has it for these too.
+   * Volumes awaiting hot-plug come first. Replication sends in this order, so a target that has a snapshot of the
+   * attached volumes also has that snapshot of the volumes awaiting hot-plug.
    */
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;

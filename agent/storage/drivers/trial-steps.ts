@@ -79,7 +79,7 @@ async function replicate(host: Host, area: TrialArea, begin: (step: string) => v
   const { path } = await source.ensureVolume(SOURCE, { sizeBytes: VOLUME_BYTES });
   let written = "";
   let from: Snapshot | undefined;
-  // Fixed snapshot names keep a persistent failure's message the same, so that it causes only one Kubernetes event.
+  // Use fixed snapshot names, so that a self-test that keeps failing has one message, and causes one Kubernetes event.
   for (const name of [0, 1000].map((wallMs) => snapshotName(JOB, wallMs, new Set()))) {
     begin("write");
     const input = randomUUID();

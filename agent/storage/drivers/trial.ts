@@ -59,7 +59,7 @@ export async function tryStorage(
   return outcome;
 }
 
-/** Removes the self-test's result file (`path`) and scratch volumes, for a storage that has left the Cluster. */
+/** Removes the self-test result file (`path`) and scratch volumes of a storage removed from `Cluster.spec.storages`. */
 export async function forgetTrial(host: Host, path: string): Promise<void> {
   const lock = await takeLock(host);
   if (typeof lock === "string") return;

@@ -31,7 +31,10 @@ export interface Root {
   readonly needsInit: boolean;
 }
 
-/** @param root the archive is a container's root. @throws QuorateError ImageRefused, ImageTooLarge */
+/**
+ * @param root set if the archive is a container's root file system
+ * @throws QuorateError ImageRefused, ImageTooLarge
+ */
 export async function unpack(host: Host, archive: string, folder: string, idMap = ALL_IDS, root?: Root): Promise<void> {
   const head = (await runOnFile(host, "od", ["-An", "-N4", "-tx1"], archive))?.replaceAll(/\s/g, "") ?? "";
   const compression = Object.entries(COMPRESSIONS).flatMap(([magic, flag]) => (head.startsWith(magic) ? flag : []));

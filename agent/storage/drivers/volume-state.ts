@@ -25,8 +25,8 @@ export interface VolumeState {
   /** Set on a copy: the job that maintains it. A copy is read-only and unmounted until `activate`. */
   readonly replicaOf?: JobId;
   /**
-   * The `order` of the snapshot at which this copy last became the guest's disk. Later snapshots that exist only on
-   * other copies belong to an abandoned history.
+   * The `order` of the volume's newest snapshot when it last changed from a copy into the guest's disk, as in a
+   * failover. Later snapshots that exist only on other nodes contain writes that the guest has left behind.
    */
   readonly tookOverAt?: number;
   /** The guest run that writes or wrote this disk, or the stamp of the copy it was activated from. Unset on copies. */

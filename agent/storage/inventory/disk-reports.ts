@@ -46,7 +46,10 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
   });
 }
 
-/** The copies from which the guest would start. A volume being added counts only if it has their common snapshot. */
+/**
+ * The copies from which the guest would start. A volume awaiting hot-plug is included only if it has the newest
+ * snapshot that the other volumes share.
+ */
 function startSet(held: readonly HeldVolume[], guest: Guest | undefined): VolumeState[] {
   if (guest === undefined) return [];
   const isUsed = ({ storageName, state }: HeldVolume) =>
@@ -73,8 +76,8 @@ export function withHandover(
   { volumes, dataTime }: HandoverRecord,
   recoveryPoints: readonly string[],
 ): readonly DiskReport[] {
-  // Whether the copy is still at the snapshot that it was rolled back to. Compares stamps, which stay valid after a
-  // partial replication run from the guest's new node, or an interrupted start.
+  // Whether the copy is still at the snapshot to which the outgoing migration rolled it back. Compares the reported
+  // stamp, which is unaffected by a partial replication run from the guest's new node, or an interrupted guest start.
   const isAt = (volume: string, snapshot: string) => {
     const { versions } = held.find(({ state }) => state.id.volume === volume)?.state ?? {};
     const { stamp } = versions?.find(({ id }) => id === snapshot) ?? {};
@@ -112,7 +115,7 @@ function ofSnapshot({ name, stamp, createdAt }: Snapshot): Lineage {
 function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   const newest = versions.at(-1);
   if (stamp === undefined) return {};
-  // A nonzero sequence means that the disk was a copy, and the guest has not run on it yet: its stamp still applies.
+  // A disk with a nonzero `stamp.sequence` was a copy, and the guest has not run on it yet, so report the copy's stamp.
   if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
   return { run: stamp.run, final: true, dataTime };

@@ -250,7 +250,7 @@ export class Inventory {
       const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
       const reports = (guest && (await this.#options.syncCopies.shownIn(plain, guest))) ?? plain;
       const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
-      // Read the file that an outgoing live migration left about its disks. If it is damaged, a start reports that.
+      // Read the state file of an outgoing live migration. Ignore a damaged file here: the guest's start reports it.
       const handover = hasRecoveryPoint
         ? await readHandover(this.#options.host, vmid).catch(() => undefined)
         : undefined;
@@ -300,7 +300,7 @@ function statusOf(
   return {
     summary: `disks: ${count("Own")}, copies: ${count("Copy")}, branches: ${count("Branch")}`,
     storages,
-    // When truncating, drop recovery points first, because no guest starts from them.
+    // If there are more than MOST_DISKS entries, omit recovery points first, because no guest starts from them.
     disks: isCut
       ? disks.toSorted((a, b) => Number(a.role === "Branch") - Number(b.role === "Branch")).slice(0, MOST_DISKS)
       : disks,

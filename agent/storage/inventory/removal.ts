@@ -12,8 +12,9 @@ interface RemovalParts extends Pick<NodeContext, "log" | "storages"> {
 }
 
 /**
- * Destroys the disks that match each request's vmid and uid, unless a Guest or a process uses that vmid.
- * @param fulfilled completed requests, which are skipped until a matching disk appears or the object is reread
+ * Destroys the disks that match the vmid and uid of each entry in `DiskInventory.spec.remove`, unless a Guest or a
+ * process uses that vmid.
+ * @param fulfilled completed entries, which are skipped until a matching disk appears or the DiskInventory is reread
  */
 export async function removeDisks(
   requests: readonly DiskRemoval[],

@@ -11,7 +11,7 @@ const HEALTH_EVERY_MS = 20_000;
 const WHILE_UNWELL_MS = 3_000;
 /** How often the storage is checked for changes made outside the agent. */
 const LIST_EVERY_MS = 120_000;
-/** A read that takes this long marks the storage Suspended, because commands on such a pool may never return. */
+/** A storage that takes this long to read is reported as Suspended: commands on a suspended pool may never return. */
 const HANGS_AFTER_MS = 20_000;
 
 export class StorageObserver {
@@ -36,7 +36,7 @@ export class StorageObserver {
   #answer: { readonly state: StorageState; readonly time: string } | undefined;
   #checkedAt = -Infinity;
   #listedAt = -Infinity;
-  /** The driver's change token before the last full listing. Unset after a partial failure, to force a new listing. */
+  /** `StorageDriver.revision` before the last full listing. Unset after a partial failure, to force a new listing. */
   #revision: string | undefined;
   readonly #closed = new AbortController();
   #reading: Promise<void> | undefined;
@@ -134,7 +134,7 @@ export class StorageObserver {
         if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
         this.#isListed = true;
       } catch (error) {
-        // Listing can fail on a pool that is merely busy. Do not report it as failed, which would stop its guests.
+        // Listing volumes can fail on a merely busy pool. Reporting the storage as failed would stop its guests.
         if (driver.health === undefined || classify(error).reason === "StorageMissing") throw error;
         this.#isListed = false;
       }

@@ -25,8 +25,8 @@ const POLL_MS = 250;
 const CONVERGED_BYTES = 8 * 2 ** 20;
 const PAUSE_LIMIT_MS = 10_000;
 /**
- * The new disks are replicated repeatedly until a pass is this quick, or this many times. That shortens the last
- * transfer, during which the guest's ReplicationJobs are blocked.
+ * A volume move replicates its new disks repeatedly, until a pass takes less than QUICK_RUN_MS, or MOST_ROUNDS times.
+ * That shortens the last transfer, during which the guest's ReplicationJobs are blocked.
  */
 const [QUICK_RUN_MS, MOST_ROUNDS] = [10_000, 4];
 /** How often replicating the new disks is tried, and the pause between tries, before the move discards them. */
@@ -180,15 +180,15 @@ export class Attempt {
         moveReports.progress(this.#definition.name, volume, { phase: "Copying", copiedBytes, totalBytes });
       }
       if (progress.reduce((sum, [, { leftBytes }]) => sum + leftBytes, 0) <= CONVERGED_BYTES)
-        // Flush early, so that little is left to flush while the machine is paused.
+        // Flush the new disks now, so that little is left to flush while the machine is paused to switch to them.
         return void (await Promise.all(this.#disks.map((disk) => copier.flush(disk))));
       await clock.sleep(POLL_MS, this.#lock.signal);
     }
   }
 
   /**
-   * Replicates only the new disks, while the jobs keep replicating the old ones.
-   * @param isBehind the guest writes to the old disks, and no QEMU mirror forwards those writes
+   * Replicates the disks on the new storages to the targets of the guest's jobs, which keep replicating the old disks.
+   * @param isBehind the guest writes to the old disks, and no QEMU block mirror forwards those writes to the new ones
    */
   async #seed(isBehind = false): Promise<void> {
     const { clock, replication, slots, moveReports } = this.#parts;
@@ -206,9 +206,9 @@ export class Attempt {
         this.#show("Replicating");
         using _slot = await slots.take("Full", signal);
         await this.#converge();
-        // Update the new disks from the old ones first, or their copies would be stamped as more recent than they are.
+        // Update the new disks from the old ones first. Their snapshots get the current time, so must not be outdated.
         if (isBehind) await this.#sync(this.#sources, "Snapshot", "Copying").then(() => this.#show("Replicating"));
-        // If an earlier move left a conflicting copy on the target node's new storage, make it a recovery point.
+        // If an earlier volume move left a diverged copy on the target node, turn that copy into a recovery point.
         const settings = { setAsideOnNodeName: targetOf(job) };
         const limit = job.spec.bandwidth !== undefined && { bytesPerSecond: bytesOf(job.spec.bandwidth) };
         // Disks that were copied at different times are sent separately. A common snapshot would make them look
@@ -244,7 +244,7 @@ export class Attempt {
     }
   }
 
-  /** Locks the guest for the switch of disks, and sends each replication target one snapshot of old and new disks. */
+  /** Takes the guest's `VolumeSwitch` lock, and sends each replication target one snapshot of old and new disks. */
   async #lastRuns(): Promise<void> {
     const { node, replication, storages } = this.#parts;
     await this.#untilOnlyRuns();
@@ -259,7 +259,7 @@ export class Attempt {
     this.#targets = copyingJobs(view).map(targetOf);
     for (const job of moved.length === 0 ? [] : copyingJobs(view)) {
       await this.#converge();
-      // Send the new disks first, so that a target with this snapshot of the old disks also has it of the new.
+      // Send the new disks first: a target that has received this snapshot of the old disks then has the new ones too.
       await replication.sendMoved(job, guest, { volumes: [...moved, ...present] }, own, this.#lock.signal);
     }
   }
@@ -295,7 +295,10 @@ export class Attempt {
     }
   }
 
-  /** Waits for operations that a move cannot abort, such as backups. `then` is called before another can begin. */
+  /**
+   * Waits for the end of the guest's operations that a volume move cannot abort, such as backups.
+   * @param then called before another such operation can take the guest's lock
+   */
   async #untilOnlyRuns(then?: () => Promise<void>): Promise<void> {
     const { clock, locks } = this.#parts;
     const { name } = this.#definition;
@@ -314,7 +317,7 @@ export class Attempt {
       } catch (error) {
         await this.#lock.convert({ operation: "VolumeMove" });
         if (attempt === TRIES || signal.aborted || classify(error).class === "user") throw error;
-        // Throws if a QEMU block mirror has failed, which retrying the replication cannot repair.
+        // `progress` throws if a QEMU block mirror has failed. That ends the retries, which could not repair it.
         await this.#mirrors?.progress();
         moveReports.obstacle(name, classify(error));
         await clock.sleep(RETRY_MS, signal);

@@ -67,7 +67,7 @@ export class HostCopier implements DiskCopier {
       // A running virtual machine needs no snapshot: QEMU's block mirror recopies each block that changes meanwhile.
       const path = mode === "Snapshot" ? await this.#openSnapshot(from) : source.path;
       if (fileSystem !== undefined) {
-        // Lift the quota, because a file takes twice its space while it is replaced.
+        // Lift the new volume's quota: while rsync replaces a file, both its old and new content take space.
         await driver.liftQuota?.(to);
         await copyAcross(host, path, target.path, signal, (bytes) => onProgress?.(bytes));
         return void (await driver.grow(to, pair.sizeBytes));
@@ -88,7 +88,7 @@ export class HostCopier implements DiskCopier {
   }
 
   async cleanUp({ from, to }: Pick<DiskPair, "from" | "to">): Promise<void> {
-    // The old storage may be gone, and the new disk must be removable even then.
+    // Ignore a missing source storage, so that the cleanup on the move's target storage still runs.
     await this.#removeSnapshot(from).catch((error: unknown) => {
       if (classify(error).reason !== "StorageMissing") throw error;
     });

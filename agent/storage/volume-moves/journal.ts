@@ -25,7 +25,7 @@ export interface Journal {
   readonly disks: readonly Disk[];
   /** The entries that `Guest.status.volumes` gets when the move completes. */
   readonly moved: readonly GuestVolumeStatus[];
-  /** An old disk is on shared storage, so other nodes could start the guest from it. */
+  /** A volume is moving off shared storage, where other nodes could still start the guest from its old disk. */
   readonly isFromShared: boolean;
 }
 
@@ -62,7 +62,7 @@ export class Journals {
         await this.read(file.slice(prefix.length, -".json".length));
   }
 
-  /** Loads a guest's journal. A damaged one is noted in `damaged`, which blocks that guest but not the agent. */
+  /** Loads a guest's volume move journal. A read error is stored in `damaged`, so that it blocks only this guest. */
   async read(guest: string): Promise<void> {
     try {
       const journal = await JOURNAL.read(this.#host, this.#fileOf(guest));

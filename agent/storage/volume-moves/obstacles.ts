@@ -42,7 +42,8 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
     const message = `volume "${name}" cannot move to storage "${to}": it has the dataset or path of "${from}"; choose another`;
     return { reason: "NotSupported", message };
   }
-  // All agents must support moves. After a failover, an older one would start the guest from the half-copied new disk.
+  // All agents must support volume moves. After a failover, an older agent would start the guest from the half-copied
+  // disk on the new storage.
   const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
   if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
   if (findCondition(view.cluster, STORE_WENT_BACK)?.status === "True")

@@ -4,7 +4,10 @@ import { classify } from "../../../lib/errors.ts";
 import type { Journal, Journals } from "./journal.ts";
 import { driverOf, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
-/** Decides whether the old or the new disks are valid, and resumes the machine if safe. Needs no API server. */
+/**
+ * Decides whether a volume move's old or new disks are valid. Resumes a machine that the move paused, unless a failover
+ * could still use an outdated disk on shared storage. Needs no API server.
+ */
 export async function decide(parts: MoveParts, journals: Journals, found: Journal): Promise<Journal> {
   const { drivers, copier, memory } = parts;
   const { process, mirrorId } = found;
@@ -86,8 +89,8 @@ async function destroyNewDisks(
       const isReplaced = state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run;
       if (isReplaced || driver.shared || driver.replication === undefined) continue;
     }
-    // A disk with a recreated Guest's uid is kept as a recovery point. Run numbers can repeat for such a Guest, so they
-    // do not prove that this is the half-copied disk.
+    // If the disk has a recreated Guest's uid, keep it as a recovery point instead of destroying it. Such a Guest can
+    // repeat run numbers, so the disk's stamp does not prove that it is the aborted move's half-copied disk.
     await (found.guest === guestUid ? driver.destroy?.(to) : retire(parts, { ...to, guest: found.guest }));
   }
 }

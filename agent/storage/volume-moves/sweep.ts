@@ -39,11 +39,12 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       const wanted = [storageName, ...moves.flatMap((move) => (move.name === volume ? move.targetStorageName : []))];
       const isWanted = wanted.some((other) => areOnePlace(cluster, storage, other));
       if (driver === undefined || isWanted || (driver.shared && !isOwner)) continue;
-      // Ignore errors: the volume may have moved off a pool that has since been removed.
+      // Skip a storage that cannot be read: its pool may have been removed after the volume moved off it.
       const [stray] = await driver.inspect([ref]).catch(() => []);
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
       if (stray?.exists !== true || isNewer(stray, valid)) continue;
-      // Claim the leftover for a recreated Guest, except on shared storage: without a stamp, it may be the newer disk.
+      // If the Guest was recreated, give its new uid to the leftover disk, so that it is cleaned up below. Not on
+      // shared storage: disks there have no stamp, so the leftover may be newer than the disk in use.
       if (!driver.shared) await adoptLeftover(parts, guest, ref);
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
       // Delete only a redundant copy; anything else becomes a recovery point. For a recreated Guest (`adoptedFrom`),
@@ -56,7 +57,7 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   }
 }
 
-/** The volume moves in the spec or the status. One reverted in the spec may complete while the status lists it. */
+/** The volume moves in a Guest's spec or status. A move reverted in the spec may complete while the status lists it. */
 function possibleMoves(guest: Guest): { name: string; targetStorageName: string }[] {
   const moves = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   return moves.map(({ name, targetStorageName }) => ({ name, targetStorageName }));
@@ -73,8 +74,9 @@ function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "ru
 }
 
 /**
- * Whether a copy that a move left behind (`stray`) is redundant: the volume in use (`valid`) has all its snapshots. It
- * may lack the last if it is at least as recent in the same guest run. Another run may have started from older data.
+ * Whether a copy that a volume move left behind (`stray`) is redundant: the volume in use (`valid`) has all its
+ * snapshots. `valid` may lack the last one if its own data are at least as recent, and from the same guest run. A later
+ * guest run proves nothing, because it may have started from older data.
  */
 export function addsNothing(stray: VolumeState, valid: VolumeState): boolean {
   const run = lineageOf(stray)?.run;

@@ -42,8 +42,8 @@ export class VolumeMoves {
     this.#parts = { ...context, ...collaborators };
     this.#journals = new Journals(host, namespace);
     const onMoveEnd: typeof onEnd = (guest, task) => {
-      // Forget the finished task, so that it can run again: if QEMU exits right after switching disks, the move is
-      // rolled back without an error.
+      // Remove the finished task from the TaskRunner, so that the volume move can run again. It may be needed even
+      // without an error: the move is rolled back silently if QEMU exits right after switching disks.
       if (task.error === undefined) void this.#moves.cancel(guest);
       onEnd(guest, task);
     };
@@ -145,8 +145,8 @@ export class VolumeMoves {
       throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);
-      // Complete or roll back the move; `#settleLater` retries failures. It also removes an aborted move's disks, after
-      // the guest's lock is released, so that a start need not wait.
+      // Complete or roll back the volume move. `#settleLater` retries if that fails. It also removes an aborted move's
+      // new disks after the guest's lock is released, so that a guest start need not wait for the removal.
       const journal = await this.#decide(name).catch(() => undefined);
       if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
       moveReports.ended(name);
@@ -158,8 +158,9 @@ export class VolumeMoves {
     const journal = this.#journals.get(name);
     const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
     if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
-    // Lock the guest only to cancel QEMU block mirrors, whose names a live migration also uses. In later phases the
-    // journal itself blocks other operations, and a node that the guest has left would never get the lock.
+    // Lock the guest only to cancel the move's QEMU block mirrors, because a live migration uses the same names. After
+    // the phase `Copying`, the move's journal already blocks other operations, and a node that the guest has left would
+    // never get the lock.
     const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
     const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
     if (needsLock && lock === undefined) return;

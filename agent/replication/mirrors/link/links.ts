@@ -223,7 +223,7 @@ export class Links {
       await this.#options.receive(secured);
     } catch (error) {
       const { reason, message } = classify(error);
-      // TargetNotReady is routine: the sender retries.
+      // Log TargetNotReady only at debug level: it is routine, and the sending peer retries its request.
       this.#options.log[reason === "TargetNotReady" ? "debug" : "warn"](
         { peer, peerNode: node, reason },
         `a peer's request failed: ${message}`,

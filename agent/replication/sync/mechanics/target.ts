@@ -6,7 +6,7 @@ import { type SyncParts, statesOf, storageOf } from "./parts.ts";
 import type { PrepareOptions, Session, SyncExport, SyncTarget, TargetStatus } from "./types.ts";
 
 interface Journal extends Session, Pick<PrepareOptions, "disks" | "others"> {
-  /** In `Closed`, applying the synchronous writes to the copies can be undone. From `Promoting` on, it must finish. */
+  /** Until `Promoting`, applying the synchronous writes to the copies can be undone. After that it must complete. */
   readonly state: TargetStatus["state"];
   /** The stamps that the copies get when they become the guest's disks, by volume name. */
   readonly stamps?: Readonly<Record<string, Stamp | undefined>>;
@@ -91,7 +91,10 @@ export class HostSyncTarget implements SyncTarget {
     for (const ref of volumesOf(journal)) await storageOf(this.#parts, ref).incoming.drop(ref);
   }
 
-  /** Makes the synchronous copy the guest's disks. Writes all before committing any, so a full pool changes none. */
+  /**
+   * Turns the synchronous copy into the guest's disks. It writes the data of all volumes before committing any, so that
+   * running out of space can be undone for all of them.
+   */
   async #takeOver(journal: Journal): Promise<void> {
     const [parts, volumes] = [this.#parts, volumesOf(journal)];
     await mapSettled(volumes, async (ref) => {

@@ -148,8 +148,8 @@ export class BtrfsCli {
     scratch: string,
     { isReadOnly = false, isFileSystem = false }: { isReadOnly?: boolean; isFileSystem?: boolean | undefined } = {},
   ): Promise<number> {
-    // Changes that do not count as writes. A disk file's owner, mode and times are not guest data. A container's are,
-    // except for the times in its writable subvolume, which mere reads change.
+    // The `btrfs send` commands that do not count as writes. A disk file's owner, mode and times are not guest data.
+    // For a container's files they are, except for times in the writable subvolume, which even reads change.
     const ignored = [
       "",
       "snapshot",

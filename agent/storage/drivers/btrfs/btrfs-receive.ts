@@ -30,7 +30,7 @@ export async function receive(
   const present = await volume.read();
   if (present !== undefined) requireKind(volume, present, stream.isFileSystem);
   const base = present?.versions.at(-1);
-  // The source volume may have grown beyond the quota that the new snapshot would inherit.
+  // Remove the base snapshot's quota: the received snapshot would inherit it, and the volume may have outgrown it.
   if (base !== undefined && stream.isFileSystem) await btrfs.liftQuota(volume.version(base.name));
   if (base !== undefined) await btrfs.makeCloneable(volume.version(base.name), staging);
   const checked = new StreamCheck(id, stream);

@@ -68,7 +68,7 @@ export class BtrfsReplication implements ReplicationStorage {
       const [volume, newest] = [this.#volume(state.id), state.versions.at(-1)];
       if (newest === undefined || state.replicaOf !== undefined) return { state, isUnchanged: false };
       const [live, last] = [await btrfs.show(volume.live), await btrfs.show(volume.version(newest.name))];
-      // Compare btrfs generations. A snapshot is taken at the end of a transaction, so later writes have a higher one.
+      // Compare btrfs generations. A snapshot ends a transaction, so any later write has a higher generation.
       return { state, isUnchanged: live.changed <= last.created };
     };
     return Promise.all(states.map(observe));
@@ -192,7 +192,7 @@ export class BtrfsReplication implements ReplicationStorage {
       throw new QuorateError("NotOurs", `${volume.path} is no copy of job ${job}; left alone`);
     if (await holdsForeignData(this.#btrfs.host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that no job has made; left alone`);
-    // Even a no-op `change` throws if the copy has a writable subvolume with newer data, which must not be destroyed.
+    // This no-op update is a check: it throws if the copy has a writable subvolume with data that no snapshot has.
     await volume.change((same) => same);
     await volume.destroy();
   }

@@ -14,7 +14,7 @@ const LONGEST_COMMAND = 65_536;
 const [SUBVOL, SNAPSHOT, CLONE] = [1, 2, 16];
 /** Commands that affect only plain files and folders of the subvolume: mkfile, mkdir, rename..write, truncate..end. */
 const HARMLESS = new Set([3, 4, 9, 10, 11, 12, 13, 14, 15, 17, 18, 19, 20, 21]);
-/** mknod, mkfifo, mksock, symlink. They are harmless only where no device can be opened and no link is followed. */
+/** The send stream commands mknod, mkfifo, mksock and symlink. Safe to receive only on a nodev, nosymfollow mount. */
 const SPECIAL_FILES = new Set([5, 6, 7, 8]);
 const [UUID, PATH, CLONE_UUID, CLONE_PATH] = [1, 15, 20, 22];
 

@@ -60,7 +60,7 @@ export const VOLUME = new StateFile<VolumeRecord>(
 );
 
 export class BtrfsVolume {
-  /** Serializes changes, by host and volume path. */
+  /** Serializes the changes to each volume, across instances of this class. Keyed by host, then by volume path. */
   static readonly #mutex = new WeakMap<Host, KeyedMutex>();
   readonly id: VolumeId;
   readonly path: string;

@@ -73,7 +73,7 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
       await run("chmod", "0700", "--", folder);
       await run("mv", "-T", "--", folder, this.#of(recoveryPointName(id, keptAt)));
     } catch (error) {
-      // Another node may have renamed the folder first.
+      // Ignore the error if the volume's folder is gone: on shared storage, another node may have renamed it first.
       if (await isThere(volumeName(id))) throw error;
     }
     await run("sync", "--", this.#path);

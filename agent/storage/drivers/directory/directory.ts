@@ -49,7 +49,7 @@ export class DirectoryStorage implements StorageDriver {
     const directory = this.#directory(id);
     await this.#requireRoot();
     const hasNoOwner = (await this.#requireGuest(id, options.guest)) === undefined;
-    // The volume is new to its guest, so an existing disk without a Guest uid must belong to someone else.
+    // The guest has never had this volume, so an existing disk without a Guest uid must belong to someone else.
     if (hasNoOwner && (await this.#exists(id)))
       throw otherGuest(directory, "holds a disk without the uid of a Guest object", this.#adopt(id, options.guest));
     await this.#host.folders.make(directory, 0o700);

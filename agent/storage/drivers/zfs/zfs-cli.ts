@@ -103,8 +103,8 @@ export class ZfsCli {
   }
 
   /**
-   * Renames a dataset. ZFS then remounts its clones, and fails if the agent mounted one first. That error is ignored:
-   * the rename has succeeded, and aborting halfway through replacing a copy would force a full send.
+   * Renames a dataset. `zfs rename` then remounts the dataset's clones, and fails if the agent mounted one first. That
+   * error is ignored: the rename has succeeded, and aborting halfway through replacing a copy would force a full send.
    */
   async rename(from: string, to: string): Promise<void> {
     try {
@@ -156,7 +156,7 @@ export class ZfsCli {
       // After a rollback, userland ZFS drops the kernel's caches, which is denied in a container. That is harmless,
       // because an unmounted dataset has nothing cached.
       if (message.includes("drop_caches failed")) return;
-      // Userland ZFS completes an unmount late, and reports an I/O error until then.
+      // Userland ZFS unmounts asynchronously, and `zfs rollback` fails with an I/O error until it is done. So retry.
       if (attempt === BUSY_ATTEMPTS || !message.includes("I/O error")) throw error;
       await delay(BUSY_PAUSE_MS * attempt);
       await this.rollBack(snapshot, attempt + 1);
@@ -256,7 +256,7 @@ export class ZfsCli {
     return this.#get([], names, more);
   }
 
-  /** The properties of one dataset or snapshot. Undefined if it does not exist. */
+  /** The ZFS properties of one dataset or snapshot, including inherited ones. Undefined if it does not exist. */
   async own(dataset: string): Promise<Properties | undefined> {
     return (await this.propertiesOnlyOf([dataset])).get(dataset);
   }

@@ -10,8 +10,9 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { stateOf } from "./zfs-state.ts";
 
 /**
- * The clones of copies that synchronous replication writes to. For a failover, `stage` writes a clone's differing
- * ranges back to the copy. Replacing the copy would lose its later snapshots, which users and other nodes need.
+ * Manages the ZFS clones that synchronous replication writes to, one for each copy. In a failover, `stage` writes the
+ * clone's differing ranges back to the copy. Replacing the copy with its clone would lose the snapshots received since
+ * cloning, which users and other nodes need.
  */
 export class ZfsClones implements SyncClones {
   readonly #parts: ZfsParts;

@@ -61,8 +61,8 @@ async function examineFileSystem(
 }
 
 /**
- * Finds the processes of containers that have the dataset mounted in their own namespace. They need this check because,
- * unlike other users, they do not make an unmount on the host fail.
+ * Finds the processes of containers that have the dataset mounted in their own mount namespace. Unmounting it on the
+ * host would not reveal them: unlike host processes, they do not make the unmount fail as busy.
  */
 async function containersOn(host: Host, dataset: string, folder: string): Promise<number[]> {
   const search = ["/proc", "-maxdepth", "2", "-path", "/proc/[0-9]*/mounts", "-exec"];
@@ -70,7 +70,7 @@ async function containersOn(host: Host, dataset: string, folder: string): Promis
   // Exit status 1 means no match, or that a process exited during the search.
   const { stdout } = await host.run("find", [...search, ...grep], { timeoutMs: 60_000, exitCodes: [0, 1] });
   const mounts = [...stdout.matchAll(/^\/proc\/(\d+)\/mounts:(\S+) (\S+)/gm)].filter((mount) => mount[2] === dataset);
-  // A process that sees the dataset at the host's mountpoint is not a container, even with its own mount namespace.
+  // Exclude processes whose mount table has the dataset at the same path as the host: they are not in a container.
   const isLikeHost = new Set(
     mounts.filter((mount) => mount[3] === folder.replaceAll(" ", "\\040")).map(([, pid]) => pid),
   );
@@ -84,7 +84,7 @@ async function usersOf(host: Host, path: string): Promise<number[]> {
   const target = (await host.run("readlink", ["-e", "--", path], options)).stdout.trim();
   const pattern = target.replaceAll(/[\\*?[]/g, "\\$&");
   const search = ["/proc", "-maxdepth", "3", "-path", "/proc/[0-9]*/fd/*", "-lname", pattern];
-  // Exit status 1: a process has ended meanwhile.
+  // `find` exits with 1 if a process ends while /proc is being searched.
   const { stdout } = await host.run("find", search, { ...options, exitCodes: [0, 1] });
   return [...new Set([...stdout.matchAll(/^\/proc\/([0-9]+)\//gm)].map(([, pid]) => Number(pid)))];
 }

@@ -40,8 +40,8 @@ export async function flushPages(host: Host, ...datasets: readonly string[]): Pr
 }
 
 /**
- * Throws `NameTaken` if a container's volume turns out to hold a disk image. Copies and datasets of other software
- * pass, because they may be file systems without having FILE_SYSTEM_PROPERTY.
+ * Throws `NameTaken` if a container's volume turns out to hold a disk image. Replicated copies, and datasets that other
+ * software created, are accepted: they may hold a container's files without having FILE_SYSTEM_PROPERTY.
  */
 export function requireNoDisk(dataset: string, own: Properties): void {
   if (isFileSystem(own) || own.get(GUEST_PROPERTY)?.local !== true || own.get(REPLICA_PROPERTY)?.local === true) return;
@@ -72,7 +72,7 @@ export function fileSystemFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       // Userland ZFS mounts a dataset as soon as it gets a mountpoint, and ignores the property readonly.
       await unmount(dataset, await zfs.own(dataset));
       await zfs.change("mount", ...(readonly === "on" ? ["-o", "ro"] : []), dataset);
-      // Userland ZFS also ignores the properties setuid and devices.
+      // Userland ZFS ignores the properties `setuid` and `devices`, so enforce them with mount options.
       if (!(await zfs.features()).openZfs)
         await host.run("mount", ["-i", "-o", "remount,bind,nosuid,nodev", mountpoint], { timeoutMs: 30_000 });
       return mountpoint;

@@ -43,7 +43,7 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       const isMounted = own.get("mounted")?.value === "yes";
       if (!isMounted) await mountParents(zfs, host, dataset);
       if (access === "Writable") await zfs.set(dataset, own, { ...inUse, ...(await tuning(zfs, dataset)) });
-      // Userland ZFS ignores the property readonly when it mounts.
+      // Pass `ro` explicitly, because userland ZFS ignores the property `readonly` when it mounts a dataset.
       const toRead = (await zfs.features()).openZfs ? "ro,nosuid,nodev" : "ro";
       if (!isMounted) await (access === "ReadOnly" ? zfs.change("mount", "-o", toRead, dataset) : mount(zfs, dataset));
       const disk = `${mountpoint}/${DISK_FILE}`;
@@ -146,8 +146,8 @@ async function deviceOf(host: Host, dataset: string): Promise<string> {
   for (let attempt = 0; attempt < DEVICE_ATTEMPTS; attempt++) {
     const device = await ask("readlink", "-e", link);
     if (device !== "") {
-      // A change of volmode replaces the device, also in `zfs create`, so udev may have yet to remove and recreate this
-      // link. Unlike `udevadm settle`, this does not wait for other devices, such as a failing disk.
+      // Wait for udev: setting `volmode`, even in `zfs create`, replaces the zvol's device, so its /dev/zvol link may
+      // yet be recreated. `udevadm settle` would also wait for unrelated devices, such as a failing disk.
       await host.run("udevadm", ["trigger", "--settle", device], { timeoutMs: 10_000 }).catch(() => {});
       if ((await ask("/lib/udev/zvol_id", device)) === dataset) return link;
     }

@@ -7,7 +7,7 @@ import { editListing, type Listing } from "./zfs-listings.ts";
 export interface Label {
   readonly snapshot: string;
   readonly property: string;
-  /** Absent: the property is removed. */
+  /** If absent, the ZFS property is removed from the snapshot. */
   readonly value?: string | undefined;
 }
 

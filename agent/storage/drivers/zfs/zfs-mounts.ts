@@ -25,7 +25,7 @@ export async function mountParents(zfs: ZfsCli, host: Host, dataset: string): Pr
     if (!isPending || !mountpoint.startsWith("/") || !isWithin(mountpoint, folder)) continue;
     const { stdout } = await host.run("findmnt", ["--list", "--output=TARGET"], { timeoutMs: 30_000 });
     const wouldHide = stdout.split("\n").some((path) => isWithin(mountpoint, path));
-    // Skip a parent that would cover existing mounts. Ignore failures: an unmountable parent cannot cover the dataset.
+    // Do not mount a parent dataset over existing mounts. Ignore a failed mount: such a parent cannot hide its child.
     if (!wouldHide) await zfs.change("mount", parent).catch(() => {});
   }
 }

@@ -4,9 +4,9 @@ interface Property {
   readonly value: string;
   /** The value is set on the dataset itself, not inherited. */
   readonly local: boolean;
-  /** The value was set by a received stream. */
+  /** The property was set by a stream in `zfs receive`. */
   readonly received?: boolean;
-  /** The value is a mount option that overrides the stored one. Userland ZFS mounts read-only clones this way. */
+  /** A mount option overrides the property's stored value, as when userland ZFS mounts a read-only clone. */
   readonly temporary?: boolean;
 }
 

@@ -48,7 +48,7 @@ export class ZfsReceiver {
         if (!isWhole) return;
         // Rename last, so that a copy under its final name is always complete, read-only and has its metadata.
         await zfs.change("rename", into, this.#of(id));
-        // Load the key now, so that a wrong key is detected before a failover needs it.
+        // Load the copy's encryption key now, so that a wrong key file is detected before a failover needs it.
         await keys.load(await zfs.own(this.#of(id)));
       },
       discard: async () => {
@@ -142,11 +142,11 @@ export class ZfsReceiver {
     // Set the properties and the ZFS hold concurrently, so that they can share a transaction group.
     const outcomes = await Promise.allSettled([
       storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, snapshots, marks)]),
-      // Tag the ZFS hold with the job that took the snapshot, since whichever job prunes it releases that tag.
+      // Tag the ZFS hold with the id of the job that took the snapshot. Pruning by any job releases that hold.
       received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-    // Unmount a container volume after a full receive. For an incremental one, that was done beforehand.
+    // Unmount a container volume after a full receive. An incremental receive unmounts it before it starts.
     if (format.isFileSystem && own !== undefined && dataset !== this.#of(id)) await format.close(dataset, own);
     await zfs.set(dataset, own, {
       ...format.atRest,

@@ -62,7 +62,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       );
       const foreign = below.filter((name) => jobOfSnapshot(point.volume, name.split("@")[1] ?? "") === undefined);
       const cause = causeOf(point.name, own, foreign.length < below.length);
-      // For data that a restore replaced, `used` is too low: ZFS charges those blocks to the clone's origin snapshot.
+      // A recovery point of overwritten disk content shares all blocks with its origin snapshot, so `used` omits them.
       const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
       return { ...point, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
     });
@@ -78,7 +78,8 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const known = await this.#zfs.properties([dataset]);
     const { versions, guest, tookOverAt, stamp } = stateOf(id, dataset, known);
     const format = formatOf(known.get(dataset));
-    // No job has the id <vmid>-0, so replication prunes this snapshot once the recovery point is deleted.
+    // Snapshot the current content as the origin of a recovery point. The job id `<vmid>-0` belongs to no job, so
+    // replication prunes the snapshot once that recovery point is deleted.
     const snapshot = `${dataset}@${snapshotName(`${id.vmid}-0`, wallMs, new Set(versions.map(({ name }) => name)))}`;
     await this.#zfs.change("snapshot", snapshot);
     if (format.type === "filesystem" && !format.isFileSystem) {
@@ -151,8 +152,8 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const origins = await this.#zfs.origins(this.#dataset);
     const origin = origins.get(this.#of(name));
     const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY, MOVED_PROPERTY])).get(this.#of(name));
-    // Comparing with the origin snapshot is useless for a point left by a restore (they are equal) or by a storage move
-    // (the origin is an image).
+    // Return no `basePath` where a comparison with the ZFS origin is useless: a `Replaced` recovery point equals its
+    // origin, and the origin of a `Moved` one is a cached image.
     if (origin === undefined || own === undefined || ["Replaced", "Moved"].includes(causeOf(name, own)))
       return { path };
     if (!origins.has(this.#baseOf(name)))
@@ -169,8 +170,9 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
 
   async destroy(name: string): Promise<void> {
     await this.close(name);
-    // An interrupted rollback can leave the volume under a temporary name. Recovery recognizes it only as this point's
-    // origin, so keep the point. The volume may also still be a clone of the point, so never destroy with -R.
+    // An interrupted rollback can leave the volume in the staging dataset. `ZfsRollbacks` then recognizes it only as
+    // this recovery point's ZFS origin, so the recovery point must stay. The volume may also still be a clone of the
+    // recovery point, so never use `zfs destroy -R`.
     if ((await this.#zfs.origins(this.#dataset)).get(this.#of(name))?.includes(`/${STAGING}/`) === true)
       throw new QuorateError(
         "Locked",

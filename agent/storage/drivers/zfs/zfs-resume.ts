@@ -1,7 +1,7 @@
 /**
- * Resume tokens. One is `1-CHECKSUM-LENGTH-HEX`, where HEX is a deflated list of names and values in the memory layout
- * of the host that received (`nvpair_t` in sys/nvpair.h). It is read here, because `zfs send -nv` prints it in a form
- * that a name with line breaks could forge.
+ * Parses ZFS resume tokens: `1-CHECKSUM-LENGTH-HEX`, where HEX is a deflated nvlist in the receiving host's memory
+ * layout (`nvpair_t` in sys/nvpair.h). `zfs send -nv` also decodes tokens, but a name with line breaks in a token could
+ * forge fields in its output.
  */
 import { inflateSync } from "node:zlib";
 import { QuorateError } from "../../../../lib/errors.ts";

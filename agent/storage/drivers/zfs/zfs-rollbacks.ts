@@ -46,8 +46,8 @@ export class ZfsRollbacks {
     const local = asOptions({ ...this.#formatOf(undefined, state.isFileSystem).atRest, [REPLICA_PROPERTY]: job });
     if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
     await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
-    // Release Quorate's ZFS holds on the later snapshots, so that an administrator can destroy their recovery point. Do
-    // it before the rename, because nothing revisits the dataset later.
+    // Release Quorate's ZFS holds on the snapshots after `base`, so that an administrator can destroy the recovery
+    // point that gets them. Do it before `swap` renames the dataset: after a crash, a retry would not reach them.
     const beyond = state.versions.filter(({ order }) => order > base.order);
     await this.#holds.releaseAll(beyond.map(({ name, holds }) => ({ snapshot: `${dataset}@${name}`, holds })));
     return this.swap(id, wallMs);

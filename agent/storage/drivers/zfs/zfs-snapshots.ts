@@ -57,7 +57,8 @@ export class ZfsSnapshots implements SnapshotAccess {
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host, zfs, formatOf, dataset: parent } = this.#parts;
     const [dataset, kept] = [datasetOf(parent, id), recoveryPointDataset(parent, id, keptAt)];
-    // No job has the id <vmid>-0, so replication prunes this snapshot once the recovery point is deleted.
+    // Snapshot the current content as the origin of a recovery point. The job id `<vmid>-0` belongs to no job, so
+    // replication prunes the snapshot once that recovery point is deleted.
     const present = snapshotName(`${id.vmid}-0`, keptAt, new Set());
     if ((await zfs.own(`${dataset}@${present}`)) === undefined) await zfs.change("snapshot", `${dataset}@${present}`);
     const own = (await zfs.own(dataset)) ?? new Map();
@@ -66,9 +67,9 @@ export class ZfsSnapshots implements SnapshotAccess {
     await this.#clone(id, present, kept, marks);
     // Userland ZFS mounts every new clone, so unmount it.
     await format.close(kept, (await zfs.own(kept)) ?? new Map());
-    // An abandoned restore may have left a different snapshot open.
+    // An abandoned restore of this volume may have left another snapshot open, which `open` would return instead.
     await this.close(id, RESTORE);
-    // Lift the quota, because a file needs space twice while it is replaced.
+    // Lift a container volume's quota: while rsync replaces a file, both its old and new content take space.
     const quota = format.isFileSystem ? await liftQuota(zfs, dataset) : 0;
     try {
       const write = format.isFileSystem ? copyDifferences : writeDifferences;

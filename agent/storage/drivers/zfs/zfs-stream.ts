@@ -11,14 +11,14 @@ const MAGIC = 0x2f5bacbacn;
 const KIND_MASK = 3n;
 /** The stream kind of a single snapshot, from `zfs send [-i]`. Compound streams (`-p`, `-R`, `-I`) are kind 2. */
 const PLAIN = 1n;
-/** Header flag: the base belongs to another dataset, so `zfs receive` would create a clone of it. */
+/** Stream header flag: the incremental base is a snapshot of another dataset, which `zfs receive` would clone. */
 const CLONE = 1;
 
 /**
- * Accepts only the stream of a single snapshot, and only of the requested one. Other streams are dangerous. With
- * properties, a copy could be mounted over a directory of this host, or be shared. A stream of several datasets could
- * bring others along. With a base of its own choice, it could read copies of other guests. Quorate never sends such
- * streams.
+ * Checks that a `zfs send` header describes only the requested snapshot. Quorate sends no other kind of stream:
+ * - One with properties could mount the copy over a directory of this host, or share it on the network.
+ * - One with several datasets could create additional datasets here.
+ * - One with another incremental base could read the copies of other guests.
  * @throws QuorateError `StreamRefused`
  */
 export function requireStreamOf(wanted: ExpectedStream, head: Buffer): void {
@@ -28,7 +28,7 @@ export function requireStreamOf(wanted: ExpectedStream, head: Buffer): void {
       `the source sent ${what}; only a stream of the one snapshot that was asked for, without properties, is received. Is the agent of the source what it should be?`,
     );
   if (head.length < STREAM_HEAD_BYTES) throw refused(`${head.length} bytes, which are no stream of ZFS`);
-  // The header is in the byte order of the source.
+  // The stream header is in the sending host's byte order, which the magic number reveals.
   const little = head.readBigUInt64LE(8) === MAGIC;
   if (!little && head.readBigUInt64BE(8) !== MAGIC) throw refused("what is no stream of ZFS");
   const word = (at: number) => (little ? head.readUInt32LE(at) : head.readUInt32BE(at));

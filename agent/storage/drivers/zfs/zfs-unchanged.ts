@@ -17,8 +17,8 @@ interface Changes {
 const lastRead = new WeakMap<Host, Map<string, Pick<Changes, "known"> & { readonly group: string | undefined }>>();
 
 /**
- * Finds which of a storage's datasets are unchanged. One command commits the open transaction group, which `written`
- * does not include yet. A second reads the datasets, unless the pool has written nothing since the last read.
+ * Finds the datasets without writes since their newest snapshot. It syncs the pool first, because the ZFS property
+ * `written` omits the open transaction group. Cached properties are reused if the pool has written nothing since.
  */
 export async function readChanges(
   host: Host,
@@ -38,9 +38,9 @@ export async function readChanges(
 }
 
 /**
- * Userland ZFS has no property `written`. But each block that is written after a snapshot uses up the dataset's
- * `refreservation`, and any change writes at least the root block. So a dataset without a reservation is given a tiny
- * one.
+ * Finds unchanged datasets on userland ZFS, which lacks the property `written`. Any write after a snapshot consumes
+ * part of the `refreservation`, so a dataset is unchanged while `usedbyrefreservation` equals it. A dataset without a
+ * reservation is given a tiny one.
  */
 async function readReservations(zfs: ZfsCli, storage: string, datasets: readonly string[]): Promise<Changes> {
   const read = () => zfs.properties(datasets, ["refreservation", "usedbyrefreservation"]);
@@ -78,7 +78,7 @@ export async function isEmptyStream(host: Host, args: readonly string[]): Promis
   });
   const ended = new Promise((resolve) => child.on("close", resolve).on("error", resolve));
   let stream = Buffer.alloc(0);
-  // Leaving the loop closes the pipe, which ends the command.
+  // Breaking out of the loop closes the pipe, which terminates `zfs send`.
   for await (const piece of child.stdout ?? []) {
     stream = Buffer.concat([stream, piece]);
     if (stream.length > MOST_BYTES) break;

@@ -133,8 +133,8 @@ export class ZfsStorage implements StorageDriver {
     const path = await this.#open(dataset, properties, format);
     const isFile = holdsDiskFile(format);
     if (found !== undefined && whose === undefined) {
-      // The volume is new to its guest, but a dataset without a Guest uid exists. Reuse it only if it has no disk,
-      // which would be someone else's data.
+      // The guest has never had this volume, but its dataset exists, without a Guest uid. Reuse the dataset only if it
+      // contains no disk, because a disk would be someone else's data.
       if (!isFile || (await fileSize(this.#host, path)) !== undefined)
         throw otherGuest(dataset, "holds a disk without the uid of a Guest object", adopt(dataset, options.guest));
       await this.#writeOwner(dataset, options.guest);
@@ -222,7 +222,7 @@ export class ZfsStorage implements StorageDriver {
     if (fileSystem !== undefined) {
       requireType(dataset, properties, "filesystem");
       requireNoDisk(dataset, properties);
-      // Set this property before the Guest uid: after a crash, a dataset with only the uid would count as a disk.
+      // Set FILE_SYSTEM_PROPERTY before the Guest uid: after a crash, a dataset with only the uid counts as a disk.
       await this.#zfs.set(dataset, properties, { [FILE_SYSTEM_PROPERTY]: "yes" });
     }
     if (whose === undefined) await this.#writeOwner(dataset, guest);
