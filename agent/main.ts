@@ -261,7 +261,7 @@ class AgentProcess {
   }
 }
 
-/** Releases memory. A third of an agent's memory is program pages that were used only once. */
+/** Frees the pages of program code that only startup needed. They are a third of an agent's memory. */
 function giveBack(log: Logger): void {
   try {
     releaseStartedPages();
@@ -271,9 +271,9 @@ function giveBack(log: Logger): void {
 }
 
 /**
- * Waits until no other agent serves this host. Two agents would hold the same Lease under the same name, and both would
- * do all the work.
- * @returns undefined when this process was told to end meanwhile
+ * Waits for the lock that allows one agent per host. Two agents would renew the node's Lease under the same identity,
+ * and both would manage its guests.
+ * @returns undefined if `signal` aborts first
  */
 async function theOnlyAgent(host: Host, mode: string, log: Logger, signal: AbortSignal): Promise<HostLock | undefined> {
   const me = `process ${process.pid}, ${mode}, since ${new Date(clusterClock.wallMs()).toISOString()}`;

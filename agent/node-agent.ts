@@ -94,8 +94,8 @@ export class NodeAgent {
   }
 
   /**
-   * Runs until the signal aborts, or until a requested shutdown of the host is cancelled. In the second case this agent
-   * has released everything, and a new one must be started. Guests, corosync and the keeper run on afterwards.
+   * Runs the agent until the signal aborts, or a requested host shutdown is cancelled. An agent that has prepared for a
+   * shutdown cannot resume, so the caller must then create a new one. Guests, corosync and the keeper keep running.
    */
   async run(until: AbortSignal): Promise<void> {
     const { events, caches } = this.#context;
@@ -107,7 +107,8 @@ export class NodeAgent {
     this.#aliveAt = this.#context.clock.elapsedMs();
     const bootId = await this.#context.host.bootId();
     await reset.read();
-    // A paused guest must not wait for the API server. The "paused-guests" loop retries and logs failures.
+    // Resume guests that a snapshot left paused before contacting the API server, which may run in one of them. Errors
+    // are ignored here, because the "paused-guests" loop retries and logs them.
     await resumeHeldGuests(this.#parts.guest.drivers, this.#context.log).catch(() => {});
     await this.#parts.guest.moves.begin(signal);
     await this.#parts.guest.volumeMoves.begin();

@@ -27,7 +27,7 @@ export class SystemdBus {
   readonly #timeoutMs: number;
   #connection: Connection | undefined;
 
-  /** @param path of the socket as this process reaches it */
+  /** @param path returns the path of systemd's private socket, as this process sees it */
   constructor(path: () => string, options: { timeoutMs?: number } = {}) {
     this.#path = path;
     this.#timeoutMs = options.timeoutMs ?? TIMEOUT_MS;
@@ -64,7 +64,7 @@ export class SystemdBus {
           if (unit.endsWith(".service")) return new Map([...known, ...(await countersOf(connection, path, counters))]);
         }
         const fresh = propertiesOf(connection, unit, [...properties, ...counters, "ActiveState", "SubState"]);
-        // Cache the pending read, not its result, so that a change signal that arrives meanwhile still invalidates it.
+        // Cache the promise now. A result cached later would survive a change signal that arrived during the read.
         unchanged.set(properties, fresh);
         return fresh;
       };
@@ -103,7 +103,7 @@ export class SystemdBus {
   }
 
   async #tried<T>(work: (connection: Connection) => Promise<T>): Promise<T | undefined> {
-    // When systemd is re-executed, the connection ends. So a second connection is tried.
+    // `systemctl daemon-reexec` closes the D-Bus connection, so retry once on a new one.
     for (const isLast of [false, true]) {
       const isNew = this.#connection === undefined || this.#connection.isClosed;
       try {
@@ -144,7 +144,7 @@ class Connection {
    * subscription on its private socket.
    */
   readonly unchanged = new Map<string, WeakMap<object, Promise<Map<string, string>>>>();
-  /** Listeners of pending jobs. Called with each `JobRemoved` body, or without arguments on disconnect. */
+  /** Listeners that await systemd jobs. Called with each `JobRemoved` signal's body, or with none on disconnect. */
   readonly #jobs = new Set<(removed?: readonly DbusValue[]) => Promise<void>>();
   readonly #socket: Socket;
   readonly #timeoutMs: number;
@@ -193,7 +193,7 @@ class Connection {
     const queued = this.call(ROOT, `${NAME}.Manager`, method, [unit, "replace"]).catch(() =>
       resolve(this.isClosed ? DISCONNECTED : undefined),
     );
-    // Listen before the job's id is known: its JobRemoved signal may arrive together with the reply that has the id.
+    // Listen before the systemd job's id is known: `JobRemoved` may arrive together with the reply that has the id.
     const listener = async (removed?: readonly DbusValue[]) => {
       const [job] = (await queued) ?? [];
       if (removed === undefined) resolve(DISCONNECTED);

@@ -1,6 +1,6 @@
 /**
- * Files and sockets in a folder that another user may write. Root must not follow a link there, nor wait on a named
- * pipe. So each is opened as a path only, checked, and then used through that descriptor.
+ * Accesses files and sockets in a folder that an untrusted user can write. Root must not follow a symlink or block on a
+ * FIFO there. So each entry is opened with `O_PATH | O_NOFOLLOW`, checked for its type, and used by that descriptor.
  */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";

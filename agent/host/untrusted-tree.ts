@@ -8,9 +8,9 @@ const O_PATH = 0o10000000;
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
 /**
- * A file system that somebody else controls, such as a container's root. Root must follow no link there, and open no
- * pipe or device. So each folder of a path is opened through the descriptor of the one before. Paths are absolute
- * within the tree, and have no `..`.
+ * Accesses an untrusted directory tree, such as a container's root. The agent must not follow symlinks or open FIFOs or
+ * devices there. So each folder of a path is opened with `O_NOFOLLOW`, relative to its parent's descriptor. Paths are
+ * absolute within the tree, and have no `..`.
  */
 export class UntrustedTree {
   readonly #top: string;

@@ -40,8 +40,9 @@ export class CorosyncView {
   #last: { reply: QuorumReply; askedAtMs: number } | undefined;
   #contacts: Contacts | undefined;
   /**
-   * Whether corosync is configured to count all ping replies. If so, a pet also needs replies from a majority. It never
-   * reverts to false, and unknown counts as true, because fencing assumes that a cut-off host stops petting.
+   * Whether corosync's `knet_ping_precision` is high enough to count all ping replies. If so, a pet also needs replies
+   * from hosts with a majority of the votes. This flag never reverts to false, and undefined counts as true, because
+   * fencing assumes that a cut-off host stops petting.
    */
   #countsAnswers: boolean | undefined;
 

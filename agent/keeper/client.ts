@@ -53,7 +53,7 @@ export class KeeperClient {
     return (await this.#ask("arm")) as KeeperStatus;
   }
 
-  /** Closes the watchdog and verifies that. Call it only when nothing under HA runs here. @throws QuorateError */
+  /** Disarms the watchdog, and verifies that it stopped. No HA guest may run on this host. @throws QuorateError */
   async disarm(): Promise<KeeperStatus> {
     return (await this.#ask("disarm")) as KeeperStatus;
   }
@@ -102,7 +102,7 @@ export class KeeperClient {
     this.#kept?.close();
   }
 
-  /** @throws QuorateError KeeperUnreachable (transient), or the keeper's reason for refusing (environment) */
+  /** Sends one request to the keeper. @throws QuorateError KeeperUnreachable, or the keeper's reason for refusing */
   async #ask(op: Operation, more: Omit<Request, "op"> = {}): Promise<Exclude<Reply, Refusal>> {
     const reply = await this.#exchange({ op, ...more });
     if (reply.ok) return reply;

@@ -42,7 +42,7 @@ export function questionLimitMs(proofMaxAgeMilliseconds: number, tokenMillisecon
   return Math.max(proofMaxAgeMilliseconds, Math.floor((tokenMilliseconds - 200) / 2));
 }
 
-/** @throws Error that names the field and what is allowed. */
+/** Parses and validates keeper.json. @throws Error that names the invalid field and its allowed values */
 export function parseConfig(text: string): KeeperConfig {
   const given: unknown = JSON.parse(text);
   if (typeof given !== "object" || given === null) throw new Error("keeper.json: an object is expected");

@@ -1,12 +1,12 @@
 import type { LinkTraffic, PeerLink, QuorumState } from "./corosync-library/index.ts";
 
 /**
- * When this host last reached each peer, and last received a ping from it. Both are derived from the counters of
- * corosync's transport, which pings every peer on every link. Times are CLOCK_BOOTTIME milliseconds.
+ * When this host last reached each other host, and last received a ping from it. Both are derived from the counters of
+ * knet, corosync's transport, which pings every host on every link. Times are CLOCK_BOOTTIME milliseconds.
  *
- * - A reply is counted only within the ping timeout. So if that counter has grown, the peer received a ping sent at
- *   most one ping timeout before the previous reading, regardless of delays in delivery or reading.
- * - An incoming ping is counted before it is answered. So while that counter is unchanged, this host sent no reply.
+ * - A reply is counted only within the ping timeout. So if the reply counter has grown, the other host received a ping
+ *   sent at most one ping timeout before the counters were previously read, regardless of any delays.
+ * - An incoming ping is counted before it is answered. So while the ping counter is unchanged, this host sent no reply.
  */
 export interface Contacts {
   readonly askedAtMs: number;
@@ -41,7 +41,7 @@ export function updateContacts(before: Contacts | undefined, { askedAtMs, answer
     } = peers.get(nodeId) ?? {};
     peers.set(nodeId, {
       reachedAtMs: old !== undefined && answered > old.answered ? Math.max(reachedAtMs, sentAfterMs) : reachedAtMs,
-      // Any change of the counter counts as a received ping, even a decrease: it may have been reset meanwhile.
+      // Even a decrease of corosync's received-ping counter counts as a ping: a counter reset may have hidden one.
       heardAtMs: old?.heard === heard ? heardAtMs : answeredAtMs,
     });
   }

@@ -6,9 +6,9 @@ export interface DescriptorStore {
   readonly available: boolean;
   /** The watchdog descriptor that a previous keeper stored in this boot. */
   readonly inherited: number | undefined;
-  /** Passes a copy of the descriptor to systemd. @throws Error */
+  /** Passes a copy of the watchdog's file descriptor to systemd (FDSTORE=1). @throws Error */
   hold(fd: number): void;
-  /** Makes systemd close its copy of the descriptor. @throws Error */
+  /** Makes systemd close its copy of the watchdog's file descriptor. @throws Error */
   drop(): void;
   /** Sends READY=1, which ends systemd's start timeout and starts its hang detection (WatchdogSec). */
   ready(): void;

@@ -10,7 +10,7 @@ export interface WatchdogDevice {
   facts(): WatchdogFacts;
   /** Opens the device, which starts its timer. @throws Error */
   open(): OpenWatchdog;
-  /** Wraps the open descriptor that systemd kept from a previous keeper. */
+  /** Wraps the watchdog's file descriptor that systemd kept open after a previous keeper process exited. */
   adopt(fd: number): OpenWatchdog;
 }
 
@@ -20,7 +20,7 @@ export interface WatchdogFacts {
   timeoutSeconds?: number | undefined;
   /** How long before the timeout the driver raises an alarm, which may panic the kernel. Absent if disabled. */
   pretimeoutSeconds?: number | undefined;
-  /** False: the driver is set up to do nothing when the timeout is over. */
+  /** Whether the watchdog resets the host on timeout. False if its driver is configured to take no action. */
   resets?: boolean | undefined;
   nowayout?: boolean | undefined;
   /** The device supports magic close: closing disarms it only after the character V was written. */

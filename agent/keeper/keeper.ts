@@ -75,7 +75,7 @@ export class Keeper {
     const last = record.load();
     try {
       const stored = state.load();
-      // The state file is gone, but a previous keeper has petted since boot, and the watchdog is still counting down.
+      // Detect an armed watchdog whose state file is missing: a keeper has petted it since boot, and it is active.
       const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
       if (stored?.bootId === bootId) this.#state = stored;
       else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);
@@ -182,7 +182,7 @@ export class Keeper {
     }
   }
 
-  /** The only place that writes a pet. @throws Error */
+  /** The only method that pets the watchdog. @throws Error, also without a recent proof of quorum or Lease renewal */
   #pet(): void {
     this.#requireFreshEvidence();
     this.#watchdog.pet(this.#parts.nowMs());
@@ -247,7 +247,7 @@ export class Keeper {
     // Fail before disarming if the state file is not writable, because the disarming could not be recorded.
     this.#save({});
     try {
-      // Disarming needs an open device. This process may not have opened one that a previous keeper armed.
+      // Disarming writes "V" to the watchdog device. If a previous keeper armed it, it may not be open in this process.
       this.#watchdog.open();
     } catch (error) {
       throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${messageOf(error)}`);

@@ -14,8 +14,8 @@ export function ioctl(fd: number, request: number, argument: Buffer): void {
 }
 
 /**
- * Releases pages with code and constants that only the start needed. If they are needed again, they are read from the
- * file. Mappings with changed pages are left alone. Call this before `lockProgram`, which would keep the pages.
+ * Frees the memory of code and constants that only process startup needed, with `MADV_DONTNEED` on unmodified file
+ * mappings. The kernel reloads such pages on demand. Call this before `lockProgram`: locked pages cannot be freed.
  * @throws Error
  */
 export function releaseStartedPages(): void {
@@ -38,15 +38,15 @@ export function lockProgram(): void {
 function mappedFiles(): { start: bigint; length: bigint; isUnchanged: boolean }[] {
   const mapping = /^([0-9a-f]+)-([0-9a-f]+) (\S{4}) \S+ \S+ [1-9]\d*\s+\/\S+\n((?:[A-Z]\w+:.*\n)+)/gm;
   return [...readFileSync("/proc/self/smaps", "utf8").matchAll(mapping)].map(([, from, to, mode = "", counts = ""]) => {
-    // The mapping has no private copies of pages, in memory or in swap.
+    // A read-only mapping without anonymous or swapped pages equals its file, so dropping its pages loses nothing.
     const isUnchanged = /^r-[-x]p$/.test(mode) && /^Anonymous: +0 kB\n(.*\n)*Swap: +0 kB$/m.test(counts);
     return { start: BigInt(`0x${from}`), length: BigInt(`0x${to}`) - BigInt(`0x${from}`), isUnchanged };
   });
 }
 
 /**
- * Gives all threads of this process and its children real-time priority, as corosync does for itself. @throws Error
- * where the host does not grant it: without CAP_SYS_NICE, or in a control group without real time.
+ * Gives all threads of this process and its future children real-time priority (`SCHED_RR`), as corosync has.
+ * @throws Error without CAP_SYS_NICE, or in a cgroup without a real-time budget
  */
 export function raisePriority(): void {
   const roundRobin = 2;

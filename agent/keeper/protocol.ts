@@ -26,7 +26,7 @@ export type Operation = (typeof OPERATIONS)[number];
 
 export interface Request {
   op: Operation;
-  /** For `renewed`: the keeper's clock just before the Lease renewal was sent. */
+  /** For the `renewed` request: the keeper's clock just before the agent sent its Lease renewal to the API server. */
   sentAtMs?: number;
   /** For the `override` request: when the Cluster's `spec.quorumOverride` ends. Absent clears it. */
   override?: OverrideLimit;
@@ -55,7 +55,7 @@ export interface KeeperStatus {
   armed: boolean;
   /** Wall-clock time at which the watchdog was armed. */
   since?: string;
-  /** The keeper has stopped petting for good: the host resets within one watchdog timeout of the last pet. */
+  /** The keeper has irrevocably stopped petting: the host resets within one watchdog timeout of the last pet. */
   expiring: boolean;
   /** The host should have been reset in this boot, but was not: it was suspended, or its watchdog does not work. */
   outlived?: true;
@@ -84,7 +84,7 @@ export interface KeeperStatus {
   livesByLease?: true;
   /** When the Cluster's `spec.quorumOverride`, which grants a minority quorum, expires, as the keeper knows it. */
   overrideExpirationTime?: string;
-  /** systemd also holds the watchdog open. Otherwise a crash of the keeper would close it, which counts as a pet. */
+  /** Whether systemd holds the watchdog open too. If not, a keeper crash closes it, which the kernel takes as a pet. */
   held: boolean;
   error?: string;
 }

@@ -79,7 +79,7 @@ export interface Proof {
 /** Stores when quorum or the Lease last permitted a pet, so that a restarted keeper knows how long it was down. */
 export interface ProofRecord {
   load(): Proof | undefined;
-  /** Ignores write errors: without this file, a restarted keeper only waits longer before it trusts corosync. */
+  /** Saves the proof of quorum. Ignores errors: without it, a restarted keeper only waits longer to trust corosync. */
   save(proof: Proof): void;
 }
 

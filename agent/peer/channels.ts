@@ -13,7 +13,7 @@ import { refusal, resultIn, SILENCE_MS } from "./messages.ts";
 import { followInvitation, type PlainStreams } from "./plain-streams.ts";
 import type { Limit } from "./rate-limit.ts";
 
-/** Data channels may be idle indefinitely. They are closed with the control channel, which has a heartbeat. */
+/** The read timeout of tunnelled sockets, which may idle forever. Their control channel's heartbeat detects a loss. */
 const NO_TIMEOUT_MS = 2 ** 30;
 
 const request = record({ migration: text, stream: optional(text), bare: optional(only(true)) });

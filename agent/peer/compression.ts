@@ -15,9 +15,9 @@ export type Compression = "Auto" | "None" | "Zstd";
 export const BLOCK_BYTES = 1024 * 1024;
 /** A compressed block begins with its uncompressed length. */
 const LENGTH_BYTES = 4;
-/** The approximate throughput of the compressor. On a faster link, compression gains nothing. */
+/** The approximate throughput of zstd compression. On a faster network link, compressing gains nothing. */
 const FAST_BYTES_PER_MS = 300_000;
-/** Each millisecond spent waiting for the network earns this many milliseconds of compression time. */
+/** The time budget of `Auto` compression: milliseconds of compressing per millisecond spent waiting for the network. */
 const CREDIT_PER_MS = 4;
 const MOST_CREDIT_MS = 1_000;
 /** Compression is skipped for a while if a block does not shrink below this fraction of its size. */

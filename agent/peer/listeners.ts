@@ -7,7 +7,7 @@ export class Listeners {
   readonly #accept: (socket: Socket) => void;
   #port: number;
 
-  /** @param port 0 picks a free port */
+  /** @param port the TCP port to listen on; 0 picks a free one */
   constructor(port: number, accept: (socket: Socket) => void) {
     this.#port = port;
     this.#accept = accept;

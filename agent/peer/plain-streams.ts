@@ -23,7 +23,7 @@ export class PlainStreams {
   readonly #awaited = new Map<string, { readonly address: string; readonly take: (socket: Socket) => void }>();
   #listening: Promise<void> = Promise.resolve();
 
-  /** @param port 0 picks a free port */
+  /** @param port the TCP port for unencrypted connections; 0 picks a free one */
   constructor(port: number) {
     this.#listeners = new Listeners(port, (socket) => this.#accept(socket));
   }

@@ -46,7 +46,9 @@ const operation = record({ op: text });
 
 /** The schemas of replication requests between agents. A connection carries one at a time, and ends on a failure. */
 const REQUESTS = {
-  /** Asks for the volumes' snapshots and state. `recent` hints that they were just received; old agents ignore it. */
+  /**
+   * Asks for the volumes' snapshots and state. `recent` allows a cached answer after a receive; old agents ignore it.
+   */
   describe: record({ volumes: list(volume), recent: optional(only(true)) }),
   receive: record({
     job: text,

@@ -8,7 +8,7 @@ export interface QuorumState {
   /** `<representative>.<sequence>` in hexadecimal, as in corosync-quorumtool. Changes with each membership. */
   ringId: string;
   quorate: boolean;
-  /** Sorted by node id. `qdevice` has the member's QDevice flags (`A,V,NMW`, `NR`), if there is a QDevice. */
+  /** Corosync's members, sorted by node id. With a QDevice, `qdevice` has corosync-quorumtool's flags (`A,V,NMW`). */
   members: { nodeId: number; votes: number; qdevice?: string }[];
   votes: { expected: number; highestExpected: number; total: number; needed: number };
   /** Votequorum flags, e.g. Quorate, 2Node, WaitForAll, Qdevice. */

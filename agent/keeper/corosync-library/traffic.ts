@@ -49,7 +49,10 @@ async function readTraffic(maps: Maps): Promise<LinkTraffic> {
   return { links: counted, ...(answeredWithinMs === undefined ? {} : { answeredWithinMs }) };
 }
 
-/** The longest ping timeout of any link. Undefined if a link's `knet_ping_precision` caps its count of replies. */
+/**
+ * The longest `knet_ping_timeout` of these corosync links. Undefined if a link's `knet_ping_precision` is too low:
+ * corosync stops counting ping replies at that number.
+ */
 async function longestWait(maps: Maps, links: readonly number[]): Promise<number | undefined> {
   const precisions = await maps.config(links.map((link) => `totem.interface.${link}.knet_ping_precision`));
   const waits = await maps.config(links.map((link) => `runtime.config.totem.interface.${link}.knet_ping_timeout`));

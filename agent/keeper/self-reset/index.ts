@@ -19,7 +19,10 @@ const IDLE_MS = 2000;
 /** The kernel gives its initial PID namespace this fixed number. */
 const INITIAL_PID_NAMESPACE = "pid:[4026531836]";
 
-/** Time from the last pet to the keeper's own reset: after the watchdog is due, but before the CRM assumes a reset. */
+/**
+ * How long after the last pet the keeper itself resets the host: later than the watchdog should have fired, but before
+ * the CRM considers the host fenced.
+ */
 function selfResetMs(timeoutSeconds: number): number {
   return timeoutSeconds * 1020 + 260;
 }
@@ -27,7 +30,7 @@ function selfResetMs(timeoutSeconds: number): number {
 /** Resets the host if the watchdog is overdue. Runs until the process exits. */
 export async function resetWhenOverdue({ keeper, sleep, reset, log }: SelfResetParts): Promise<never> {
   for (;;) {
-    // Both values are absent while the watchdog is closed, and after a keeper restart until its first pet.
+    // The status lacks these fields while the watchdog is closed, and until a restarted keeper's first pet.
     const { petAgeMs, timeoutSeconds } = (await keeper.handle({ op: "status" })) as KeeperStatus;
     const isCounting = petAgeMs !== undefined && timeoutSeconds !== undefined;
     const leftMs = isCounting ? selfResetMs(timeoutSeconds) - petAgeMs : IDLE_MS;

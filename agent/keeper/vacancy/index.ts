@@ -38,7 +38,7 @@ export class Vacancy {
     this.#isOccupied = parts.occupied.load();
   }
 
-  /** Announces through corosync whether this host has had no agent since boot. Call it in each loop iteration. */
+  /** Announces through corosync whether this host has had no agent since boot. Call it from the keeper's main loop. */
   poll(isArmed: boolean): void {
     if (isArmed) this.#occupy();
     if (this.#parts.nowMs() - this.#syncedAtMs >= READ_EVERY_MS) void this.#sync();
@@ -85,8 +85,8 @@ export class Vacancy {
 }
 
 /**
- * Creates the component that tells other hosts when this one has had no agent since it booted.
- * @param marker a tmpfs file that records that an agent has run. An armed watchdog implies the same, if writing fails.
+ * Creates the component that announces to other hosts that no agent has run on this host since it booted.
+ * @param marker a tmpfs file, created once an agent has run. If that fails, an armed watchdog is evidence enough.
  */
 export function hostVacancy(marker: string, nowMs: () => number): Vacancy {
   const occupied = { load: () => existsSync(marker), save: () => attempt(() => writeFileSync(marker, "")) };

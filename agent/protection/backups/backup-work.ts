@@ -112,7 +112,7 @@ async function send(parts: BackupParts, backup: Backup, signal: AbortSignal): Pr
       timeMs,
     };
     const saved = await withStore(parts, spec.storeName, signal, async (repository, store) => {
-      // An earlier attempt may have been interrupted after its upload.
+      // Skip the upload if an earlier attempt completed it, but was interrupted before it wrote the Backup's status.
       const done = (await repository.listing(label)).stored.find((each) => isResultOf(parts, backup, each));
       if (done !== undefined) {
         await requireSameRepository(store, repository);
@@ -231,7 +231,7 @@ async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
   return { disks, confirm };
 }
 
-/** Whether the guest has neither started nor had its disks replaced in between. Both raise its run number. */
+/** Whether the guest has neither started nor had its disks replaced since `before`. Both raise its run number. */
 export function isSameRun(now: Guest, before: Guest): boolean {
   const fingerprintOf = ({ metadata, status }: Guest) => [metadata.uid, status?.startTime, status?.run?.number].join();
   return fingerprintOf(now) === fingerprintOf(before);

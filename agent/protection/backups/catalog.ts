@@ -43,7 +43,8 @@ export function isResultOf(parts: BackupParts, { metadata, spec, status }: Backu
 export async function syncBackups(parts: BackupParts, store: BackupStore, repository: Repository) {
   const { client, namespace, node } = parts;
   const storeName = store.metadata.name;
-  // List the objects before the repository, so that a backup that completes in between does not seem deleted.
+  // List the Backup objects first. Otherwise one that completes between the two listings would seem to be missing from
+  // the repository, and be deleted.
   const before = await objectsOf(parts, store);
   const { stored, hasGaps } = await repository.listing();
   const complete = new Map(stored.filter(({ isComplete }) => isComplete).map((each) => [each.id, each]));
@@ -100,8 +101,8 @@ function ownerOf(parts: BackupParts, found: StoredBackup) {
 }
 
 /**
- * Updates which guest and cluster a Backup's status attributes it to. Older releases omit that, and it changes when a
- * recovered Cluster takes over the identity of the one that made the backup.
+ * Updates `guestUid`, `clusterUid` and `origin` in a Backup's status. Older releases omit them, and `origin` changes
+ * when the Cluster that made the backup is recovered here from an export.
  */
 async function updateOwner(parts: BackupParts, object: Backup, found: StoredBackup): Promise<void> {
   const owner = ownerOf(parts, found);
@@ -112,7 +113,7 @@ async function updateOwner(parts: BackupParts, object: Backup, found: StoredBack
   await patchStatus(parts, BACKUPS, object, owner);
 }
 
-/** Whether a backup or restore is using the store, judged from the objects: they do not always hold a restic lock. */
+/** Whether a Backup, Restore or Guest is using the store. Restic's locks cannot show that: downloads take none. */
 export async function isInUse({ client, namespace }: BackupParts, store: BackupStore, objects: readonly Backup[]) {
   const [restores, guests] = await Promise.all([
     client.list(RESTORES, { namespace }),

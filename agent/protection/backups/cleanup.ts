@@ -24,7 +24,9 @@ import { reportDamage } from "./verification.ts";
 
 const PRUNE_MS = 86_400_000;
 
-/** Applies retention and prunes. That needs exclusive access, so it is postponed while the store is in use. */
+/**
+ * Removes expired backups and runs `restic prune`. That needs an exclusive lock, so a store in use is left for later.
+ */
 export async function cleanUp(
   parts: BackupParts,
   store: BackupStore,

@@ -14,7 +14,7 @@ export interface StoreContent {
   readonly policies: readonly BackupPolicy[];
   /** The uids of existing Guests. Other guests' backups never expire, as they may be all that is left of them. */
   readonly guests: ReadonlySet<string | undefined>;
-  /** Suspends retention, as a damaged store's last good backup is unknown. Backups that a user discards still go. */
+  /** No backup expires, as a damaged store's last good one is unknown. `spec.state: Discarded` still removes one. */
   readonly isPaused: boolean;
   readonly wallMs: number;
 }
@@ -38,14 +38,15 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>
     !isComplete && (ended.has(name) || wallMs - timeMs > ABANDONED_MS);
   const unwanted = known.filter(({ id }) => discarded.has(id));
-  // While retention is paused, partial uploads are removed only when a user discards a backup. They may refer to the
-  // same lost data, and would keep the store damaged.
+  // While store damage pauses retention, remove partial uploads only together with a backup that a user discards. They
+  // may refer to the same lost data as that backup, so the store would keep failing verification.
   return [...old, ...unwanted, ...(isPaused && unwanted.length === 0 ? [] : untouched.filter(isLeftOver))];
 }
 
 /**
- * Selects the restic snapshots that this Cluster's retention may remove. A Cluster recovered from an export inherits
- * the original's, unless another Cluster with that identity has written since. Then each removes only its own.
+ * Selects the restic snapshots that this Cluster's retention may remove. A Cluster recovered from an export may remove
+ * those of the exported Cluster too. But if the exported Cluster, or another one recovered from it, has written to the
+ * store since this one was created, each removes only its own snapshots.
  */
 export function expirable<T extends Pick<StoredBackup, "instance" | "timeMs">>(
   stored: readonly T[],

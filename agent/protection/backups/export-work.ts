@@ -1,4 +1,4 @@
-/** Saves the cluster's objects in a BackupStore after each run of its policies, and applies their retention. */
+/** Exports the cluster's objects to a BackupStore after each BackupPolicy run, and removes expired exports. */
 import {
   BACKUP_POLICIES,
   BACKUP_STORES,
@@ -23,12 +23,13 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
   const cluster = clusterUidOf(parts);
   const runs = (await policiesOf(parts, store)).flatMap(({ status }) => status?.lastScheduleTime ?? []);
   const lastRun = runs.toSorted().at(-1);
-  // Export nothing until a restored Cluster has taken over this host: its objects may still be incomplete.
+  // A Cluster that is being recovered from an export may still lack objects. So export nothing until the published
+  // corosync configuration belongs to it.
   if (cluster === undefined || !caches.isAdopted()) return;
   if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;
   try {
     const objects = await exportObjects(async (type) => (await client.list(type, { namespace })).items);
-    // Skip a namespace that is being deleted, whose list may be partial. Checking after the listing leaves no race.
+    // Do not export a terminating namespace: some objects may be gone. Check after listing them, to avoid a race.
     if (!objects.some(({ kind }) => kind === "Cluster") || (await isTerminating(parts, store))) return;
     const label = { namespace, cluster, instance: caches.cluster()?.metadata.uid, timeMs: clock.wallMs() };
     const folder = `${STATE}/staging/export.${store.metadata.name}`;
@@ -57,7 +58,7 @@ export async function forgetOldExports(parts: BackupParts, store: BackupStore, r
   await repository.forget(expired.map(({ id }) => id));
 }
 
-/** Whether the namespace is being deleted. Agents cannot read it, but a dry-run create fails with a specific error. */
+/** Whether the namespace is terminating. Agents may not read Namespaces, so this tries a dry-run create in it. */
 async function isTerminating({ client, namespace }: BackupParts, store: BackupStore): Promise<boolean> {
   const spec = { guestName: "probe", storeName: store.metadata.name, state: "Kept" as const };
   try {

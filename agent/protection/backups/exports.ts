@@ -56,7 +56,7 @@ export async function listExports(restic: Restic, namespace: string): Promise<St
     .sort((a, b) => a.timeMs - b.timeMs);
 }
 
-/** The exports of one cluster that no policy's retention keeps. The newest always stays. Pure. */
+/** The saved exports of one cluster's objects that no BackupPolicy retains. Never includes the newest. Pure. */
 export function expiredExports(
   stored: readonly StoredExport[],
   cluster: string | undefined,

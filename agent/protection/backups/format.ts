@@ -6,7 +6,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 
 /** The format number of a machine's backup, which stores each disk as fixed-size files called pieces. */
 export const FORMAT = 1;
-/** The format number of a container's backup. It differs so that releases that know only disks leave it alone. */
+/** The format number of a container's backup. It is not `FORMAT`, so that older releases do not read it as disks. */
 export const FILES_FORMAT = 2;
 export const FILES_FOLDER = "files";
 export const INDEX_FILE = "backup.json";
@@ -41,7 +41,10 @@ export interface VolumeIndex {
   readonly pieceBytes: number;
   /** The id of the storage snapshot from which the volume was read. */
   readonly version?: string | undefined;
-  /** The mtime of each fixed-size chunk file of the disk, run-length encoded. 0: all zeros, stored as no file. */
+  /**
+   * A disk is stored as files of `pieceBytes` each. This lists their mtimes (generations), run-length encoded.
+   * Generation 0 means that the piece is all zeros, and has no file.
+   */
   readonly pieces: readonly (readonly [count: number, generation: number])[];
 }
 
@@ -52,10 +55,10 @@ export interface Label {
   readonly namespace: string;
   /** The Cluster's original uid, which survives a recovery from an export. Older releases did not record it. */
   readonly cluster?: string | undefined;
-  /** The uid of the Cluster object. Clusters that were applied from one export differ only in this. */
+  /** The Cluster's `metadata.uid`. It distinguishes clusters recovered from one export, which share `cluster`. */
   readonly instance?: string | undefined;
   readonly guest: string;
-  /** The Guest's original uid, which survives a recovery, and distinguishes it from a later guest of that name. */
+  /** The Guest's original uid, kept after a recovery from an export. A later guest of the same name has another. */
   readonly uid: string;
   /** The name of the Backup object. */
   readonly name: string;
@@ -67,13 +70,16 @@ export interface StoredBackup extends Label {
   readonly id: string;
   readonly format: number;
   readonly isComplete: boolean;
-  /** Rewritten by `restic repair`, `copy` or `tag`. A repair drops damaged data, but keeps the tags and summary. */
+  /**
+   * Whether `restic repair`, `copy` or `tag` has rewritten the restic snapshot. It may then lack data although it
+   * appears complete: a repair drops damaged data, but keeps the tags and file counts.
+   */
   readonly isRewritten: boolean;
   readonly diskBytes: number;
   readonly addedBytes: number;
 }
 
-/** Restic's count of what it has stored. */
+/** The file and byte counts that `restic backup` reports for a snapshot. */
 export interface Summary {
   readonly files_new?: number;
   readonly files_changed?: number;
@@ -164,7 +170,7 @@ function isSoundFileSystem({ name, sizeBytes, usedBytes, files }: FileSystemInde
   return typeof name === "string" && NAME.test(name) && [sizeBytes, usedBytes, files].every(Number.isSafeInteger);
 }
 
-/** The restic host name of a guest's backups, by which restic groups snapshots. Neither part contains a dot. */
+/** The `--host` by which restic groups a guest's backups. Unambiguous, as guest and namespace names have no dots. */
 export function hostOf({ guest, namespace }: Pick<Label, "guest" | "namespace">): string {
   return `${guest}.${namespace}`;
 }

@@ -12,8 +12,8 @@ export interface OpenBackup extends StoredBackup {
 export interface Target {
   readonly name: string;
   /**
-   * Where the volume is restored to. For a disk: a large enough file or device that contains only zeros or data of this
-   * same backup. For a file system: the folder that `loadedFolder` returns.
+   * Where to download the backed-up volume. For a disk: a large enough file or device that contains only zeros or data
+   * of this same backup. For a file system: the folder that `loadedFolder` returns.
    */
   readonly path: string;
   /** A temporary folder with enough free space for the volume's data. */

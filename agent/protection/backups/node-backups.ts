@@ -36,7 +36,7 @@ import { serveStore } from "./store-work.ts";
 interface Task {
   /** A summary of the task's inputs. When it changes, the task runs again after its current attempt. */
   readonly fingerprint: string;
-  /** Retried with backoff after a failure. */
+  /** Performs the task. If it throws, it is retried with backoff. */
   readonly work: (signal: AbortSignal) => Promise<void>;
 }
 
@@ -187,7 +187,7 @@ export class NodeBackups {
     return this.#here.guests;
   }
 
-  /** A task that runs one phase of a Backup or Restore, and writes its status. A failed write is retried alone. */
+  /** A task that runs one phase of a Backup or Restore. A failed status write is retried without rerunning `work`. */
   #step(type: ResourceType, object: Backup | Restore, work: (signal: AbortSignal) => Promise<object>): [string, Task] {
     const parts = this.#parts;
     const write = async (status: object) => {

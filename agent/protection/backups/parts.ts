@@ -87,7 +87,7 @@ async function awaitRelease({ clock, host, node, restic }: BackupParts, signal: 
   }
 }
 
-/** Throws if the store's location has another repository, such as one under an unmounted mount point. */
+/** Throws unless the restic repository has the id that the BackupStore recorded. A missing mount can expose another. */
 export async function requireSameRepository(store: BackupStore, repository: Repository): Promise<void> {
   if ((await repository.id()) === repositoryIdOf(store)) return;
   const remedy = `bring the first one back. To use this one, recreate the BackupStore without the annotation ${REPOSITORY_ID_ANNOTATION}`;
@@ -123,7 +123,7 @@ export function phaseOf(
   return inPhase(object, phase, why, rfc3339(parts.clock.wallMs()));
 }
 
-/** Returns a throttled callback that writes progress, rate and ETA to the status. Failed writes are ignored. */
+/** Returns a throttled callback that writes a Backup's or Restore's `status.progress`. Failed writes are ignored. */
 export function progressOf(parts: BackupParts, type: ResourceType, object: KubeObject) {
   const begunMs = parts.clock.elapsedMs();
   let reportedMs = begunMs;

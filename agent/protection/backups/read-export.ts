@@ -13,7 +13,7 @@ const USAGE = `usage: quorate read-export
 
 Prints an export from a BackupStore. "kubectl quorate export --from-store" runs this in the pod of an agent, and passes the store on standard input.
 `;
-/** Shorter than the kubectl plugin's timeout for this command. */
+/** Time limit of `quorate read-export`. Shorter than the timeout of the kubectl plugin, which runs that command. */
 const TIMEOUT_MS = 100_000;
 
 export interface ExportRequest {

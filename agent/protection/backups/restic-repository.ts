@@ -33,7 +33,7 @@ export interface Repository {
   saveExport(order: ExportOrder): Promise<void>;
   /** Lists a namespace's exports, oldest first. */
   exports(namespace: string): Promise<StoredExport[]>;
-  /** Removes snapshots. May resolve even though the server refused the deletion. */
+  /** Runs `restic forget` on these snapshot ids. Restic may report success even if the store refused the deletion. */
   forget(ids: readonly string[]): Promise<void>;
   prune(): Promise<void>;
   /** @returns the damage found, if any @throws QuorateError `StoreLocked` while another process prunes */
@@ -100,7 +100,8 @@ export class ResticRepository extends Restic implements Repository {
   async check(subset: DataSubset): Promise<QuorateError | undefined> {
     if ((await this.#check(subset)).damage === undefined) return undefined;
     await this.run(["cat", "config"]).catch((error: unknown) => {
-      // Give up only if another process holds the lock. A full or read-only store cannot be locked, but can be checked.
+      // `cat config` takes a restic lock, so `StoreLocked` reveals a concurrent prune. Ignore other errors: a full or
+      // read-only store cannot be locked, but can still be checked.
       if (classify(error).reason === "StoreLocked") throw error;
     });
     return (await this.#check(subset)).damage;

@@ -36,13 +36,13 @@ export interface Call {
   /** Read-only bind mounts in restic's private mount namespace. */
   readonly mounts?: readonly (readonly [folder: string, at: string])[];
   readonly folder?: string;
-  /** Receives each JSON line of the output, which is then not returned. */
+  /** Receives each JSON line that restic prints. If this is set, `run` does not return those lines. */
   readonly onMessage?: (message: Message) => void;
 }
 
 /**
- * Arguments of `setpriv`: restic exits with the agent, and inherits no capabilities. So even as root it cannot read the
- * placeholder files that stand for unchanged disk data, which it would store as zeros.
+ * Arguments of `setpriv`: restic exits with the agent, and inherits no capabilities. Without CAP_DAC_OVERRIDE it cannot
+ * read the empty placeholder files that stand for unchanged disk data, so it can never back them up as zeros.
  */
 const CONFINED = ["--inh-caps=-all", "--no-new-privs", "--pdeathsig=TERM", "nice", "-n", "10"];
 /**

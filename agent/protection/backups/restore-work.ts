@@ -117,13 +117,13 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const { uid = "", name } = restore.metadata;
   const done = await host.readFile(`${RESTORED}/${uid}`);
   const bound = await client.get(GUESTS, key);
-  // Fail early if the guest has left this node, where its lock would be refused indefinitely.
+  // Fail the Restore now if the guest is bound to another node. Acquiring its lock here would be retried forever.
   if (done === undefined && bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   if (done !== undefined) {
     await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
     return completed(`${key.name} was restored before`);
   }
-  // Reject a running guest before locking it. If it is migrating, the lock would be retried until that ends.
+  // Reject a running guest before taking its lock, or the Restore would first wait for any live migration to end.
   if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
   using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
@@ -131,8 +131,8 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   download.signal.addEventListener("abort", download.release);
   const guest = await stopped();
   const { volumes } = guestDefinition(guest, namespace);
-  // Disks are replaced one by one, and only this host knows when that is half done. With shared storage, another node
-  // could start the guest on a mix of old and restored disks.
+  // A Restore replaces disks one by one, and only a file on this host records that it is unfinished. With shared
+  // storage, another node could start the guest on a mix of old and restored disks.
   if (volumes.length > 1 && volumes.some(({ storage }) => parts.storages.of(storage)?.shared))
     throw new QuorateError(
       "NotSupported",
@@ -145,7 +145,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
       key.name,
       { name, isRepair },
       async () => {
-        // Check again under the lock: the guest may have moved away meanwhile, leaving only a copy here.
+        // Reread the Guest under its lock: it may have moved to another node during the download.
         const now = await client.get(GUESTS, key);
         if (now === undefined || now.metadata.uid !== guest.metadata.uid) throw notStopped("was deleted meanwhile");
         requireOwnDisks(parts, now);
@@ -164,7 +164,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`);
 }
 
-/** Finishes a restore whose disks an earlier attempt has replaced. */
+/** Completes an in-place Restore that was interrupted after it had replaced all disks. */
 async function finishEarlier(
   parts: BackupParts,
   { uid, vmid, name, bound }: { uid: string; vmid: number; name: string; bound: Guest | undefined },
@@ -173,7 +173,7 @@ async function finishEarlier(
   const { host } = parts;
   const left = await readJournal(host, vmid);
   if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
-  // The agent may have exited before the restored data was replicated.
+  // Replicate the restored disks if the guest is still here: the interrupted attempt may not have done so.
   const isHere = bound?.status?.nodeName === parts.node && bound.status.lastNodeName === parts.node;
   if (bound !== undefined && !hasOwnDisks(parts, bound)) {
     const message = `Guest "${name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;
@@ -292,8 +292,8 @@ async function withDisks(
 }
 
 /**
- * Selects the backup to restore. If the backed-up guest still exists, other clusters' backups of that name are
- * excluded. A FailoverTest's clone accepts only backups with that guest's uid.
+ * Selects the backup to restore. When restoring from another Guest that still exists, this excludes other clusters'
+ * backups of a guest with the same name. A FailoverTest's clone accepts only backups with the tested Guest's uid.
  */
 function wantedBackup(
   parts: BackupParts,
@@ -321,7 +321,7 @@ export async function removeLeftDownloads(parts: BackupParts): Promise<void> {
   const { host, caches, node } = parts;
   for (const vmid of (await host.folders.list(DOWNLOADS)).map(Number).filter(Number.isInteger)) {
     const configs = (await DOWNLOAD.read(host, `${DOWNLOADS}/${vmid}`)) ?? [];
-    // On a shared storage, the guest's new node may be downloading into the same folder.
+    // If the guest has moved, keep its download folder on shared storage: its new node may be using that folder.
     const hasLeft = caches.guests().some(({ status }) => status?.vmid === vmid && status.nodeName !== node);
     await removeDownload(
       parts,

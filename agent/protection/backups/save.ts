@@ -30,7 +30,7 @@ import type { Call, Message, Restic } from "./restic.ts";
 
 export interface Disk {
   readonly name: string;
-  /** A file or a device of the host. */
+  /** The file or block device on the host from which the disk's data is read. */
   readonly path: string;
   readonly version?: string | undefined;
   readonly changesSince: (snapshot: string) => Promise<Changes | undefined>;

@@ -48,8 +48,8 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
 
 /** Opens the repository, or creates it on first use. A missing one is never recreated: it may only be unmounted. */
 async function open(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
-  // If the BackupStore comes from an export that recorded damage, set that condition first. Backups begin once
-  // `status.repositoryId` is written, and must not build on lost data.
+  // If the BackupStore was recovered from an export that recorded damage, set `Verified=False` first. Backups begin
+  // once `status.repositoryId` is written, and must not be incremental to a damaged one.
   await inheritPause(parts, store);
   if (repositoryIdOf(store) !== undefined) await requireSameRepository(store, repository);
   if (store.status?.repositoryId !== undefined) return;

@@ -15,7 +15,10 @@ import { isInUse, objectsOf } from "./catalog.ts";
 import { type BackupParts, STATE, setCondition } from "./parts.ts";
 import type { DataSubset, Repository } from "./restic-repository.ts";
 
-/** A status patch that forces a new export of the objects, so that a recovery from it knows the store's health. */
+/**
+ * A BackupStore status patch that triggers a new export of the cluster's objects. The export records whether the store
+ * is damaged, so that a cluster recovered from it keeps retention paused.
+ */
 const EXPORT_AGAIN = { exportedScheduleTime: null };
 
 export async function verifyIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
@@ -55,7 +58,10 @@ export async function reportDamage(parts: BackupParts, store: BackupStore, { rea
   await patchStatus(parts, BACKUP_STORES, store, { lastVerificationAttemptTime, repair: null, ...EXPORT_AGAIN });
 }
 
-/** Keeps retention paused on a BackupStore that was recovered from an export taken after damage or a failed prune. */
+/**
+ * Sets the `Verified` condition of a BackupStore that was recovered from an export, if the export recorded damage or a
+ * failed prune. No backup then expires until a verification passes.
+ */
 export async function inheritPause(parts: BackupParts, store: BackupStore): Promise<void> {
   const reason = inheritedPauseOf(store);
   if (reason === undefined) return;

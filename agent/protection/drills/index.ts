@@ -1,4 +1,6 @@
-/** Watches the console of a FailoverTest's clone for the expected text. The log may hold secrets, and stays here. */
+/**
+ * Searches a FailoverTest clone's console log for the expected text. The log may hold secrets, so it stays on the host.
+ */
 import {
   CONSOLE_PRINTED,
   CONSOLE_TEXT_ANNOTATION,

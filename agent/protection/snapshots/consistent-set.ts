@@ -18,7 +18,7 @@ export interface SetOrder {
   readonly inspect: () => Promise<VolumeState[]>;
   readonly quiesce: (level: "Freeze" | "Pause") => Promise<ReleaseHold>;
   readonly stamp?: Stamp | undefined;
-  /** The node that will receive the snapshot. The storage may record that right away, to save a command. */
+  /** The replication target to list in `Snapshot.newestOn`. A driver may set it at creation, to save a command. */
   readonly newestOn?: string | undefined;
   /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
   readonly skipsFreeze?: boolean | undefined;

@@ -91,14 +91,14 @@ export class GuestSnapshots {
     const fingerprintOf = ({ metadata: { name, uid }, status }: Guest) => {
       const { nodeName, lastNodeName, startTime, adoptedFrom } = status ?? {};
       const own = objects.get(name) ?? [];
-      // A replication run triggers reconciliation only while a snapshot is waiting to be replicated.
+      // Reconcile after each replication run only while a GuestSnapshot's `Replicated` condition is Pending.
       const waits = own.some((object) => findCondition(object, "Replicated")?.reason === "Pending");
       const copies = (own.length === 0 ? [] : (jobs.get(name) ?? [])).map(({ status: of }) => [
         of?.targetNodeName,
         of?.copies?.map(({ missingSnapshotNames }) => missingSnapshotNames),
         waits && of?.copies?.map(({ snapshotName }) => snapshotName),
       ]);
-      // Leave failure messages out of the fingerprint: each new one would trigger a retry, bypassing the backoff.
+      // Ignore changes to a GuestSnapshot's failure message: each would trigger a reconcile, bypassing the backoff.
       const snapshots = own.map((object) => {
         const { metadata, status: of } = object;
         return [
@@ -126,7 +126,7 @@ export class GuestSnapshots {
     const volumes = storages.localVolumes(guest).filter(({ storage }) => storages.of(storage)?.snapshots !== undefined);
     const isOwner = guest.status.nodeName === node;
     const pass: Pass = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
-    // If a recreated Guest has taken over existing disks, match any owner: they briefly keep the old Guest's uid.
+    // Ignore the Guest uid stored on the disks if a recreated Guest has adopted them: they briefly keep the old uid.
     if (isOwner) pass.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
     // List the GuestSnapshots uncached, so that none is taken, restored or recreated because of stale objects.
     if (isOwner && (pass.objects.length > 0 || pass.sets.some((set) => vmidOfSet(set.name) !== undefined)))
@@ -154,7 +154,10 @@ export class GuestSnapshots {
     }
   }
 
-  /** Destroys a deleted or incomplete snapshot. Removes the host's metadata file of one with no object and no data. */
+  /**
+   * Destroys a snapshot that is incomplete or whose GuestSnapshot was deleted, and removes its metadata file from the
+   * host. Also removes that file if neither the GuestSnapshot nor the snapshot's data exists.
+   */
   async #tidy(pass: Pass, { set, facts, isUnwanted }: SnapshotRecord): Promise<void> {
     const { host, sets } = this.#parts;
     if (isUnwanted) await rememberDeleted(host, vmidOf(pass.guest), set);
@@ -163,7 +166,7 @@ export class GuestSnapshots {
       pass.sets = pass.sets.filter(({ name }) => name !== set);
     } else {
       if (pass.objects.some(({ status }) => status?.snapshotName === set)) return;
-      // Match any uid: the disks of a recreated Guest still record the previous one for a moment.
+      // Ignore the Guest uid stored on the disks: after a Guest is recreated, they briefly keep the old uid.
       const here = await sets.list(pass.volumes.map(ofAnyGuest));
       if (pass.volumes.length === 0 || here.some(({ name }) => name === set)) return;
     }
@@ -205,7 +208,7 @@ export class GuestSnapshots {
 
   async #destroy(pass: Pass, object: GuestSnapshot): Promise<void> {
     const set = object.status?.snapshotName ?? this.#earlier(pass, object)?.set;
-    // Other hosts need the snapshot's name in the status to remove it from their copies.
+    // Write the GuestSnapshot's `status.snapshotName`, which other nodes need to destroy the snapshot on their copies.
     if (set !== undefined && set !== object.status?.snapshotName)
       object = await updateStatus(this.#parts, object, { snapshotName: set });
     if (set !== undefined && vmidOfSet(set) === vmidOf(pass.guest)) await this.#release(pass, set, object.status);
@@ -214,7 +217,7 @@ export class GuestSnapshots {
     await updateStatus(this.#parts, object, {}, { type: DATA_REMOVED, status: "True", reason: "Destroyed", message });
   }
 
-  /** Finds the existing snapshot of an object that was recreated, or whose status write was lost in a crash. */
+  /** Finds the on-disk snapshot of a GuestSnapshot that was recreated, or whose status write was lost in a crash. */
   #earlier(
     { guest, sets, objects }: Pass,
     { metadata }: GuestSnapshot,

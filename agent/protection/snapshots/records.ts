@@ -1,4 +1,6 @@
-/** Every host stores the GuestSnapshots' metadata, so that names and definitions survive the loss of the objects. */
+/**
+ * Stores each GuestSnapshot's name and saved Guest spec on the hosts, to recreate the object if Kubernetes loses it.
+ */
 import { isDeepStrictEqual } from "node:util";
 import {
   type GuestSnapshot,

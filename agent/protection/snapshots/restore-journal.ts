@@ -12,13 +12,13 @@ export interface RestoreJournal {
   /** The on-disk name of the snapshot being restored. */
   readonly set: string;
   readonly volumes: readonly GuestVolume[];
-  /** The time in the names of the recovery points that keep the previous content, in Unix milliseconds. */
+  /** When the snapshot restore began, in Unix milliseconds. It names the recovery points of the overwritten data. */
   readonly keptAt: number;
-  /** The `spec.restoreRequest` that started the restore. */
+  /** The GuestSnapshot's `spec.restoreRequest` that started the restore. */
   readonly request?: number;
   /**
-   * Set if the guest ran on another node before this restore finished: the run number of the half-restored disks here.
-   * They stay unusable until replication replaces them, which changes that number.
+   * The run number of this node's half-restored disks. Set if the guest ran on another node before the snapshot or
+   * backup was fully restored. The disks stay unusable until replication replaces them, which changes their run number.
    */
   readonly abandonedInRun?: number;
 }

@@ -62,7 +62,7 @@ export async function restoreAsAsked(
       if (restore?.request === request) throw refused("it was interrupted, and abandoned; request it again");
       const isRepair = (await readJournal(host, vmidOf(guest))) !== undefined;
       parts.locks.check(guest.metadata.name, { operation: "Restore", isRepair });
-      // Validate the request first: beginning a restore marks the guest's copies as outdated, even if it then fails.
+      // Check that the snapshot can be restored before `whileStopped`, which marks the guest's copies as outdated.
       await journalFor(parts, guest, object);
       const work = async () => complete(await journalFor(parts, guest, object));
       await whileStopped(object.metadata.name, isRepair, work);
@@ -76,7 +76,10 @@ export async function restoreAsAsked(
       await answer(i, await confirm(parts, guest, restore, volumes, signal));
 }
 
-/** Replicates the restored disks before reporting the final message, so that a failover cannot undo the restore. */
+/**
+ * Replicates the disks after a snapshot restore, so that a failover to an older copy cannot undo it.
+ * @returns the GuestSnapshot's final `status.restore`
+ */
 async function confirm(
   { client, node, locks, finalSync }: SnapshotParts,
   guest: Guest,
@@ -130,7 +133,7 @@ async function journalFor(parts: SnapshotParts, known: Guest, object: GuestSnaps
     if (state?.replicaOf !== undefined || !isNewestOn(node, guest, ref.volume))
       throw refused(`the guest has not run on ${node} with volume "${ref.volume}" yet; start and stop it once`);
   }
-  // A recovery point's name has the time in seconds. Wait one, so that two restores never produce the same name.
+  // Wait a second, so that consecutive snapshot restores get distinct recovery point names, which contain the time.
   await clock.sleep(1_000);
   return { vmid: vmidOf(guest), set: set.name, volumes, keptAt: clock.wallMs(), request: spec.restoreRequest ?? 0 };
 }

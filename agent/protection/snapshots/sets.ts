@@ -1,6 +1,6 @@
 /**
- * The snapshots of users, backups and mirrors. Replication sends them to every copy, and removes them there once the
- * guest's own disks lack them. It removes a user's snapshot only if the GuestSnapshot was deleted.
+ * Manages the storage snapshots of GuestSnapshots, Backups and mirrors. Replication sends them to every copy, and
+ * destroys them there once the guest's own disks lack them; a GuestSnapshot's only after that object was deleted.
  */
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
@@ -48,7 +48,7 @@ export interface TakeOrder extends Pick<SetOrder, "quiesce"> {
 const TRIES = 3;
 
 export class ConsistentSets {
-  /** Counts completed restores, each of which creates recovery points. */
+  /** Counts completed snapshot restores. A change signals that there are new recovery points. */
   restores = 0;
   readonly #options: ConsistentSetsOptions;
 
@@ -56,7 +56,9 @@ export class ConsistentSets {
     this.#options = { ...context, ...collaborators };
   }
 
-  /** Snapshots all of a guest's disks, and protects the snapshots from removal. The caller must lock out moves. */
+  /**
+   * Snapshots all of a guest's disks, with holds against deletion. The caller must lock the guest so it cannot move.
+   */
   async take(owner: SnapshotOwner, volumes: readonly GuestVolume[], order: TakeOrder): Promise<ConsistentSet & Taken> {
     const vmid = volumes[0]?.vmid ?? 0;
     for (let attempt = 1; ; attempt++) {
@@ -88,7 +90,8 @@ export class ConsistentSets {
       // Stamp the snapshot: if replication is cut off after sending it, a failover judges that copy's age by it.
       const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
-      // Place holds (as in `zfs hold`) only once all volumes have the snapshot: replication sends only held ones.
+      // Place holds (as in `zfs hold`) only once all volumes have the snapshot. Replication ignores it until it is
+      // held, and so never sends an incomplete set.
       for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);
       const set = setsOf(refs, await inspect()).find((each) => each.name === name);
       if (set?.volumes.length !== refs.length) throw new QuorateError("SnapshotGone", `${name} was removed at once`);
@@ -127,7 +130,7 @@ export class ConsistentSets {
     }
     for (const { ref, version } of found) {
       const { replication } = this.#driver(ref);
-      // An interrupted replication run may have left a hold on the snapshot.
+      // Release any ZFS hold that an interrupted replication run left, as it would prevent destroying the snapshot.
       for (const { job } of (await replication.holdsOn?.(ref, [name])) ?? [])
         await replication.release(ref, job, [name]);
       const { kept } = await replication.discard(ref, jobOfSnapshot(ref, name) ?? "", [version]);
@@ -147,15 +150,15 @@ export class ConsistentSets {
     return paths;
   }
 
-  /** Closes the snapshots that `user` has open on these volumes, if any. */
+  /** Ends the read access to these volumes' snapshots, if any. @param user the caller's id, as passed to `open` */
   async close(volumes: readonly VolumeRef[], user: string): Promise<void> {
     for (const ref of volumes) await this.#driver(ref).snapshots.close(ref, user);
   }
 
   /**
    * Restores a stopped guest's disks from a snapshot, and keeps their current content as recovery points.
-   * @param journal what to restore. It stays on disk until the end; after a failure or crash, call this again with it.
-   * @param hooks progress callbacks, both called while that file exists
+   * @param journal what to restore; kept in a host file until done. After a failure or crash, call this again with it.
+   * @param hooks called before the first disk and after the last, both while the journal file exists
    */
   async restore(
     journal: RestoreJournal,
@@ -207,7 +210,7 @@ function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[])
   }));
 }
 
-/** A snapshot's time in Unix seconds, by this site's clock. For one mirrored from a peer, only its stamp has that. */
+/** A snapshot's time in Unix seconds, by this site's clock. A mirrored one's `createdAt` is by the peer's clock. */
 function timeOf({ stamp, createdAt }: Snapshot): number {
   return stamp?.sourceDataTime === undefined ? createdAt : Date.parse(stamp.dataTime) / 1000;
 }

@@ -58,7 +58,8 @@ export function reachOf(
   const known = new Set(sets.map(({ name }) => name));
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const skipped = copies.flatMap((copy) => (copy.missingSnapshotNames?.includes(set.name) ? copy.nodeName : []));
-  // If a copy's newest snapshot is gone from this node, fall back to comparing times.
+  // A copy has the snapshot if its newest one is the same or later. Use this node's snapshot order to decide that, or
+  // creation times if the copy's newest snapshot was pruned here.
   const has = copies
     .filter(({ nodeName }) => !skipped.includes(nodeName))
     .filter(({ snapshotName = "", creationTime }) =>

@@ -32,9 +32,11 @@ export const ZVOL_BLOCK_BYTES = 16_384;
 
 /** Ensures that all disks of a guest come from the same backup, even across retries. */
 export interface BackupChoice {
-  /** The backup that an earlier attempt chose. Used if `spec.source.backup` names no id. */
+  /**
+   * The id of the backup that an earlier attempt to create the disks used. Applies if `spec.source.backup` has none.
+   */
   readonly id: string | undefined;
-  /** Stores the chosen backup's id. Called before the first disk is created. */
+  /** Writes the backup's id to the Guest's `status.sourceBackupId`. Called before the first disk is created. */
   readonly record: (id: string) => Promise<unknown>;
 }
 
@@ -107,7 +109,10 @@ export class GuestSources {
     );
   }
 
-  /** Call it before each start. @throws StartRefused while the disks are being restored, or created from a source */
+  /**
+   * Checks that the guest's disks are complete. Call it before each start of the guest.
+   * @throws StartRefused while they are being restored from a snapshot or backup, or created from `spec.source`
+   */
   async requireDisks(guest: Guest): Promise<void> {
     const { metadata, status } = guest;
     await requireNoRestore(this.#options.host, vmidOf(guest)).catch((error: unknown) => {
@@ -131,7 +136,7 @@ export class GuestSources {
     if (guest === undefined) return fill && this.#forget(fill);
     const isWanted = guest.status?.nodeName === node && lacksDisks(guest);
     if (fill?.isDone === false) await this.#undoUnfinished(fill);
-    // A user has removed the label that marks a FailoverTest's clone, to keep it. Its disks become permanent.
+    // A user keeps a FailoverTest's clone by removing `DRILL_LABEL`. Its disks must then outlive the Guest object.
     else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
       await this.#keep({ ...fill, isTemporary: false });
     if (!isWanted || guest.status?.vmid === undefined) return;
@@ -174,7 +179,7 @@ export class GuestSources {
     const missing = await this.#missing(guest, volumes);
     const isTemporary = labels?.[DRILL_LABEL] !== undefined;
     const begun = { name, uid, volumes: isTemporary ? volumes : missing, isDone: false, isTemporary };
-    // A deleted guest with the same vmid may have left an unfinished restore's journal, which would block this one.
+    // A deleted guest with the same vmid may have left a restore journal, which would keep the new guest from starting.
     await host.removeFile(journalFile(vmidOf(guest)));
     if (guest.spec.source?.backup !== undefined) {
       const fill = await this.#keep({ ...begun, filled: [], from: [] });
@@ -284,8 +289,8 @@ export class GuestSources {
     if (guest?.metadata.uid === fill.uid || cloneRuns())
       throw new QuorateError("Locked", `Guest "${fill.name}" is not gone yet, so its disks stay`);
     if (fill.isTemporary) await forgetGuest(this.#options.host, namespace, fill.name);
-    // Destroy a test clone's disks, and unfinished ones. Spare unfinished ones on shared storage: another node may have
-    // completed them, and the guest may have written to them.
+    // Destroy the deleted Guest's disks if it was a FailoverTest's clone, or if their creation was interrupted. In the
+    // second case, spare shared storage: another node may have completed the disks, and run the guest on them.
     await (fill.isTemporary || !fill.isDone ? this.#undo(fill, { keepShared: !fill.isTemporary }) : this.#drop(fill));
   }
 

@@ -46,7 +46,7 @@ export class VolumeTooSmall extends QuorateError {
   }
 }
 
-/** The definition that a volume with a `source` will have once its data is copied. Until then, the guest omits it. */
+/** Builds the definition of a volume with a `source`, which `guestDefinition` omits until its data has been copied. */
 export function definitionOfVolume(guest: Guest, name: string, namespace: string): VolumeOrder["ref"] {
   const spec = { ...guest.spec, volumes: withoutSources(guest.spec.volumes ?? []) };
   const ref = guestDefinition({ ...guest, spec }, namespace).volumes.find(({ volume }) => volume === name);
@@ -132,7 +132,7 @@ async function findSnapshot(
   );
 }
 
-/** Opens a recovery point for reading, and returns its path. Its own reconciler closes it once it has been copied. */
+/** Opens a recovery point for reading, and returns its path. The RecoveryPoint reconciler closes it after use. */
 async function openPoint(parts: FillParts, name: string): Promise<string> {
   const { client, namespace, node } = parts;
   const { location } = (await client.get(RECOVERY_POINTS, { namespace, name }))?.spec ?? {};
@@ -147,7 +147,8 @@ async function openPoint(parts: FillParts, name: string): Promise<string> {
 async function copy(parts: FillParts, order: VolumeOrder, image: string): Promise<void> {
   const { guest, ref, source, signal } = order;
   const { isFolder, bytes } = await measure(parts.host, image, signal);
-  // If a container's files exceed the new volume, ask for twice their size: another storage may need more space.
+  // If a container's files do not fit the new volume, the error recommends twice their size, because they may take more
+  // space on another storage.
   const needed = isFolder && bytes > ref.sizeBytes ? 2 * bytes : bytes;
   order.check([{ name: source.volumeName ?? "", sizeBytes: needed }], isFolder);
   signal.throwIfAborted();

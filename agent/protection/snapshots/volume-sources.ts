@@ -157,8 +157,8 @@ export class VolumeSources {
    * guest has never written to it, so the copy still equals the volume's `source`.
    */
   async #takeOver(guest: Guest, fill: VolumeFill, { versions }: VolumeState): Promise<void> {
-    // Wait until the guest has started here. That start would replace a disk whose run number differs from the guest's
-    // other copies.
+    // Do not turn the copy into a disk before the guest has started on this node. The start would replace that disk,
+    // because its run number would differ from that of the guest's other volumes.
     if (!isNewestOn(this.#options.node, guest, fill.ref.volume))
       throw new QuorateError("Locked", "its copy is used once the guest has started on this node");
     using _lock = await this.#lock(fill);
@@ -171,8 +171,8 @@ export class VolumeSources {
     const { caches, clock, locks } = this.#options;
     const { shared } = storageHere(this.#options, fill.ref.storage);
     using lock = await this.#lock(fill, order.signal);
-    // Copying the data cannot be interrupted, so release the guest's lock at once when another operation needs it. On
-    // shared storage only a start gets it early: a move must wait for the copying to end.
+    // Copying a volume's `source` cannot be interrupted, so release the guest's lock as soon as another operation
+    // requests it. On shared storage, do so only for a guest start: a migration must wait for the copying to end.
     lock.signal.addEventListener("abort", () => {
       if (!shared || locks.waiting(fill.guest).some(({ operation }) => operation === "Start")) lock.release();
     });
@@ -208,7 +208,8 @@ export class VolumeSources {
   }
 
   /**
-   * Cleans up after creating a disk from a volume's `source`. Destroys the disk unless the guest has used it, or may.
+   * Cleans up after creating a disk from a volume's `source`. Also destroys the disk, unless the guest has used it or
+   * may still attach it.
    */
   async #tidy(fill: VolumeFill): Promise<void> {
     const { caches, client, host, namespace, node, sets } = this.#options;
@@ -224,12 +225,13 @@ export class VolumeSources {
     const wasAttached = guest !== undefined && !isNewVolume(guest, ref.volume);
     const isHere = guest?.status?.nodeName === node;
     const isPlainVolume = guest?.spec.volumes?.some(({ name, source }) => name === ref.volume && !source) === true;
-    // Keep a finished disk that is still wanted, or that the status reports here: a returning guest would use it.
+    // Keep a complete, unattached disk if the Guest still needs it here, or if `status.volumeSources` reports it as
+    // Filled on this node: the guest would attach it after moving back.
     if (fill.isDone && !wasAttached && (isFilledOn === node || this.#isWanted(fill, guest))) return;
     const storage = storageHere(this.#options, ref.storage);
     const [{ versions = [], stamp = undefined, replicaOf = undefined } = {}] = await storage.inspect([ref]);
     const isUntouched = versions.length === 0 && stamp === undefined && replicaOf === undefined;
-    // If another node created the volume's disk too, and that one counts, this one is in the way of its replica.
+    // If `status.volumeSources` names another node's disk, the local duplicate would block replication from that node.
     const isSuperseded = !storage.shared && (isFilledOn ?? node) !== node;
     // An unfinished disk of a never-used volume may be destroyed, even if the Guest's status already lists the volume.
     const isHalfMade = !fill.isDone && guest !== undefined && wasNeverUsed(guest, ref.volume);

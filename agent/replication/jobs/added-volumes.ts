@@ -15,7 +15,7 @@ export function isAddedAfterBase(
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
 ): boolean {
-  // A volume with neither a job nor a Guest uid was not created by Quorate, so it never counts as obsolete.
+  // A target volume labelled with neither a job id nor a Guest uid is not Quorate's, and must not be replaced.
   if (copy.replicaOf === undefined && copy.guest === undefined) return false;
   const own = disks[copies.indexOf(copy)];
   return copies.some((other, i) => {
@@ -23,8 +23,8 @@ export function isAddedAfterBase(
     const base = plan?.kind === "incremental" ? other.versions.find(({ id }) => id === plan.base.id) : undefined;
     if (base === undefined) return false;
     const lacksBase = ({ versions }: VolumeState) => !versions.some(({ name }) => name === base.name);
-    // Replication skips a hot-plugged volume until its first copy is complete. So a failover to this node may have
-    // found the other volumes at the base snapshot, and recreated the hot-plugged one.
+    // Detect a failover to this node that used the other volume's copy. It recreated any hot-plugged volume whose first
+    // copy had not arrived yet, so that volume shares no snapshot with other nodes.
     const isTakenOver = plan?.kind === "incremental" && (disks[i]?.tookOverAt ?? -1) >= plan.base.order;
     return lacksBase(copy) || (isTakenOver && own !== undefined && own.tookOverAt === undefined && lacksBase(own));
   });

@@ -22,7 +22,10 @@ export class ChangeCheck {
     this.#volumes = volumes;
   }
 
-  /** Whether each volume has writes after its newest snapshot. Undefined if unknown, or if those snapshots differ. */
+  /**
+   * Checks whether each of a guest's volumes was written after its newest snapshot.
+   * @returns undefined if that is unknown for a volume, or if the volumes' newest snapshots have different names
+   */
   async of(
     volumes: readonly VolumeRef[],
     storageOf: (volume: VolumeRef) => ReplicationStorage | undefined,
@@ -36,8 +39,8 @@ export class ChangeCheck {
       if (disk === undefined) return undefined;
       disks.push(disk);
     }
-    // The names differ if another job took a snapshot between the reads of two storages. Give up then, or this job's
-    // copy could be stamped as more recent than that newer snapshot.
+    // The volumes' newest snapshots differ if another job took one between the queries of two storages. Discard the
+    // result then, or this job's copy could be stamped as more recent than that newer snapshot.
     const newest = new Set(disks.map(({ state }) => state.versions.at(-1)?.name));
     return newest.size === 1 ? { wallMs: this.#wallMs, disks } : undefined;
   }

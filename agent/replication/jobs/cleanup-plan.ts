@@ -22,9 +22,9 @@ export interface Retention {
 }
 
 /**
- * The snapshots that this job's failed replication runs left on the source, which would eventually fill the pool.
- * Remove them before the next snapshot, unless source and target conflict. Those within the retention are spared: if
- * the target's copy is gone, they may be from successful runs.
+ * Lists the snapshots that this job's failed replication runs left on the source. They must be removed, or they would
+ * fill the pool. Empty if the target's volume has no common snapshot. Snapshots within the source's retention are
+ * spared: if the target's copy is gone, they may be from successful runs.
  */
 export function leftovers(
   job: JobId,
@@ -46,7 +46,7 @@ export function leftovers(
     .map(ref);
 }
 
-/** Whether the snapshot dates from when this disk was still a copy, so that no failed send from here left it. */
+/** Whether this node received the snapshot while the disk was still a copy, rather than taking it as the source. */
 function isTakenOver({ order }: Snapshot, { tookOverAt }: VolumeState): boolean {
   return tookOverAt !== undefined && order <= tookOverAt;
 }
@@ -82,7 +82,7 @@ export function planCleanup(
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);
-  // Keep on both sides the incremental bases that the source knows other nodes need. The target's list may be stale.
+  // Keep other nodes' incremental bases on the target too. Use the source's `newestOn`, as the target's may be stale.
   const bases = new Set(neededBy(source, others).map(({ id }) => id));
   const removed = (volume: VolumeState, ...old: readonly Snapshot[][]) =>
     old
@@ -90,8 +90,8 @@ export function planCleanup(
       .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
       .map(ref);
   const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
-  // How many snapshots the target's retention still allows, counting the incremental base. The source keeps older ones
-  // from when it was the target, to make up that number.
+  // After a job reverses its direction, the new target has fewer snapshots than `retention.target`. The source makes up
+  // the shortfall with snapshots that it received earlier. This number includes the incremental base.
   const stillNeeded = retention.target - olderOnTarget.filter(own).length;
   const onlyHere = takenOver.filter(({ id }) => !target.versions.some((there) => there.id === id));
   const recoveryPoints = new Set(onlyHere.slice(beyond(onlyHere, stillNeeded).length));
@@ -110,9 +110,9 @@ export function planCleanup(
 }
 
 /**
- * Lists the snapshots to prune after a mirror run. The sites share only the mirror's snapshots. So both also keep each
- * one that is the newest on another node of either site: it is the incremental base after a failover to that node.
- * @param target its `newestOn` fields name the other nodes of the standby site
+ * Lists the snapshots to prune after a mirror run. Only the mirror's own snapshots can be a base between the sites. So
+ * both sites keep the newest such snapshot of each other node, to continue incrementally after a failover to it.
+ * @param target the standby copy; its `newestOn` fields name the other nodes of the standby site
  */
 export function planMirrorCleanup(
   job: JobId,
@@ -132,8 +132,9 @@ export function planMirrorCleanup(
 }
 
 /**
- * The snapshots that grids such as `7x1d` keep on source and target. After a job reverses its direction, the older
- * history is on the wrong side and cannot be sent, so it stays there for as long as its grid would have kept it.
+ * The snapshots that retention grids such as `7x1d` keep on source and target. When a job reverses its direction, the
+ * nodes swap grids, but old snapshots cannot be sent after newer ones. So each grid also keeps the snapshots that it
+ * needs on the other node.
  */
 function keptByGrids(
   job: JobId,

@@ -1,6 +1,6 @@
 /**
  * Sends the initial full copy of a volume that awaits hot-plug. That may take hours, so the job's regular replication
- * runs continue without the volume. Nothing writes to it, so the first of them that includes it is short.
+ * runs continue without the volume. It is not attached yet, so no writes accumulate for them to catch up on.
  */
 import { type Guest, pendingVolumes, type ReplicationJob } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -87,8 +87,8 @@ export class FirstCopies {
     const { locks, slots, log } = this.#options;
     const { metadata, spec } = sender.job;
     const request = { operation: "Replication", name: metadata.name } as const;
-    // Wait for other transfers to the target, which may include the volume. The lock itself is taken without a target,
-    // so that it does not block the job's regular runs.
+    // Wait for the guest's other transfers to the target node, which may include the new volume. Then take the guest's
+    // lock without naming a target, so that the job's regular replication runs are not blocked.
     const isBusy = locks.whyBusy(spec.guestName, { ...request, target: targetOf(sender.job) }) !== undefined;
     const lock = isBusy || !slots.isFree("Full") ? undefined : locks.tryAcquire(spec.guestName, request, signal);
     if (lock === undefined) return;
@@ -97,7 +97,8 @@ export class FirstCopies {
       const result = await this.#send(sender, AbortSignal.any([lock.signal, stop])).finally(lock.release);
       if (stop.aborted) return;
       const isOver = result.outcome === "Succeeded" || FOR_THE_JOB.includes(result.reason);
-      // Trigger a regular replication run at the end, and after the first failure, to show the error in `status.log`.
+      // Make the job due when the new volume's transfer is over, or first fails: its run puts the error in
+      // `status.log`.
       if (isOver || !this.#results.has(key)) this.#due.add(metadata.uid);
       this.#results.set(key, result);
       if (result.outcome === "Succeeded") return;

@@ -64,14 +64,15 @@ export function forward(
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
-        // Include users' snapshots from when this site was the primary: they cannot be sent after newer ones.
+        // Also forward GuestSnapshots taken while this site was the primary. Once the target has a newer snapshot, it
+        // cannot receive them.
         const isCarried = (snapshot: Snapshot) =>
           snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
         const earlier = disk.versions.filter((snapshot) => isCarried(snapshot) && snapshot.order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
-        // A copy without a common snapshot is obsolete if it is this mirror's: the peer resent everything to this node
-        // while the target was unreachable.
+        // The target's standby copy loses its common snapshot if the peer site resends the volume in full to this node
+        // while the target is unreachable. Such a copy is obsolete, and can be replaced.
         const isObsolete = copy.replicaOf === job || isAddedAfterBase(copy, here, there);
         if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
           const kept = await parts.target.setAside(job, ref);
@@ -110,7 +111,7 @@ function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
   return order > 0 && Date.parse(theirs.dataTime) > Date.parse(ours.dataTime);
 }
 
-/** Sends no intermediate snapshots if one is not older than `newest`, as can happen when a stream is resumed. */
+/** Drops a plan's intermediate snapshots (`via`) unless all precede `newest`. A resumed stream's snapshot may not. */
 function upTo(newest: Snapshot, plan: VolumeRun["plan"]): VolumeRun["plan"] {
   const { resumes: _, via, ...rest } = plan;
   return via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };

@@ -6,8 +6,8 @@ const SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400, 
 const ORIGIN = 4 * 86_400;
 
 /**
- * The snapshots that a retention grid keeps: for `7x1d`, the first of each of the last 7 days that have any. The
- * current time is not used, so a suspended job loses nothing, and a misdated snapshot displaces only one other.
+ * The snapshots that a retention grid keeps: for `7x1d`, the first snapshot of each of the last 7 days that have one.
+ * The current time is not used, so a suspended job loses no snapshots, and a misdated one displaces only one other.
  * @param snapshots in the order of their creation
  * @param grid already validated by the API server
  */
@@ -21,8 +21,9 @@ export function keptByGrid(snapshots: readonly Snapshot[], grid = ""): ReadonlyS
 }
 
 /**
- * The snapshots from an untrusted peer that a grid such as `7x1d` (7 daily) keeps. Intervals count back from this
- * host's clock, so a forged time cannot displace an earlier snapshot. Times come from the names, which volumes share.
+ * The snapshots from an untrusted peer that a retention grid such as `7x1d` (7 daily) keeps. Intervals count back from
+ * this host's clock, and each keeps its first arrival, so a forged time cannot displace an earlier snapshot. Times are
+ * parsed from snapshot names, so that all volumes of a guest keep the same snapshots.
  * @param snapshots in the order of their arrival
  */
 export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallMs: number): ReadonlySet<Snapshot> {
@@ -32,7 +33,7 @@ export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallM
         snapshots,
         ({ name }) => intervalOf(wallMs / 1000) - intervalOf(timeInName(name) / 1000),
       );
-      // Keep the first snapshot of each interval. One future interval counts too, as the sender's clock may be ahead.
+      // Keep each retention interval's first snapshot. Allow one future interval, as the peer's clock may be ahead.
       return [...intervals].flatMap(([ago, bucket]) => (ago >= -1 && ago <= count ? bucket.slice(0, 1) : []));
     }),
   );

@@ -12,7 +12,7 @@ export interface HandoverRecord {
   readonly volumes: readonly { readonly ref: VolumeRef; readonly version: string; readonly branch: string }[];
   /** When the guest migrated away from this node. Absent in files written by earlier releases. */
   readonly dataTime?: string;
-  /** Restoring the disks from the recovery points has begun. It must finish, or the disks would be inconsistent. */
+  /** `recoverHandover` has begun replacing the disks. It must finish, or they would be from different moments. */
   readonly isBegun?: true;
 }
 
@@ -40,10 +40,11 @@ export function forgetHandover(host: Host, vmid: number): Promise<void> {
 }
 
 /**
- * Restores the disks to their state at the end of a live migration from this node. Needed if the guest fails over back
- * here before reverse replication has finished, as the disks were rolled back to the migration's snapshot. Resumable.
+ * Restores the disks to their state at the end of a live migration from this node. They were rolled back to the
+ * migration's snapshot to serve as copies, so this is needed if the guest fails over to this node before its new node
+ * has replicated here. Resumable.
  * @param beforeReplace awaited before the first disk is replaced
- * @returns `Lost` if the disks stay at the snapshot, although the failover may have counted on the later state
+ * @returns `Lost` if the disks stay at the snapshot, although the CRM may have chosen this node for the later data
  */
 export async function recoverHandover(
   parts: Parts,
@@ -60,7 +61,7 @@ export async function recoverHandover(
   const handover = await readHandover(host, vmid);
   if (handover === undefined) return undefined;
   if (!(await isAtSnapshot(parts, handover))) return forgetHandover(host, vmid).then(() => undefined);
-  // Check all volumes before replacing any: an administrator may have deleted a recovery point.
+  // Check that every volume still has its recovery point before replacing any disk: a user may have deleted one.
   if (!handover.isBegun && !(await hasRecoveryPoints(parts, handover))) return giveUp("a recovery point is missing");
   await beforeReplace?.();
   await rememberHandover(host, vmid, { ...handover, isBegun: true });
@@ -80,7 +81,8 @@ export async function recoverHandover(
           "NotRestored",
           `${why}. To start with disks of different moments, remove ${pathOf(vmid)}`,
         );
-      // No disk was replaced yet, so the guest can still start consistently from the migration's snapshot.
+      // The first disk failed, so all disks are still at the live migration's snapshot, and the guest can start from
+      // it.
       return giveUp(why);
     }
   }
@@ -89,7 +91,7 @@ export async function recoverHandover(
   return undefined;
 }
 
-/** Stamps disks restored after a live migration with the time the guest left, so that failovers rank them right. */
+/** Stamps the recovered disks with the time when the guest migrated away. Failovers judge their age by that stamp. */
 async function stampAsFinal({ storages }: Parts, { volumes, dataTime }: HandoverRecord): Promise<void> {
   for (const { ref, version } of volumes) {
     const storage = storages.of(ref.storage);

@@ -22,9 +22,12 @@ interface Last {
   readonly idle?: { readonly intervalSeconds: number; readonly volumes: readonly VolumeRef[] } | undefined;
 }
 
-/** One period of the jobs with equal intervals and nothing to send. They run together, to share a check for writes. */
+/**
+ * Replication jobs with equal `intervalSeconds` and nothing to send become due together, so that one storage query can
+ * check all their disks for writes. A round is one such interval.
+ */
 interface Round {
-  /** When this group of idle jobs became due, on the monotonic clock. */
+  /** When the round's replication jobs became due, on the monotonic clock. */
   readonly beganAt: number;
   readonly survey?: ChangeCheck;
 }
@@ -49,12 +52,15 @@ export class IntervalScheduler {
     if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
     if (spec.intervalSeconds === undefined) return false;
     if (last?.idle !== undefined) return last.beganAt < this.#round(spec.intervalSeconds).beganAt;
-    // Back off after a failure. This is a fallback: if the failure reached the status, the controller retries sooner.
+    // Back off after a failed replication run. If the failure was written to the job's status, the controller schedules
+    // an earlier retry through `nextSyncTime`.
     const pauseMs = Math.max(spec.intervalSeconds, last?.hasFailed ? SHOWN_EVERY_SECONDS : 0) * 1000;
     return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
   }
 
-  /** When the job became due, in Unix milliseconds. An interval job's status is written too rarely to show that. */
+  /**
+   * When the job became due, in Unix milliseconds. With `intervalSeconds`, `status.nextSyncTime` is too stale for that.
+   */
   dueSince({ metadata, spec, status }: ReplicationJob): number {
     const last = this.#last.get(metadata.uid);
     if (last === undefined || spec.intervalSeconds === undefined) return Date.parse(status?.nextSyncTime ?? "") || 0;

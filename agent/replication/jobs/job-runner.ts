@@ -90,7 +90,10 @@ export class JobRunner {
   readonly #options: JobRunnerOptions;
   /** Allows each job one task at a time: a replication run, or the removal of its copies. */
   readonly #tasks: TaskRunner;
-  /** By job uid: a finished replication run that the cached status may lack. It is not repeated before `until`. */
+  /**
+   * Each job's last finished replication run, by job uid. While the cached status lacks that run, the job may wrongly
+   * appear due, so it is not started before `until`.
+   */
   readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
   /** The `nextSyncTime` that each job had when its last run started on this node, by job name. */
   readonly #usedTimes = new Map<string, string | undefined>();
@@ -272,12 +275,13 @@ export class JobRunner {
       source: this.#options.node,
       nodes: this.#options.nodes(),
       mayHave: nodesOf(jobs),
-      // Snapshots of jobs missing from `jobs` are pruned. So omit it while a job has no id: it may regain its old one.
+      // Pruning removes the snapshots of job ids that are not listed. So omit the list while a job lacks
+      // `status.jobId`: a recreated job may regain its old id, and need those snapshots.
       ...(ids.length === jobs.length ? { jobs: ids } : {}),
     };
   }
 
-  /** This node is the job's source, and no other job has its id. */
+  /** Whether this node runs the job: it is the source, and the job is not deleted and has a unique `status.jobId`. */
   #isOurs(job: ReplicationJob): boolean {
     const { status, metadata } = job;
     return (
@@ -340,12 +344,12 @@ export class JobRunner {
     const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), mode.isFinalSync);
     const begun = running(job, startedMs);
     const base = withVolumes(job, begun, volumes);
-    // Write the status before sending if a user asked for this replication run, or if it is the job's first: a deleted
-    // job's copies are removed only if its status shows an attempt.
+    // Write the job's status before sending if a user requested this replication run, or if it is the job's first.
+    // Deleting a job removes its copies only if `status.lastAttemptTime` is set.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
     const { isQuiet, survey } = this.#intervals.begins(job, guest, isAnnounced || isAwaited || base !== begun);
     if (isAnnounced) await this.#write(job, base);
-    // Drop skipped volumes from `status.copies`. Best effort: an API server outage must not stop replication.
+    // Drop the volumes that this replication run omits from `status.copies`. Continue if the API server is down.
     else if (base !== begun && !mode.isFinalSync) await this.#write(job, base).catch(() => undefined);
     const display = new ProgressReporter(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),
@@ -420,7 +424,7 @@ export class JobRunner {
   }
 
   async #correct(job: ReplicationJob): Promise<void> {
-    // The patch is valid only for this resourceVersion: the job may have reversed its direction again since.
+    // Require this resourceVersion: the patch describes the current target's copy, and the target may change again.
     const { resourceVersion } = job.metadata;
     await patchStatus(this.#options, REPLICATION_JOBS, job, correction(job), { resourceVersion });
   }

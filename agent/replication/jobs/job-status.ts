@@ -117,9 +117,9 @@ export function running(job: ReplicationJob, startedMs: number): AgentJobStatus 
 }
 
 /**
- * Limits the target's `volumeNames` in `status.copies` to the volumes about to be sent. Do this before the transfer: a
- * detached volume is hot-plugged again as soon as it is listed there, even if its copy is outdated.
- * @returns the same object if there is nothing to remove
+ * Limits the target's `volumeNames` in `status.copies` to the volumes about to be sent. Do this before the transfer.
+ * Otherwise a volume that is detached and added again would count as replicated, and be hot-plugged with a stale copy.
+ * @returns `run` itself if there is nothing to remove
  */
 export function withVolumes(
   job: ReplicationJob,

@@ -36,7 +36,7 @@ export interface NodeReplicationOptions extends NodeContext {
   readonly slots: TransferSlots;
   /** Updates this node's DiskInventory, and resolves when that is done. */
   readonly report: () => Promise<void>;
-  /** Defaults to TLS with this node's certificate. */
+  /** How this agent connects to other agents. Defaults to TLS with this node's certificate. */
   readonly transport?: Transport;
 }
 
@@ -58,7 +58,7 @@ const SPARED_MS = 30_000;
 const ANSWERS_WITHIN_MS = 3_000;
 /** Time limit for replicating a stopped guest's last writes. After it, the guest may start from an older copy. */
 const LAST_WITHIN_MS = 60_000;
-/** Once one target has a stopped guest's last writes, the others get as long again as it took, but at least this. */
+/** The minimum wait for the remaining targets, once the first target has received a stopped guest's last writes. */
 const OTHERS_WITHIN_MS = 2_000;
 
 /** Replication on this node: sends volumes for ReplicationJobs and migrations, and receives copies. */
@@ -183,7 +183,7 @@ export class NodeReplication {
   async sendVolumes(guest: Guest, target: string, signal: AbortSignal): Promise<void> {
     const { client, namespace, storages } = this.#options;
     if (storages.localVolumes(guest).length === 0) return;
-    // Read from the API server: the cache may not show yet that this move must be encrypted.
+    // List Migrations uncached: the watch cache may lack a new one whose `spec.type: Secure` requires encryption.
     const { items } = await client.list(MIGRATIONS, { namespace });
     const requests = items
       .filter(isOpen)
@@ -204,7 +204,9 @@ export class NodeReplication {
     await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
   }
 
-  /** Replicates the disks of a storage move to the job's target, without updating the job's status. */
+  /**
+   * Replicates volumes that are moving to another storage to the job's target node. Does not write the job's status.
+   */
   async sendMoved(
     job: ReplicationJob,
     guest: Guest,
@@ -254,7 +256,8 @@ export class NodeReplication {
 
   /**
    * Sets the handler for other agents' live migration connections.
-   * @param isAwaited admits a node without checking ClusterNodes, because a paused guest waits for its answer
+   * @param isAwaited whether a guest is migrating here from `peer`. Such a node is admitted without checking its
+   * ClusterNode, so that it can commit or abort the migration while the API server is down.
    */
   serveChannels(handler: ChannelHandler, isAwaited: (peer: string) => boolean): void {
     this.#receiver.channels = { handler, isAwaited };
@@ -332,7 +335,7 @@ export class NodeReplication {
         await this.#jobs.runFinalSync(job, limit, first.resolve);
     };
     const wait = (ms: number) => clock.sleep(ms, limit).catch(() => undefined);
-    // One complete copy is enough for a restart elsewhere, so a slow target must not prolong the downtime.
+    // Once one target has the guest's last writes, the guest can restart there. So limit the wait for slower targets.
     const enough = first.promise.then(() => wait(Math.max(OTHERS_WITHIN_MS, clock.elapsedMs() - beganAt)));
     await Promise.race([Promise.all(jobs.map(send)), enough, wait(LAST_WITHIN_MS)]);
     over.abort();

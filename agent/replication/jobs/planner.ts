@@ -25,7 +25,7 @@ export type VolumePlan =
        * target can send incrementally to those nodes after a failover.
        */
       readonly via: readonly Snapshot[];
-      /** The first intermediate snapshot is sent only to resume its interrupted stream, and may be skipped. */
+      /** `via[0]` is included only to resume its interrupted transfer, and may be skipped if resuming fails. */
       readonly resumes?: true;
     }
   | {
@@ -95,7 +95,8 @@ export function planVolume(
       "ExistingSnapshots",
       "it has snapshots that no job made; set spec.existingSnapshots to Send or Skip",
     );
-  // A first copy may take several replication runs. It is complete once it has a snapshot taken by its own job.
+  // The initial transfer may span several replication runs, and sends older snapshots first. So it is complete only
+  // once the copy has a snapshot of the job that owns the copy.
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && snapshotsOfJob(target, target.replicaOf).length === 0);
   const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
@@ -139,8 +140,8 @@ function alwaysSent(source: VolumeState, others: OtherNodes): Snapshot[] {
 }
 
 /**
- * Picks the incremental base: the target's newest snapshot that the source has too, or has a bookmark of. A snapshot is
- * preferred to its bookmark (`cursors`), because `newestCommon` takes the last of equals.
+ * Picks the incremental base: the target's newest snapshot that the source has too, or has a ZFS bookmark of. Bookmarks
+ * (`cursors`) are listed first, so that `newestCommon`, which takes the last match, prefers a snapshot.
  */
 export function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): Snapshot | undefined {
   return newestCommon([...cursors, ...versions], target.versions);
@@ -215,37 +216,37 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
     return newer.length === 0 ? "Nothing" : "KeepIfWritten";
   }
   if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Keep";
-  // A mirror epoch has one primary, so the standby's extra snapshots of this epoch are no conflict. This site sent
-  // them, and pruned its own while it was sending to another host of the peer.
+  // A standby copy's extra snapshots are no conflict if they have the base's mirror epoch. An epoch has one primary, so
+  // this site sent them, and then pruned them locally while it was sending to another host of the peer.
   const { epoch } = base.stamp ?? {};
   if (epoch !== undefined && isRetainedId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
     return "Keep";
-  // A completed replication run ends with its own job's snapshot, so the target really has data that the source lacks.
-  // Other jobs' snapshots alone are only the remains of an interrupted run.
+  // A replication run sends its own job's snapshot last. If the target has one after the base, it has a complete state
+  // that the source lacks. Snapshots of other jobs alone are only the remains of an interrupted run.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
   return sent.length < newer.length || isWritten(target) ? "Keep" : "RollBack";
 }
 
 /**
- * Whether the copy's newer snapshots were taken during a live migration that brought all their data to the source.
- * Always false for a mirror's standby copy.
+ * Whether the copy's snapshots after the base can be discarded: they were taken while the guest was migrating live to
+ * the current source node, whose disk therefore has all their data. Always false for a mirror's standby copy.
  */
 function areSuperseded(newer: readonly Snapshot[], base: Snapshot, { stamp }: VolumeState, copy: VolumeState): boolean {
   if (stamp?.continues === undefined || isRetainedId(copy.replicaOf) || isWritten(copy)) return false;
-  // The common snapshot must be from the migrated guest run too. After an etcd restore, the copy's snapshots could be
-  // from an unrelated start with the same run number.
+  // The base must have the run number from before the live migration too. An etcd restore can reuse run numbers, so the
+  // number on the copy's newer snapshots alone could be from an unrelated start of the guest.
   if (base.stamp?.run !== stamp.continues) return false;
   return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
 }
 
-/** Whether to create a recovery point and retry, rather than fail, if the target refuses a stream as modified. */
+/** Whether to save the target's changes as a recovery point and retry, if they make an incremental receive fail. */
 export function mayCreateRecoveryPoint({ beyond }: { readonly beyond: Beyond }, target: VolumeState): boolean {
   return beyond === "KeepIfWritten" || (beyond === "Nothing" && target.replicaOf !== undefined);
 }
 
 /**
- * Whether the written bytes could be a mere artifact of a rollback: ZFS reports one written block after rolling back to
- * a snapshot of a running guest. Only a receive can distinguish the two, as a modified target refuses it.
+ * Whether a copy's `writtenBytes` is so small that it may be unmodified: ZFS reports one written block after a rollback
+ * to a snapshot of a running guest. Only an incremental receive can decide, as it fails after real writes.
  */
 export function mayBeRollbackArtifact({ writtenBytes = 0 }: VolumeState): boolean {
   return writtenBytes <= 32 * 1024;

@@ -14,7 +14,9 @@ export interface MirroredGuests {
   finalSync(guest: string, signal: AbortSignal): Promise<void>;
   /** The local vmid of the mirrored guest whose volumes have this uid. A standby copy may have no Guest object. */
   vmidOf(uid: string): number | undefined;
-  /** Whether node `from` may forward a standby copy to this node. Undefined if the vmid is not a standby copy's. */
+  /**
+   * Whether node `from` of this site may replicate a mirror's standby copy here. Undefined if the vmid is no standby.
+   */
   mayForward(vmid: number, from: string): Verdict | undefined;
   /** Whether this vmid is the standby copy of a container, whose volumes are file systems rather than disks. */
   hasFileSystems(vmid: number): boolean;
@@ -36,9 +38,9 @@ interface ReplicationReceiverOptions
 /** How often the server checks whether its certificate needs renewal or the CA has changed. */
 const IDENTITY_EVERY_MS = 30_000;
 
-/** Hooks that run before a copy changes, to protect the clone of it that synchronous replication writes to. */
+/** Synchronous replication writes to a clone of a copy. These hooks protect that clone before the copy is changed. */
 export interface CloneGuard {
-  /** Cleans up after ended synchronous replication, before an incoming replication run lists its copies. */
+  /** Cleans up clones left by synchronous replication. Called before an incoming replication run lists the copies. */
   beforeRun(vmid: number): Promise<void>;
   beforeRemoval(volume: VolumeRef, job: string): Promise<void>;
   /**
@@ -54,7 +56,7 @@ export class ReplicationReceiver {
   mirrored: MirroredGuests | undefined;
   /** Handles live migration connections. `isAwaited` admits a node without checking that it has a ClusterNode. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
-  /** Handlers for other direct connections, by the name (such as "synchronous") sent in place of a Migration's uid. */
+  /** Handlers of agent connections that serve no migration, by `ChannelRequest.migration` (such as "synchronous"). */
   readonly named = new Map<string, ChannelHandler>();
   clones: CloneGuard | undefined;
   recoveryPointsCreated = 0;
@@ -90,7 +92,10 @@ export class ReplicationReceiver {
     await this.#server?.close();
   }
 
-  /** Listens while the API server is down. Only nodes that a migration awaits get in, without volume access. */
+  /**
+   * Starts the transfer server without the API server, using the last certificate. Until the API server is reachable,
+   * only the source node of an incoming live migration may connect, and it cannot access volumes.
+   */
   async serveAt(addresses: readonly string[]): Promise<void> {
     await this.#starts.run("server", async () => {
       if (this.#server !== undefined || addresses[0] === undefined) return;
@@ -108,7 +113,8 @@ export class ReplicationReceiver {
     this.#identityAt = now;
     await this.#starts.run("server", async () => {
       if (this.#server === undefined) await this.#startServer(identity, address);
-      // Compare with the certificate in use, since an outgoing transfer may also have renewed it.
+      // Compare with the server's own certificate: an outgoing transfer may have renewed the node's since the last
+      // call.
       else if (identity !== this.#served) this.#server.setIdentity(identity);
       this.#served = identity;
     });

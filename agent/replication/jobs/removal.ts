@@ -68,8 +68,8 @@ export class Removals {
   }
 
   /**
-   * @param job a deleted job with a unique id and no run in progress
-   * @returns a function that removes its copies, if that is due
+   * Returns a function that removes a deleted job's copies, if this node should do that now.
+   * @param job must have a unique `status.jobId`, and no replication run in progress
    */
   due(job: ReplicationJob): (() => Promise<void>) | undefined {
     const { clock, node, jobs, cluster } = this.#options;
@@ -85,7 +85,7 @@ export class Removals {
     const guest = this.#options.guest(spec.guestName);
     if (guest?.status?.nodeName !== node || guest.status?.lastNodeName !== node) return undefined;
     if (jobVmid(status.jobId) !== guest.status?.vmid) return undefined;
-    // Keep the copies if the Guest or Cluster is being deleted: the controllers may have allowed removal before that.
+    // Keep the copies if the Guest or Cluster is being deleted, even if the job got `CopiesUnwanted` before that.
     const isEnding = (object: Cluster | Guest | undefined) => object?.metadata.deletionTimestamp !== undefined;
     if (isEnding(guest) || cluster() === undefined || isEnding(cluster())) return undefined;
     return () => this.#remove(job, guest, answer === undefined);
@@ -105,7 +105,7 @@ export class Removals {
     const acquire = (operation: "Removal" | "Replication", target?: string) =>
       locks.acquire(job.spec.guestName, { operation, name, target, timeoutMs: LOCK_WITHIN_MS });
     let lock: GuestLock | undefined;
-    // A replication run may take long, so it swaps the removal lock for one that lets other operations proceed.
+    // Replicating may take long, so swap the guest's `Removal` lock for a `Replication` lock, which blocks less.
     const send = async (target: string) => {
       lock?.release();
       lock = await acquire("Replication", target);
@@ -116,13 +116,13 @@ export class Removals {
     };
     try {
       const targets = [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])];
-      // Probe the targets before taking the lock, so that an unreachable node does not block the guest's other jobs.
+      // Contact the target nodes before locking the guest, so that an unreachable one does not block its other jobs.
       for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
         await (await parts(target, guest)).target.describe(volumes(guest));
       lock = await acquire("Removal");
       const now = this.#options.guest(job.spec.guestName);
       if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;
-      // A storage move that began before the job's deletion may still create copies, so the removal must be repeated.
+      // A volume that is moving to another storage may still get new copies, so their removal must be repeated later.
       const isMoving =
         locks.isHeld(job.spec.guestName, "VolumeMove", "VolumeMoveRestart", "UnfinishedSwitch") ||
         !isDeepStrictEqual(volumes(now), volumes(guest));
@@ -197,8 +197,8 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
     }
     return written;
   };
-  // A cancelled live migration leaves a zvol copy with one written block. Only replicating to such a copy shows whether
-  // it holds real data.
+  // After a cancelled live migration, ZFS reports one written block on an unmodified zvol copy. So replicate to copies
+  // with few written bytes, and check again: only an incremental receive distinguishes that from real writes.
   const doubtful = await check();
   for (const { node } of doubtful) await parts.send(node);
   const [written] = doubtful.length === 0 ? [] : await check();
@@ -223,8 +223,8 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
 
 /**
  * Whether the guest's disk has all data of the copy. This compares snapshots, because the disk may have been lost,
- * recreated or restored since the guest last ran.
- * @returns false if the copy reports a few written bytes, which may be an artifact of a rollback
+ * recreated or rolled back since the guest last ran.
+ * @returns false if uncertain: the copy reports a few written bytes, as ZFS also does after a mere rollback
  * @throws QuorateError if the job's copy on `node` has data that `disk` lacks
  */
 function isRedundant(

@@ -36,7 +36,7 @@ export interface ReplicationRequest {
   readonly nodes?: readonly string[];
   /** The nodes that may have a copy of this guest. Absent: not known, so any node may have one. */
   readonly mayHave?: readonly string[];
-  /** The guest's jobs. Snapshots of jobs that are not listed are removed. If absent, none are. */
+  /** The ids of all the guest's jobs. Pruning removes the snapshots of any other job, unless this list is absent. */
   readonly jobs?: readonly JobId[];
 }
 
@@ -60,7 +60,7 @@ export interface ReplicationParts {
   readonly survey?: ChangeCheck | undefined;
   /** Writes the success and the log so far to the job's status. Old snapshots are pruned only after this resolves. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
-  /** Called every two seconds at most. */
+  /** Receives the progress of the volume being sent, at most every two seconds. */
   readonly onProgress?: (progress: Progress) => void;
   /** Called for each chunk that is sent. */
   readonly onBytes?: (bytes: number) => void;
@@ -82,7 +82,7 @@ export interface ReplicationSuccess {
   }[];
   readonly bytes: number;
   readonly durationSeconds: number;
-  /** The names of the guest's user snapshots that the copy lacks, for example from its time as a standby copy. */
+  /** The on-disk names of the GuestSnapshots that the target's copy still lacks after this replication run. */
   readonly missing?: readonly string[];
 }
 

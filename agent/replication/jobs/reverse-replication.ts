@@ -35,7 +35,7 @@ interface Pending extends Expected {
   readonly recoveryPoints: HandoverRecord["volumes"][number][];
   readonly dataTime: string;
   areCopies?: true;
-  /** The guest's latest run number that is known to follow its departure from here by live migrations alone. */
+  /** The guest's run number after it left this node, raised by each further live migration but not by a restart. */
   lastRun: number;
 }
 
@@ -50,8 +50,8 @@ interface RunsBackOptions extends Pick<NodeContext, "host" | "clock" | "log"> {
 
 /**
  * Lets a live migration's source node become a replication target, by rolling its disks back to the migration's
- * snapshot. Their last state is kept as recovery points for a failover, until the new node has replicated back. If the
- * agent restarts meanwhile, they remain as ordinary recovery points.
+ * snapshot. The writes after that snapshot are kept as recovery points, in case the guest fails over to this node
+ * before its new node has replicated here. If the agent restarts meanwhile, they remain as ordinary recovery points.
  */
 export class ReverseReplication {
   readonly #options: RunsBackOptions;
@@ -68,7 +68,10 @@ export class ReverseReplication {
     this.#pending.set(vmid, { ...expected, dataTime, recoveryPoints: [], lastRun: expected.run });
   }
 
-  /** Notes when a departed guest migrates live again: its run number becomes `reservedRun`. Call on Guest changes. */
+  /**
+   * Advances `lastRun` for guests that left this node and have migrated live again. A live migration, unlike a restart,
+   * uses `status.reservedRun` as the new run number. Call this whenever a Guest changes.
+   */
   follow(): void {
     for (const pending of this.#pending.values()) {
       const { run, reservedRun } = this.#options.guest(pending.guest)?.status ?? {};
@@ -129,10 +132,10 @@ export class ReverseReplication {
     for (const ref of pending.volumes) {
       const state = await this.#inspect(ref);
       const base = state?.versions.find(({ id }) => id === pending.versions[ref.volume]);
-      // Snapshots after the migration's own are expected if jobs or a mirror took them while the memory was copied.
+      // Allow snapshots newer than the live migration's if jobs or a mirror took them while it copied the guest's RAM.
       const isOfMigration = ({ order, job, stamp }: Snapshot) =>
         order <= (base?.order ?? 0) || (job !== undefined && !isUserId(job) && stamp?.run === base?.stamp?.run);
-      // If the disks have changed since the migration, do not roll them back here. Ordinary replication handles them.
+      // Skip the rollback if the disks have changed since the live migration. The next replication run resolves that.
       if (base?.job === undefined || !state?.versions.every(isOfMigration) || (state.stamp?.run ?? 0) >= pending.run)
         return void this.#pending.delete(vmid);
       if (state.replicaOf === undefined) disks.push({ ref, job: base.job, base });

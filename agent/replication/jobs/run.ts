@@ -138,7 +138,8 @@ class Run {
     const disks = await this.#inspect();
     const reasons = maySetAside ? conflictsToSetAside(this.#request, disks, copies) : [];
     if (reasons.some((reason) => reason !== undefined)) {
-      // Planning throws on other conflicts. Do it first, so that no copy becomes a recovery point in vain.
+      // Plan as if the conflicting copies were gone. If another conflict remains, this throws before any copy has
+      // needlessly become a recovery point.
       this.#plan(
         disks,
         copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
@@ -282,8 +283,8 @@ class Run {
       inspect,
       quiesce,
       stamp,
-      // Label the snapshot as the target's incremental base now only for a single volume. Other jobs send labelled
-      // snapshots too, and must not send one that some volumes lack.
+      // Set `newestOn` at creation only if there is a single volume. Other jobs also send snapshots that have it, and
+      // must not send one that an interruption left on only some of the volumes.
       newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
       skipsFreeze,
       signal: this.#signal,

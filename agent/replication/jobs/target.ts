@@ -16,7 +16,7 @@ export interface VolumeStream {
   readonly job: JobId;
   readonly volume: GuestVolume;
   readonly step: SendStep;
-  /** The newest snapshot of each other node. The receiver stores these, in case it becomes the source. */
+  /** The incremental base of each other node's copy. The receiver records them, in case it becomes the source. */
   readonly marks?: readonly CopyMark[];
   readonly stamp?: Stamp | undefined;
   /** Starts the send command, such as `zfs send`, with `output` as its stdout. Its stderr is a pipe. */
@@ -31,7 +31,7 @@ export interface VolumeStream {
 
 /** The operations that a replication source can request of the receiving node, which may refuse any of them. */
 export interface ReplicationTarget {
-  /** Lets the calls that `work` makes share a connection. @param signal aborts each of them */
+  /** Runs `work`, whose requests to the target share one connection. @param signal aborts those requests */
   session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
   /**
    * The states of these volumes on the target, in the same order.

@@ -22,7 +22,9 @@ interface Current {
   readonly last: Snapshot;
 }
 
-/** The finding that the copies have everything that the guest wrote until `stamp.dataTime`. */
+/**
+ * The result if a replication run has nothing to send: the copies have all the guest's writes up to `stamp.dataTime`.
+ */
 export interface Unchanged {
   readonly kind: "Unchanged";
   readonly disks: readonly VolumeState[];
@@ -69,8 +71,8 @@ export async function unchangedBySharedCheck(
   const stamp = await source.stamp(disks, surveyed.wallMs);
   const current = stamp && confirmable(request, disks, copies, stamp);
   if (stamp === undefined || current === undefined) return undefined;
-  // The guest may have written and stopped since the disks were checked. So that check cannot prove that the copy has
-  // its last writes.
+  // Do not newly stamp a copy as `final` (having a stopped guest's last writes) from the shared storage query. The
+  // guest may have written and stopped after that query.
   if (stamp.final && current.some(({ last }) => last.stamp?.final !== true)) return undefined;
   if (current.some(({ last }) => Date.parse(last.stamp?.dataTime ?? "") > surveyed.wallMs)) return undefined;
   return (await areCurrent(source, current, surveyed.disks)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
@@ -89,9 +91,9 @@ async function areCurrent(
 }
 
 /**
- * The copies' common newest snapshot, for each volume, unless the metadata already show that something must be sent.
- * The caller must still check the disks for writes.
- * @param stamp the stamp of a snapshot taken now
+ * Checks by metadata alone whether the target's copies may be up to date. The caller must still check for disk writes.
+ * @param stamp the stamp that a snapshot taken now would get
+ * @returns each copy's newest snapshot, or undefined if something must be sent
  */
 function confirmable(
   { job, mirror, volumes }: ReplicationRequest,
@@ -107,9 +109,9 @@ function confirmable(
     // A target that reports no stamps runs an older agent, which cannot refresh a copy without a new snapshot.
     if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
     const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
-    // A snapshot of a user or a backup must be sent even if nothing was written.
+    // A newer snapshot of a GuestSnapshot, Backup or mirror must reach the copy, even if the guest wrote nothing.
     if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isRetainedId(newer.job))) return undefined;
-    // Each site has its own run numbers, so a mirror uses the stamp of the local snapshot.
+    // Run numbers are not comparable between sites. So for a mirror, read the snapshot's stamp on the local disk.
     const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
     if (run !== stamp.run || disk?.writtenBytes || (mirror !== undefined && epoch !== mirror.epoch)) return undefined;
     current.push({ ref, last });
@@ -122,7 +124,9 @@ const compared = new WeakMap<Host, Map<string, string>>();
 /** The size of the LRU cache of snapshot comparisons. It keeps entries of deleted jobs from accumulating. */
 export const MOST_COMPARED = 4096;
 
-/** Whether the observed disk had the content of this snapshot, even if other jobs have taken later ones. */
+/**
+ * Whether the disk, when it was checked for writes, equalled `snapshot`. Later snapshots without changes are allowed.
+ */
 export async function hasContentOf(
   { host, job, storage }: { host: Host; job: string; storage: ReplicationStorage | undefined },
   { state, isUnchanged }: Observed,

@@ -164,7 +164,7 @@ export class VolumeRun {
       )
         await this.#rollBackWithRecoveryPoint(plan.base);
       else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
-      // If the resumed stream made progress before it failed, keep that: the next replication run resumes it again.
+      // If the resumed stream advanced before failing, keep the partial receive for the next replication run to resume.
       else if (!(await this.#isStuckAt(resumeToken))) throw error;
       else if (plan.resumes) {
         // Skip the snapshot whose stream is stuck: it may be permanently unreadable while later ones are intact.
@@ -250,7 +250,7 @@ export class VolumeRun {
     return lacking.length === 0 ? "" : ` (these pools do not support ${lacking.join(", ")})`;
   }
 
-  /** @throws QuorateError NotVerified when the target's own list does not show what was sent */
+  /** Checks that the target lists the snapshot that was just sent. @throws QuorateError NotVerified */
   verify(there: VolumeState | undefined): void {
     const { newest } = this.#begun();
     if (there?.versions.some(({ id }) => id === newest.id) === true) return;
@@ -281,7 +281,7 @@ export class VolumeRun {
 
   /** Prunes old snapshots on the source, and moves the job's bookmark and pruning protection to the one just sent. */
   async tidySource(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
-    // Wait for both pruning and the bookmark update, even if one fails, so that neither outlasts the snapshot mutex.
+    // Await both steps even if one fails: neither may still run when the caller releases the guest's snapshot mutex.
     const outcomes = await Promise.allSettled([
       this.#removeOld(source, old),
       this.#baseTracker.moveCursor(source, this.#begun().newest, this.#context.request.jobs),
@@ -306,7 +306,8 @@ export class VolumeRun {
 
   /**
    * Destroys old snapshots, except those on which another job also has a ZFS hold. This job's hold stays on them too,
-   * as the other job recognizes its own only by a count above 1. @returns the names of the snapshots that remain
+   * because the other job detects that it has a hold to release only by a hold count above 1.
+   * @returns the names of the snapshots that remain
    */
   async #discard({ versions }: VolumeState, old: readonly SnapshotRef[]): Promise<string[]> {
     const { job } = this.#context.request;
@@ -316,7 +317,7 @@ export class VolumeRun {
     return [...old.filter(isShared).map(({ name }) => name), ...kept];
   }
 
-  /** Whether the target is listed in `Snapshot.newestOn`, to protect its incremental base. A mirror's peer is not. */
+  /** Whether to protect the target's incremental base from pruning with `Snapshot.newestOn`. False for a mirror run. */
   get #isMarked(): boolean {
     return this.#context.request.mirror === undefined;
   }

@@ -5,8 +5,8 @@ import type { ReplicationParts } from "./request.ts";
 const TRIES_WITHOUT_PAUSE = 2;
 
 /**
- * A `quiesce` function for replicating a guest that must stay responsive. An atomic snapshot needs nothing. For several
- * snapshots it delays the guest's disk writes, and pauses the guest only as a fallback.
+ * A `quiesce` function for replicating a guest that must stay responsive. It does nothing if all volumes can be
+ * snapshotted atomically. Otherwise it delays the guest's disk writes, and pauses the guest only as a fallback.
  */
 export function withoutPause(
   holdWrites: () => Promise<ReleaseHold>,

@@ -26,7 +26,10 @@ export class BackgroundFile<T> {
     return this.#file.read(this.#host, this.#path);
   }
 
-  /** Rewrites the file with the result of `next`, if defined. Runs once per change of `input`, or after a failure. */
+  /**
+   * Rewrites the state file in the background with the result of `next`, unless that is undefined. Does nothing if
+   * `input` is the same as in the last successful update.
+   */
   update(input: unknown, next: (stored: T | undefined) => T | undefined): void {
     const fingerprint = JSON.stringify(input);
     if (!this.#tasks.isDue(this.#path, fingerprint)) return;

@@ -7,7 +7,7 @@ import type { Peers, QueryLink } from "./network.ts";
 import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 
-/** How often a peer is polled anyway. Its change notifications can be lost, and omit completed mirror runs. */
+/** The interval for polling a peer site. Its change notifications can be lost, and are not sent for mirror runs. */
 const ASK_EVERY_MS = 15_000;
 /** Minimum time between polls, however often a peer announces changes. */
 const LEAST_PAUSE_MS = 100;
@@ -84,7 +84,7 @@ export class Contact {
       if (await this.exchange.pollPeer(link)) this.askSoon();
       [this.#lastContactMs, this.#failure] = [clock.wallMs(), undefined];
     } catch (error) {
-      // Use another connection for the next poll: another host of the peer may still reach its API server.
+      // Poll another host of the peer site next time: the one that failed may just be cut off from its API server.
       this.#turn += 1;
       this.#failure = error;
       this.#askAt = Math.min(this.#askAt, clock.elapsedMs() + AFTER_FAILURE_MS);

@@ -6,7 +6,10 @@ import type { MirrorParts } from "./parts.ts";
 
 const STOP_TIMEOUT_SECONDS = 60;
 
-/** Stops a local guest after its promotion at the peer, if the LRM cannot: HA is disarmed, or quorum is lost. */
+/**
+ * Stops a mirrored guest on this node once the peer site has become its primary. The LRM normally does that, but not
+ * while HA is disarmed or this host lacks quorum.
+ */
 export class Demotions {
   readonly #parts: MirrorParts;
   readonly #tasks: TaskRunner;
@@ -37,7 +40,7 @@ export class Demotions {
     const { client, drivers, log, namespace } = this.#parts;
     const { name } = guest.metadata;
     try {
-      // Read from the API server before stopping the guest: the cache may predate a promotion of this site.
+      // Reread the GuestMirror uncached before stopping the guest: this site may have become the primary again.
       if ((await client.get(GUEST_MIRRORS, { namespace, name }))?.status?.phase !== "Demoting") return;
       log.warn({ guest: name }, "stopping the guest, because it was promoted at the peer");
       await drivers.stop(guestDefinition(guest, namespace), { timeoutSeconds: STOP_TIMEOUT_SECONDS, signal });

@@ -8,7 +8,7 @@ import { heldOf, isOwn } from "./roles.ts";
 import { SeenGuests } from "./seen-guests.ts";
 import { driverOf } from "./volumes.ts";
 
-/** Delay before an ended mirror's snapshots are removed. A Mirror may recreate the GuestMirror, which needs them. */
+/** Delay before a deleted GuestMirror's snapshots are removed. If its Mirror recreates it, they avoid a full resend. */
 const GRACE_MS = 30_000;
 
 /**
@@ -60,8 +60,8 @@ export class Endings {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
         const current = this.#parts.ledger.withoutSpentReleases(guest);
-        // An etcd restore can make a mirror look ended, by removing the Guest's mirror annotation. Keep the snapshots
-        // then: they are the only evidence that the peer may be running the guest.
+        // An etcd restore can make a mirror seem ended, by removing the Guest's mirror annotation. Keep the mirror's
+        // snapshots then: only they show that the guest is mirrored, and so may be running at the peer site.
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(held.map(({ state }) => state)));
         if (hold !== undefined) throw new QuorateError("Locked", hold.message);
         for (const { volume, state } of held.filter(isOwn)) {

@@ -40,7 +40,7 @@ const LONGEST_DEFINITION = 262_144;
 const MOST_GUESTS = 1024;
 
 const retention = record({ last: number, grid: optional(text) });
-/** What a site tells its peer about one mirrored guest. Only types are checked here; the API server checks values. */
+/** The schema of a GuestMirror's state as sent to the peer. It checks only types; the API server checks values. */
 const statement = record({
   role: optional(text),
   phase: optional(text),
@@ -79,8 +79,10 @@ const guestReport = record({
   statement: optional(statement),
 });
 /**
- * A request for the peer's GuestMirror states. `known`: hashes of those that the requester has. `ended`: ids of its
- * mirrors that the last response lacked. The response lists under `running` the ended ids whose guests still run.
+ * A request for the peer's GuestMirror states.
+ * - `known`: hashes of the states that the requester already has.
+ * - `ended`: the `spec.id` of each of the requester's GuestMirrors that the last response lacked. The response repeats
+ *   an id under `running` if that guest still runs at the peer.
  */
 const question = record({ known: list(text), ended: optional(list(text)) });
 const answer = record({ guests: list(guestReport), running: optional(list(text)), time: optional(text) });
@@ -117,8 +119,8 @@ export class Exchange {
       const about = { name: metadata.name, id: spec.id };
       const statement = statementOf(mirror, caches.guest(metadata.name));
       if (statement === undefined) return about;
-      // Omit the phase while an unplanned Promotion is pending here. A primary that returns from an outage would take
-      // it as proof that this site remains the standby, and start the guest.
+      // Omit the GuestMirror's phase while an unplanned Promotion is pending here. A primary site that returns from an
+      // outage would take the phase as proof that this site remains the standby, and start the guest.
       if (awaitsUnplannedPromotion(mirror, promotions)) delete statement.phase;
       const json = JSON.stringify([metadata.name, spec.id, statement]);
       const digest = createHash("sha256").update(json).digest("base64url");
@@ -161,7 +163,7 @@ export class Exchange {
     };
     for (const mirror of before) {
       const { metadata, spec } = mirror;
-      // The peer's GuestMirror has only just disappeared. Poll again to learn whether its guest still runs.
+      // If this response is the first to lack the GuestMirror, poll again to ask whether the guest runs at the peer.
       if (!this.#lastReports.has(metadata.name) && !ended.includes(spec.id)) again = true;
       else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
@@ -240,7 +242,7 @@ export class Exchange {
   }
 }
 
-/** `status.peer` for a guest that has no GuestMirror at the peer. Keeps its definition, to allow a promotion. */
+/** `GuestMirror.status.peer` if the peer has no such GuestMirror. Keeps the Guest's manifest, for a promotion here. */
 function withoutRecord(running: boolean, { definition, settings, mirrorName }: Partial<PeerStatement> = {}): Statement {
   return {
     epoch: 0,

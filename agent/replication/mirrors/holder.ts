@@ -18,7 +18,7 @@ import { activate, type HeldData, heldOf, isOwn, recordEpoch, release } from "./
 import { failureOf } from "./status.ts";
 import { isReleased, mirroredVolumes } from "./volumes.ts";
 
-/** How often unchanged mirrors' volumes are inspected, to detect manual changes. */
+/** How often a mirrored guest's volumes are inspected without a trigger, to detect changes made outside Quorate. */
 const POLL_MS = 600_000;
 const AT_ONCE = 4;
 
@@ -92,7 +92,10 @@ export class Holder {
     return first === this.#parts.node && receives(mirror) ? others : [];
   }
 
-  /** The GuestMirror's volumes, or else the Guest's: a demoted site's disks become copies even if it accepts none. */
+  /**
+   * The volumes in the GuestMirror's status, or else the Guest's. The status lists none if this site's ClusterPeer does
+   * not accept the guest, but a demotion must still turn the guest's disks into copies.
+   */
   #volumesOf(mirror: GuestMirror): GuestVolume[] {
     const [volumes, guest] = [mirroredVolumes(mirror), this.#parts.guestOf(mirror)];
     return volumes.length > 0 || guest === undefined ? volumes : this.#parts.storages.replicatedVolumes(guest);
@@ -106,9 +109,10 @@ export class Holder {
     let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };
     try {
       const volumes = this.#volumesOf(mirror);
-      // If this site's ClusterPeer does not accept the guest, it has no volumes. Leave `status.nodes` as it is.
+      // A GuestMirror lists no volumes if this site's ClusterPeer does not accept it. Leave its `status.nodes` alone.
       if (volumes.length === 0) return;
-      // End synchronous replication to this node before inspecting: that briefly turns the copies into guest disks.
+      // End synchronous replication to this node first. While it is ending, the copies briefly appear as guest disks,
+      // which would mislead the inspection below.
       if (isReleased(mirror)) await replication.saveClones(vmid);
       let held = await this.#ours(mirror, volumes);
       entry = entryOf(node, held, volumes.length);
@@ -153,7 +157,8 @@ export class Holder {
     const parts = this.#parts;
     const { role, phase, epoch = 0, nodeNames = [] } = mirror.status ?? {};
     const states = held.map(({ state }) => state);
-    // Disks with a later epoch mean that the GuestMirror is from a backup. The controllers correct it.
+    // If the disks have a later epoch than the GuestMirror, that object was restored from an old backup of Kubernetes.
+    // Change nothing until the controllers have corrected its epoch.
     if (nodeNames[0] !== parts.node || epochOn(states) > epoch) return false;
     const isBehind = states.some((state) => epochOn([state]) < epoch);
     if (role === "Primary" && phase === "Promoting") {

@@ -21,19 +21,18 @@ import { releaseStaleHolds } from "./stale-holds.ts";
 /** The storages that this node serves to other agents, with the access checks and hooks for their requests. */
 export interface ServedVolumes {
   readonly host: Host;
-  /** Looks up one of the cluster's storages on this node. Other agents can access nothing outside these. */
+  /** The driver of a storage in the Cluster's `spec.storages`. Other agents can access only these storages. */
   readonly storage: (name: string) => StorageDriver | undefined;
   /**
-   * Whether a node of this name belongs to the cluster now. Asked with each request, and again with `mayReceive`. An
-   * error counts as a refusal.
+   * Whether the node currently belongs to the cluster. Checked for each request, and again whenever `mayReceive` is. If
+   * it throws, the request is refused.
    */
   readonly isMember: (node: string) => boolean | Promise<boolean>;
-  /**
-   * The vmid of the Guest object with this uid. Volumes are named after it. Undefined: not known. An error counts as a
-   * refusal.
-   */
+  /** The vmid of the Guest with this uid, or undefined if there is none. If it throws, the request is refused. */
   readonly vmidOf: (guest: string) => number | undefined;
-  /** Whether node `from` may list a guest's snapshots. Must allow only the guest's bound node. An error refuses. */
+  /**
+   * Whether node `from` may list a guest's snapshots: only if the guest is bound to it. Throwing refuses the request.
+   */
   readonly mayList: (vmid: number, from: string) => Promise<Verdict>;
   /**
    * Whether node `from` may change a guest's copies: only if the guest is bound to it, and does not run here. Checked
@@ -44,7 +43,7 @@ export interface ServedVolumes {
   readonly beforeRemoval?: (volume: VolumeRef, job: string) => Promise<void> | undefined;
   /** Saves a copy's synchronously replicated writes, before the copy becomes a recovery point. May take long. */
   readonly beforeSetAside?: (volume: VolumeRef) => Promise<void> | undefined;
-  /** Whether the guest's volumes are file systems. The sender is not trusted on this. */
+  /** Whether the guest's volumes are file systems rather than disks. Looked up locally, as the sender is untrusted. */
   readonly hasFileSystems?: (vmid: number) => boolean;
   /** The rate limit shared by all streams received at this local address. */
   readonly sharedLimit?: (address: string) => Limit | undefined;
@@ -160,8 +159,8 @@ async function keep(
     if (state !== undefined && (await discardDuplicates(storage, state, job, request.to))) return "";
   }
   const wallMs = (options.clock ?? systemClock).wallMs();
-  // The final `true` also allows rolling back the guest's former disk. That is safe: admission has checked that the
-  // guest neither runs nor last ran on this node.
+  // The argument `true` allows rolling back a volume that is not a copy, but a disk that the guest once ran on. That is
+  // safe: `mayReceive` has checked that the guest neither runs nor last ran on this node.
   const kept = await (request.op === "set-aside"
     ? storage.setAside(volume, wallMs)
     : storage.rollBackWithRecoveryPoint(volume, job, request.to, wallMs, true));

@@ -11,7 +11,7 @@ export interface ChildEnd {
 }
 
 const STDERR_LIMIT = 4096;
-/** After this long without progress, the disk counts as hung. */
+/** If a send or receive command makes no progress for this long, its storage counts as hung. */
 export const STALL_MS = 600_000;
 const KILL_WITHIN_MS = 5_000;
 
@@ -39,7 +39,7 @@ export function watchChild(child: ChildProcess): { ended: Promise<ChildEnd>; kil
   return { ended, kill };
 }
 
-/** Waits for the work of a child; throws `StorageStalled` when it takes longer than any healthy disk. */
+/** Awaits one step of a send or receive command. @throws QuorateError StorageStalled after `STALL_MS` */
 export async function withinStall<T>(what: string, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const stall = new Promise<never>((_, reject) => {

@@ -41,13 +41,13 @@ const FINISH_WITHIN_MS = 1_000;
 export interface TransferPeer {
   /** The expected node. The peer's certificate must name it. */
   readonly node: string;
-  /** In order of preference. The next address is tried if one does not answer. */
+  /** The other node's addresses, in order of preference. The next is tried if one does not answer. */
   readonly addresses: readonly string[];
   readonly port?: number;
   readonly identity: TlsIdentity;
   /** Send streams unencrypted, unless they are rate-limited or `compression` is `Zstd`. */
   readonly isInsecure?: boolean;
-  /** `Auto` by default. */
+  /** Whether to compress volume streams. Default: `Auto`. */
   readonly compression?: Compression | undefined;
   /** The rate limit that a stream to this address shares with others, in addition to its own. */
   readonly sharedLimit?: (address: string) => Limit | undefined;

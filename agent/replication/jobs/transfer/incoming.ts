@@ -59,7 +59,8 @@ export function bare(connection: Connection, socket: SocketReader): Incoming {
     let [isAnnounced, waitsSinceMs] = [false, Number.POSITIVE_INFINITY];
     const end = connection.reader.next(SILENCE_MS).then(requireEnd);
     end.then(() => (isAnnounced = true), fail);
-    // The end message may overtake the last data. After it, only a timeout can detect a broken data socket.
+    // The sender's `End` frame travels over TLS, and may overtake the last data on the unencrypted socket. No heartbeat
+    // is read after that frame, so only a timeout can detect that the socket has broken.
     using _watch = setInterval(() => {
       if (isAnnounced && stopwatch.elapsedMs() - waitsSinceMs > SILENCE_MS)
         fail(connectionLost("the last data did not come"));

@@ -67,7 +67,7 @@ export async function receiveStream({
     failed.catch(() => {});
     const copied = copy(incoming, child.stdin, receiving, stopped.signal).catch(async (error: unknown) => {
       if (error instanceof QuorateError) throw error;
-      // A pipe error means that the receive command stopped reading. Throw its own error, which names the cause.
+      // A pipe error means that the receive command stopped reading. Throw the command's error, which names the cause.
       throw failure(await withinStall("ending", ended));
     });
     const bytes = await Promise.race([copied, failed]);
@@ -108,7 +108,7 @@ async function copy(
       receiving.check(head);
       [piece, head] = [head, undefined];
     } else receiving.checkMore?.(piece);
-    // Finish the write before the next read, which would overwrite the validated buffer. Fails if the command exited.
+    // Wait until the chunk is written to the receive command: the next read reuses its buffer for unvalidated data.
     await withinStall("taking the stream", written(sink, piece));
   }
   if (head !== undefined) {

@@ -28,8 +28,8 @@ import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts
 const LIMITED_BLOCK_BYTES = 64 * 1024;
 
 /**
- * Sends the output of the producing command, and waits until the receiver confirms that everything has arrived. If the
- * receiver fails, sending ends at once and its error is thrown. The producer has always ended afterwards.
+ * Streams the output of the send command (such as `zfs send`), and waits until the receiver confirms its arrival. If
+ * the receiver fails, this stops at once and throws the receiver's error. The command is terminated in every case.
  */
 export async function sendStream(
   connection: Connection,
@@ -98,7 +98,7 @@ export async function sendUnencrypted(connection: Connection, stream: VolumeStre
       connectionLost("the connection for the data was closed"),
     );
   const { ended, kill } = watchChild(stream.produce(socket));
-  // Close this process's descriptor, so that the socket closes when the command exits.
+  // The send command has inherited the socket. Close the agent's descriptor, so that the command's exit closes it.
   socket.destroy();
   const stopAlive = connection.keepAlive();
   const announced = ended.then((end) => announceEnd(connection, stream, end));
@@ -173,7 +173,10 @@ async function finalAnswer(connection: Connection, onReport: (report: Report) =>
   }
 }
 
-/** After a lost connection, prefers the receiver's error to `own` if it arrives within two seconds. */
+/**
+ * Picks the error to report for a failed send. If the sender's error (`own`) is `ConnectionLost`, waits up to two
+ * seconds for the receiver's error, which names the cause.
+ */
 async function receiverError(verdict: Promise<unknown>, own: unknown): Promise<unknown> {
   if (!(own instanceof QuorateError && own.reason === "ConnectionLost")) return own;
   let timer: NodeJS.Timeout | undefined;

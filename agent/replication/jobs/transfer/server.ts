@@ -40,7 +40,7 @@ export interface TransferServerOptions extends ServedVolumes {
   readonly listen: { readonly address: string; readonly port: number };
   /** Time limit for the TLS handshake; 10 s by default. */
   readonly handshakeWithinMs?: number;
-  /** Time limit for the first request; 10 s by default. */
+  /** How long a client may take to send the first request of a connection; 10 s by default. */
   readonly requestWithinMs?: number;
 }
 

@@ -16,7 +16,7 @@ export async function releaseStaleHolds(
   if (held.length === 0) return false;
   const heldNames = held.map(({ name }) => name);
   const listed = (await driver.replication?.holdsOn?.(volume, heldNames)) ?? [];
-  // Userland ZFS lacks `zfs holds`, so try to release the hold of every job that has a snapshot here.
+  // zfs-fuse lacks `zfs holds`. Without that list, try to release the hold of every job with a snapshot of the volume.
   const jobs = new Set((listed.length > 0 ? listed : snapshots).map(({ job }) => job));
   let isReleased = false;
   for (const job of jobs) {
