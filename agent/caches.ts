@@ -86,7 +86,7 @@ export class NodeCaches {
     };
   }
 
-  /** The caches for authorizing other nodes' requests. That check also needs to know how old they are. */
+  /** The caches with which `Admission` authorizes other nodes' replication requests. It also checks their age. */
   get admission(): { readonly nodes: WatchCache<ClusterNode>; readonly guests: WatchCache<Guest> } {
     return { nodes: this.#nodes, guests: this.#guests };
   }
@@ -96,7 +96,7 @@ export class NodeCaches {
     return this.#all.every((cache) => cache.synced && cache.lastSeenAgeMs() < STORE_FRESH_MS);
   }
 
-  /** Refreshes the caches that are too old to act on. Called about once a second. Does not wait. */
+  /** Relists, in the background, each watch cache older than `STORE_FRESH_MS`. Called about once a second. */
   catchUp(): void {
     for (const cache of this.#all)
       if (cache.synced && !this.#catchingUp.has(cache) && cache.lastSeenAgeMs() >= STORE_FRESH_MS) {
@@ -106,12 +106,12 @@ export class NodeCaches {
       }
   }
 
-  /** Refreshes HAResources and Guests with quorum reads that begin after this call. */
+  /** Relists HAResources and Guests with consistent (etcd quorum) reads that begin after this call. */
   async relist(): Promise<void> {
     await Promise.all([this.#resources.relist(), this.#guests.relist()]);
   }
 
-  /** The Cluster that this host's configuration belongs to. Undefined when it is gone, even if there are others. */
+  /** The Cluster whose uid the corosync ConfigMap names. Undefined if it was deleted, even if others exist. */
   cluster(): Cluster | undefined {
     return theCluster(this.#clusters.list(this.#namespace), this.corosyncConfig()?.data?.[CLUSTER_UID]);
   }
@@ -169,7 +169,8 @@ export class NodeCaches {
 
   jobs(): readonly ReplicationJob[] {
     const all = this.#jobs.list(this.#namespace);
-    // Ignore a duplicate ReplicationJob only while the original exists. It then inherits the copy and its snapshots.
+    // Ignore a second ReplicationJob for the same guest and target only while the first exists. Once the first is
+    // deleted, the second inherits its copy and snapshots.
     const counts = (job: ReplicationJob) => !isDuplicateJob(job) || twinOf(job, all) === undefined;
     if (this.#distinctJobs?.all !== all) this.#distinctJobs = { all, jobs: all.filter(counts) };
     return this.#distinctJobs.jobs;
@@ -181,14 +182,14 @@ export class NodeCaches {
   }
 
   /**
-   * Whether the published corosync configuration belongs to the current Cluster object. If not, the agent starts no
-   * operation, because a restored Cluster does not know where its guests run.
+   * Whether the corosync ConfigMap exists and belongs to the current Cluster object. If not, the agent starts no
+   * operation: objects that were recreated, as from an export, do not record where the guests run.
    */
   isAdopted(): boolean {
     return this.cluster() !== undefined && this.corosyncConfig() !== undefined;
   }
 
-  /** This host's Cluster or, if that was deleted, the oldest one, which a user may allow to take over the host. */
+  /** This host's Cluster or, if it was deleted, the namespace's oldest Cluster, which may then adopt the host. */
   claimant(): Cluster | undefined {
     return this.cluster() ?? theCluster(this.#clusters.list(this.#namespace), undefined);
   }

@@ -126,7 +126,7 @@ export function guestParts(wiring: Wiring): GuestParts {
   const recoveryPoints = points(context, {
     stopped,
     finalSync,
-    // A change in these values may mean new recovery points: replication, restores and guest starts create them.
+    // These values change with the events that can create recovery points: replication, Restores and guest starts.
     news: () => [replication.recoveryPointsCreated, snapshots.restores(), guests.here()],
     hasNoRecoveryPoints: (storage) => inventory.hasNoRecoveryPoints(storage),
     standbys: () => mirrors?.standbyUids() ?? [],
@@ -180,7 +180,10 @@ function driverParts({ context, options, substitutes }: Wiring) {
 
 const TO_START: ReadonlySet<string> = new Set(["Queued", "RequestStart", "Started", "Fence", "Recovery"]);
 
-/** Whether the CRM will start the guest without first waiting for its status, as `rebalanceOnStart` makes it do. */
+/**
+ * Whether the CRM will start the guest without waiting for this agent to write Guest.status. With `rebalanceOnStart`,
+ * the CRM waits until `status.state` is set.
+ */
 function startsWithoutReport(name: string, caches: NodeCaches): boolean {
   const isAwaited = caches.cluster()?.spec.ha?.scheduler?.rebalanceOnStart && !caches.guest(name)?.status?.state;
   return !isAwaited && TO_START.has(caches.record(name)?.state ?? "Queued");

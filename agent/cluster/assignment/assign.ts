@@ -13,7 +13,7 @@ export interface AssignmentInput {
 export interface Assignment {
   /** The namespace of the cluster that the host belongs to, if any. */
   readonly serves: string | undefined;
-  /** For each other namespace with a ClusterNode of this name: why it does not get the host, and the remedy. */
+  /** The other namespaces with a ClusterNode named like this host, each with why the host does not serve it. */
   readonly refused: readonly Refusal[];
 }
 

@@ -65,9 +65,9 @@ export class HostAssignment {
   }
 
   /**
-   * Writes the condition HostAssigned where it has changed. Never throws: the host serves its cluster even if this
-   * write fails.
-   * @param serves the namespace that is served
+   * Updates the HostAssigned condition of the ClusterNodes named like this host. Never throws: the host serves its
+   * cluster even if a write fails.
+   * @param serves the namespace of the cluster that this host belongs to
    */
   async tell(serves: string | undefined): Promise<void> {
     const { node, nodes, log, configured } = this.#options;
@@ -79,7 +79,8 @@ export class HostAssignment {
     if (refusals !== this.#logged && refusals !== "") log.warn(refusals);
     this.#logged = refusals;
     try {
-      // An agent configured for one namespace writes only there. A namesake ClusterNode elsewhere may be another host.
+      // An agent configured for one namespace writes HostAssigned only there. A ClusterNode of the same name in another
+      // namespace may stand for a different host.
       const isOurs = ({ namespace = "" }: { readonly namespace?: string }) =>
         configured === undefined || configured === namespace;
       for (const object of found.filter(({ metadata }) => isOurs(metadata)))

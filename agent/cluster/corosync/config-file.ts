@@ -162,8 +162,8 @@ function checkPermit(permit: WritePermit, quorum: Quorum, conf: string | undefin
 }
 
 /**
- * Whether the members have a majority of this configuration's votes. Corosync may still deny them quorum while a vote
- * is being added: some members already expect it, but its host casts it only after loading the change.
+ * Whether corosync's current members hold a majority of the votes in `conf`. They may still lack quorum while a node is
+ * being given a vote: some members already expect that vote, but the node casts it only after its own reload.
  */
 function isMajorityOf(conf: string | undefined, members: readonly { readonly nodeId: number }[]): boolean {
   const present = classifyConf(conf);
@@ -191,7 +191,7 @@ function continued(
   if (present.kind === "None") return undefined;
   if (present.kind === "Own") return present.summary;
   const { clusterName, configVersion, says } = present;
-  // A matching name and key prove that this is the same cluster.
+  // The corosync.conf that Quorate did not write belongs to this cluster if its cluster name and key both match.
   if (clusterName === next.clusterName && authkey !== undefined && !keyDiffers) return { clusterName, configVersion };
   if (replacesForeign && quorum.state === "Stopped") return undefined;
   const todo = replacesForeign

@@ -57,7 +57,7 @@ export class CorosyncObserver {
     return this.#status?.running?.nodeNames?.find((node) => node.nodeId === nodeId)?.name;
   }
 
-  /** Whether corosync recently reported quorum, and the keeper reports no loss of ping contact with the majority. */
+  /** Whether corosync recently reported quorum. False if the keeper finds that too few members answer pings. */
   quorate(): boolean {
     const report = this.#watch.last;
     return (
@@ -86,7 +86,7 @@ export class CorosyncObserver {
     return this.#status;
   }
 
-  /** Reads the status again when the ring has changed or the last answer is old. */
+  /** Rereads corosync's full status if its state or ring id has changed, or after `STATUS_MS`. */
   async refresh(): Promise<void> {
     const { quorum } = this;
     const now = this.#clock.elapsedMs();
@@ -99,7 +99,7 @@ export class CorosyncObserver {
     this.#statusAt = now;
   }
 
-  /** Reads corosync's status. Its version is reread only if the ring or state `changed`, as after any upgrade. */
+  /** Reads corosync's status. @param changed its state or ring id changed, as in an upgrade: reread its version */
   async #read(quorum: Quorum, changed: boolean): Promise<CorosyncStatus> {
     const options = { timeoutMs: TIMEOUT_MS };
     if (quorum.state === "NotInstalled") return { quorum };

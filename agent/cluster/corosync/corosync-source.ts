@@ -19,7 +19,7 @@ export class CorosyncSource {
   readonly #quorum: KeeperClient;
   readonly #maps: KeeperClient;
   #keeperFailedAt = Number.NEGATIVE_INFINITY;
-  /** How recent the keeper requires corosync's ping replies to be. Cached, so it is still reported without a keeper. */
+  /** The keeper's last reported `Contact.maxAgeMs`. Cached, so that it is still known while the keeper is down. */
   #contactMaxAgeMs: number | undefined;
 
   constructor(host: Host, clock: Clock) {

@@ -41,8 +41,9 @@ export async function keepForeignUsers(host: Host, conf: string): Promise<void> 
 }
 
 /**
- * Before an existing cluster is imported, checks that corosync runs what its corosync.conf says. Quorate's file is
- * derived from it, so edits that were never loaded could cut this host off. @throws QuorateError OtherCluster
+ * Before an existing cluster is imported, checks that the running corosync matches its corosync.conf. Quorate derives
+ * its own configuration from that file, so edits that were never loaded could disconnect this host from the others.
+ * @throws QuorateError OtherCluster
  */
 export async function requireLoadedConf(host: Host, conf: string, timeoutMs: number): Promise<void> {
   const { stdout } = await host.run("corosync-cmapctl", [], { timeoutMs });

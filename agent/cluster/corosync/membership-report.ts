@@ -14,8 +14,8 @@ export interface ReportFacts {
 const SHORTEST_SILENCE_MS = 3_000;
 
 /**
- * The membership report for this node's Lease, with no members if corosync did not answer. Names are included only if
- * every member has one. They distinguish a node from an earlier one with the same id.
+ * Corosync's membership for this node's Lease, with no members if corosync did not answer. Node names are included only
+ * if every member has one. They distinguish a node from a removed node that had the same corosync node id.
  */
 export function membershipReport(quorum: Quorum | undefined, facts: ReportFacts): NodeMembership {
   if (quorum?.state !== "Running") return { ringId: "", quorate: false, members: [], nodeId: facts.nodeId };

@@ -13,8 +13,8 @@ const TIMEOUT_MS = 5_000;
 export async function recalculateQuorum(host: Host, quorum: Quorum): Promise<boolean> {
   if (quorum.state !== "Running") return false;
   const { expected, highestExpected, total, needed } = quorum.votes;
-  // Leave a correct threshold alone. It may exceed a majority of `expected` if a member with an older configuration
-  // expects more votes, or if more are present than expected, as after `spec.quorumOverride`.
+  // Corosync rightly needs more than a majority of the expected votes if a member with an older corosync.conf expects
+  // more, or if more votes are present than expected, as after the Cluster's `spec.quorumOverride`.
   if (expected !== highestExpected || needed <= Math.floor(Math.max(expected, total) / 2) + 1) return false;
   await host.run("corosync-quorumtool", ["-e", String(expected)], { timeoutMs: TIMEOUT_MS });
   return true;

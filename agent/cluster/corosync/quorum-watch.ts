@@ -21,7 +21,7 @@ export interface QuorumWatchOptions {
   onChange: (report: QuorumReport, before: QuorumReport | undefined) => void;
   log: Logger;
   clock?: Clock;
-  /** Pause between the end of one query and the next. Default 500. */
+  /** The pause between two queries of corosync's quorum. Default 500. */
   intervalMs?: number;
   /** Query timeout, after which corosync counts as Unresponsive. Default 2000. */
   timeoutMs?: number;

@@ -32,7 +32,7 @@ export interface QuorumAnswer {
 
 /** Whether the other hosts are reachable, judged from the pings on corosync's links. */
 export interface Contact {
-  /** The keeper trusts quorum only while members with enough votes have answered pings at most this old. */
+  /** The keeper trusts corosync's quorum only while a quorum of members has answered a ping within this time. */
   maxAgeMs: number;
   /** Whether members with enough votes currently answer pings. Undefined if the keeper did not respond. */
   inTouch?: boolean;
@@ -53,7 +53,7 @@ const ANSWERS = [0, 2];
 /** Reads the quorum state with corosync-quorumtool. A timeout yields the state `Unresponsive`. */
 export async function readQuorum(host: Host, options: { timeoutMs: number; signal?: AbortSignal }): Promise<Quorum> {
   try {
-    // -i: addresses instead of names, else a host without a name in the nodelist costs a DNS query.
+    // `corosync-quorumtool -i` prints addresses. Without -i, it queries DNS for each node that has no configured name.
     return {
       state: "Running",
       ...parseQuorum((await host.run("corosync-quorumtool", ["-s", "-i"], { ...options, exitCodes: ANSWERS })).stdout),

@@ -14,8 +14,8 @@ interface Path {
 }
 
 /**
- * Measures current round-trip times to the other hosts with ICMP. Corosync's own mean latency is unsuitable: it is
- * configured to average all samples, so that the keeper can count them, and so barely reacts to a slowdown.
+ * Measures current round-trip times to the other hosts with ICMP. Corosync's own mean latency barely reacts to a
+ * slowdown: `knet_ping_precision` is set so high that it averages all pings, because the keeper needs their count.
  */
 export class RoundTrips {
   readonly #host: Pick<Host, "openEcho">;

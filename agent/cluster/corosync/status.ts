@@ -55,7 +55,7 @@ type Measure = (local: string, remote: string) => number | undefined;
 /** Pings required before knet's mean latency is reported (about half a minute), so that outliers do not dominate. */
 const LEAST_SAMPLES = 100;
 
-/** Reads corosync's status with its command-line tools. `timeoutMs` applies to each of up to three stages. */
+/** Reads corosync's quorum, version and cmap with its command-line tools. `timeoutMs` applies to each command. */
 export async function readStatus(
   host: Host,
   options: { timeoutMs: number; signal?: AbortSignal },
@@ -138,7 +138,7 @@ export function describeRunning(
   };
 }
 
-/** Reads `corosync -v`. */
+/** Extracts the version from the output of `corosync -v`. */
 export function parseVersion(output: string): string | undefined {
   return /version '([^']+)'/.exec(output)?.[1];
 }
@@ -148,7 +148,7 @@ function memberConfigVersions(config: Cmap): { nodeId: number; configVersion: nu
   for (const [key, value] of config) {
     const id = /^runtime\.members\.(\d+)\.status$/.exec(key)?.[1];
     const configVersion = cmapNumber(config, `runtime.members.${id}.config_version`);
-    // Nodes that have left keep their entries, so filter by status.
+    // Corosync keeps the `runtime.members` keys of nodes that have left, so count only the status "joined".
     if (id !== undefined && value === "joined" && configVersion !== undefined)
       versions.push({ nodeId: Number(id), configVersion });
   }

@@ -177,7 +177,7 @@ async function memory(host: Host): Promise<Verdict> {
   return ["Warning", `${message}; ${reserve}`];
 }
 
-/** The memory left for guests and the ZFS ARC after the pods' share. */
+/** The host memory left for guests and the ZFS ARC, after a reserve for the control plane's and Quorate's pods. */
 function forGuests(totalBytes: number): number {
   return totalBytes - Math.min(POD_BYTES, totalBytes / 2);
 }
@@ -293,7 +293,7 @@ async function absent(host: Host, programs: readonly string[]): Promise<string[]
   return programs.filter((_, index) => !found[index]);
 }
 
-/** Undefined if the program is missing or fails. */
+/** A host command's trimmed stdout. Undefined if the command is missing or fails. */
 function output(host: Host, command: string, ...args: string[]): Promise<string | undefined> {
   return host.run(command, args, BRIEFLY).then(
     ({ stdout }) => stdout.trim(),

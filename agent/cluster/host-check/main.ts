@@ -36,7 +36,7 @@ interface Settings {
   readonly help: boolean;
 }
 
-/** Undefined if the arguments are wrong. */
+/** Parses the arguments of `quorate check`. Undefined if they are invalid. */
 function settingsOf(args: string[]): Settings | undefined {
   try {
     const { values } = parseArgs({

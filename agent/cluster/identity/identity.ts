@@ -61,7 +61,7 @@ export class Identity {
   }
 
   /**
-   * The node's last TLS key and certificate, without asking the API server whether their CA is still current.
+   * The node's stored TLS key and certificate. Needs no API server, so it does not detect a replaced cluster CA.
    * @throws QuorateError NotSigned
    */
   async last(): Promise<TlsIdentity> {
@@ -106,7 +106,7 @@ export class Identity {
     return `${PATHS.identity}/${this.#options.namespace}`;
   }
 
-  /** Loads the stored identity. If `authority` is given, an identity from another CA is ignored. */
+  /** Loads the node's TLS key and certificate from the host. Ignores them if `authority` is a different CA. */
   async #load(authority?: string): Promise<Held | undefined> {
     const stored = await IDENTITY.read(this.#options.host, `${this.#folder}/identity.json`);
     if (stored === undefined) return undefined;

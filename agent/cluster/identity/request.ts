@@ -1,6 +1,6 @@
 /**
- * Makes a key and a certificate request for it. This module is loaded only when needed: its library takes some
- * megabytes, and most agents never use it.
+ * Generates a node's TLS key and its certificate signing request. This module is imported on demand: `@peculiar/x509`
+ * takes megabytes of memory, and an agent with a valid certificate does not need it.
  */
 import { webcrypto } from "node:crypto";
 import "reflect-metadata";

@@ -44,7 +44,7 @@ export class SignInWatch {
     this.#log = log;
   }
 
-  /** Logs the certificate's expiry if a message is due. Call it periodically. */
+  /** Logs, once a day, that the agent's API client certificate expires soon or has expired. Call it periodically. */
   check(certificate: ClientCertificate | undefined): void {
     if (certificate === undefined) return;
     const { reason, message } = signInBy(certificate, this.#clock.wallMs());

@@ -68,7 +68,7 @@ export interface FollowInput {
   readonly quorum: Quorum;
   /** The last known runtime configuration of corosync, if any. */
   readonly running: CorosyncStatus["running"];
-  /** The ClusterNode is being deleted or detached, and has been removed from the configuration. */
+  /** This host's ClusterNode is being deleted or detached, and the published corosync.conf does not admit it. */
   readonly leave: boolean;
   /** An administrator has allowed replacing a corosync.conf that Quorate did not write. */
   readonly replacesForeign: boolean;
@@ -88,7 +88,7 @@ export async function followConfig(
   const { published, authkey, nodeId, quorum } = input;
   if (quorum.state === "NotInstalled") return undefined;
   if (input.leave) {
-    // The host never joined, and its corosync belongs to another cluster, so leave it alone.
+    // Never wipe a corosync.conf that Quorate did not write: it belongs to another cluster, and this host never joined.
     if (await hasForeignConf(host)) return undefined;
     if (quorum.state !== "Stopped" || (await host.readFile(AUTHKEY_PATH)) !== undefined) {
       log.warn("this node has left the cluster: corosync is stopped and its files are removed");
@@ -107,7 +107,8 @@ export async function followConfig(
   }
   try {
     const hasOldKey = await replaceKey(host, { conf: published.conf, authkey, wanted: published.key, quorum }, log);
-    // During a key rotation, a reload would split the members that have the new key file from the others.
+    // Do not reload corosync during a key rotation. Every member would reread its key file, and members that already
+    // have the new key could not communicate with the others.
     if (published.key?.replaces !== undefined && quorum.state !== "Stopped" && !published.overrideActive)
       return runsAlready(input, published.version) ? loaded : undefined;
     const stopped = quorum.state === "Stopped" ? "Stopped" : "Quorate";

@@ -11,7 +11,7 @@ export interface KeyReportOptions extends Pick<NodeContext, "host" | "log"> {
   readonly namespace: string;
   /** The public key to encrypt the host's corosync key to. Set only while the controllers have lost their copy. */
   readonly recipient: () => string | undefined;
-  /** The revision of the published corosync key that this host last processed. */
+  /** The key revision in the corosync ConfigMap that this agent last processed. */
   readonly revision: () => number | undefined;
 }
 
@@ -40,7 +40,7 @@ export class KeyReport {
       if (this.#sealed?.of !== of) this.#sealed = { of, text: await sealKey(key, namespace, to) };
       return { ...news, sealedKey: this.#sealed.text };
     } catch (error) {
-      // Report the fingerprint even if encryption fails.
+      // If the corosync key cannot be encrypted for the controllers, still report its fingerprint.
       log.warn({ reason: classify(error).reason }, `the key can't be encrypted to "${to}": ${classify(error).message}`);
       return news;
     }

@@ -35,12 +35,12 @@ export class Membership {
     this.#loaded = new Recheck(context.clock, FILES_MS);
   }
 
-  /** The result of applying the newest configuration. */
+  /** The result of the last attempt to load the published corosync.conf on this host. */
   get lastLoad(): ConfigLoad | undefined {
     return this.#lastLoad;
   }
 
-  /** The revision of the published corosync key that this host last processed. No older key is written afterwards. */
+  /** The key revision in the corosync ConfigMap that this agent last processed. It installs no older key later. */
   get keyRevision(): number | undefined {
     return this.#keyRevision;
   }

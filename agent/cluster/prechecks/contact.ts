@@ -11,7 +11,7 @@ export interface Probe {
   readonly wallMs: number;
   /** The probe is padded to the MTU of the sender's interface, to detect a smaller MTU on the path. */
   readonly isFull: boolean;
-  /** Acknowledges the receiver's recent packets. Absent if none has arrived. */
+  /** Acknowledges the probes that this probe's sender recently got from the other host. Absent if it got none. */
   readonly heard?: {
     /** Echoes the send time of the newest probe received, so that its sender can compute the round trip. */
     readonly sentAt: number;
@@ -90,7 +90,8 @@ export function afterProbe(
     ...next,
     arrivedAt: at - agoMs,
     ...(full ? { fullArrivedAt: at } : {}),
-    // After an agent restart, echoed times are from its previous clock, and can give a negative round trip.
+    // Drop a negative round trip. After this agent restarts, the other host may still echo a send time from the
+    // previous process's elapsed-time clock.
     samples: roundTripMs < 0 ? contact.samples : [...contact.samples, { roundTripMs, aheadMs }].slice(-SAMPLES),
   };
 }

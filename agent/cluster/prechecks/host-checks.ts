@@ -3,7 +3,7 @@ import type { ClusterNode, Precheck } from "../../../crds/index.ts";
 import { type CorosyncStatus, classifyConf, type PresentConf } from "../corosync/index.ts";
 
 export interface HostFacts {
-  /** Undefined until corosync has been queried. */
+  /** The status of this host's corosync. Undefined until it has been queried. */
   readonly corosync: CorosyncStatus | undefined;
   /** The version of the installed corosync binary. */
   readonly version: string | undefined;

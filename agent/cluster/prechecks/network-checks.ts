@@ -3,11 +3,14 @@ import type { Precheck } from "../../../crds/index.ts";
 import { bestSample, isFresh } from "./contact.ts";
 import type { PathContact } from "./probes.ts";
 
-/** The grace period before a silent link fails the check. A working link responds within a second. */
+/** How long probes on a link may stay unanswered before the Ports check fails. A reply takes under a second. */
 const PATIENCE_MS = 5_000;
 /** Corosync recommends a round-trip time below this. */
 const QUICK_MS = 5;
-/** A round trip this slow blocks a join in clusters above `FEW_NODES` nodes: corosync's token visits each in turn. */
+/**
+ * A host with this round-trip time may not join a cluster of more than `FEW_NODES` nodes. Corosync's token visits every
+ * node in turn, so their latencies add up.
+ */
 const SLOW_MS = 10;
 const FEW_NODES = 3;
 /** The samples needed before a network counts as slow, since a busy host delays single packets. */
@@ -28,7 +31,7 @@ export function networkChecks(contacts: readonly PathContact[], nodes: number, n
   ];
 }
 
-/** A failing placeholder until the port test has a result, so that a host cannot join unchecked. */
+/** A failed Ports check that stands in until the probes have a result, so that no host joins corosync unchecked. */
 export function notTestedYet(why: string): Precheck {
   return { name: "Ports", passed: false, reason: "Pending", message: why };
 }

@@ -15,7 +15,7 @@ export interface PrechecksOptions extends Pick<NodeContext, "node" | "namespace"
   readonly corosync: CorosyncObserver;
   readonly guests: Pick<Guests, "remaining">;
   readonly addresses: () => readonly { readonly address: string }[];
-  /** Called when the results change, to publish them at once: the join waits for them. */
+  /** Called when the checks' results change, to publish them at once: the host cannot join corosync without them. */
   readonly onChange: () => Promise<void>;
 }
 
@@ -24,8 +24,8 @@ const HOST_MS = 5_000;
 const TIMEOUT_MS = 3_000;
 
 /**
- * The checks that a host passes before it joins the corosync cluster. They change nothing on it. The agents of members
- * take part: they answer on the ports of corosync.
+ * Runs the read-only checks that a host must pass before it joins the corosync cluster. On a host that is already a
+ * member, it answers the joining hosts' network probes on corosync's UDP ports.
  */
 export class Prechecks {
   readonly #options: PrechecksOptions;
@@ -75,7 +75,8 @@ export class Prechecks {
     const members = membersIn(caches.corosyncConfig());
     if (self === undefined || isLeaving(self) || members.has(node)) return false;
     const running = corosync.status?.running?.clusterName;
-    // If corosync already runs this cluster but no members are published, the ConfigMap was lost: this is no join.
+    // This host is not joining if its corosync already runs under the cluster's name while the corosync ConfigMap lists
+    // no members. The ConfigMap was merely lost.
     return members.size > 0 || running === undefined || running !== this.#clusterName();
   }
 

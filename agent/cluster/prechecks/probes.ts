@@ -8,7 +8,7 @@ import type { Path } from "./paths.ts";
 export interface PathContact {
   readonly path: Path;
   readonly contact: Contact;
-  /** Why the port cannot be used on this host. */
+  /** Why this host cannot use the link's corosync UDP port for probes. */
   readonly problem?: string;
 }
 
@@ -20,7 +20,7 @@ interface Open {
   openedAt: number;
 }
 
-/** The retry delay after a port could not be opened. */
+/** The retry delay after a corosync UDP port could not be opened for probes. */
 const OPEN_AGAIN_MS = 2_000;
 
 /** Exchanges probe packets with other hosts on corosync's ports. */

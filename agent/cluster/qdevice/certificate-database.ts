@@ -10,7 +10,7 @@ const KEPT = `${FOLDER}.before-quorate`;
 const COMMAND_TIMEOUT_MS = 20_000;
 
 export interface Credentials {
-  /** The certificate of the cluster with its key, PKCS #12. */
+  /** The cluster's client certificate for the qnetd server, with its private key, as PKCS #12. */
   readonly identity: Uint8Array;
   /** The CA certificate that must have signed the qnetd server's certificate, as PEM. */
   readonly authority: string;
@@ -25,7 +25,7 @@ export async function ensureDatabase(host: Host, { identity, authority }: Creden
   const wanted = createHash("sha256").update(identity).update(authority).digest("hex");
   const madeOf = (await host.readFile(DIGEST_PATH))?.toString();
   if (madeOf === wanted) return false;
-  // Keep an imported cluster's original database, so that the import can be undone.
+  // Back up an NSS database that Quorate did not build, so that the import of a corosync cluster can be undone.
   const isForeign = madeOf === undefined && (await host.folders.isThere(FOLDER)) && !(await host.folders.isThere(KEPT));
   if (isForeign) await host.folders.rename(FOLDER, KEPT);
   await host.folders.remove(FOLDER);

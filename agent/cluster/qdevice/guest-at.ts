@@ -10,8 +10,8 @@ const DISCARD_PORT = 9;
 const ANSWER_MS = 300;
 
 /**
- * Finds the guest that has this IP address or host name. Guests choose their own IP addresses, so it is identified by
- * its MAC address.
+ * Finds the guest that has this IP address or host name. Quorate knows guests' MAC addresses, but guests choose their
+ * own IP addresses, so the address is resolved to a MAC address first.
  * @returns undefined also if the guest is stopped, or behind a router
  */
 export async function guestAt(

@@ -49,7 +49,7 @@ export class QDevice {
     this.#found = new Recheck(context.clock, POLL_MS);
   }
 
-  /** The service's state. Undefined if the Cluster has no QDevice, or its server has not been checked yet. */
+  /** The state of corosync-qdevice. Undefined without `spec.qdevice`, or until its qnetd host has been checked. */
   get state(): QDeviceState | undefined {
     const wanted = this.#options.cluster()?.spec.qdevice;
     return wanted === undefined || wanted.host !== this.#server ? undefined : this.#state;
@@ -75,7 +75,10 @@ export class QDevice {
     this.#server = server;
   }
 
-  /** Refuses a qnetd server that is a guest of this cluster, and so would fail with it. One in use is not rechecked. */
+  /**
+   * Refuses a qnetd server that runs in a guest of this cluster: its vote would be lost together with that guest's
+   * host. A server that corosync-qdevice already uses is not checked again.
+   */
   async #refusal(server: string | undefined): Promise<QDeviceState | undefined> {
     const { host, clock, guests } = this.#options;
     if (server === undefined || (server === this.#server && this.#state?.service === "Running")) return undefined;

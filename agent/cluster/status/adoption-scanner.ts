@@ -37,7 +37,8 @@ const MOST_GUESTS = 1024;
 const MOST_DISKS = 4096;
 
 /**
- * Finds the guests, disks and corosync.conf already on this host, so that new or restored objects can take them over.
+ * Finds the guests, disks and corosync.conf already on this host, so that a Cluster or Guest that is new, or recreated
+ * from an export, can adopt them.
  */
 export class AdoptionScanner {
   readonly #options: FoundOptions;
@@ -84,9 +85,9 @@ export class AdoptionScanner {
   }
 
   /**
-   * For each unbound Guest that an administrator chose to recover on this node, rolls its copies back to a common
-   * snapshot. Call it before `searchFor`, which must not report a half-done rollback.
-   * @returns the unbound Guests, except those whose rollback is not complete
+   * For each unbound Guest that an administrator chose to recover from this node's copies, rolls all its volumes back
+   * to a snapshot that they share. Call it before `searchFor`, which must not report a half-done rollback.
+   * @returns the unbound Guests, except any whose rollback is incomplete
    */
   async prepareChosen(guests: readonly Guest[], node: string): Promise<Guest[]> {
     const sought = new Set(guests.filter(({ status }) => status?.nodeName === undefined));
@@ -133,7 +134,8 @@ export class AdoptionScanner {
   async #findDisks(): Promise<Listing> {
     const { clock, cluster, storage, log } = this.#options;
     const known = this.#disks;
-    // The cached disk list is valid only for the same storages: a restore of the objects creates the Cluster last.
+    // List the disks again when `Cluster.spec.storages` changes. Restoring an export creates the Cluster last, so the
+    // cached list may date from when no storage was known.
     const storages = JSON.stringify(cluster()?.spec.storages ?? []);
     if (known?.storages === storages && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
     const found: FoundDisk[] = [];
@@ -178,7 +180,10 @@ function lineageOf(storageName: string, state: VolumeState | undefined): Partial
   return Object.fromEntries(Object.entries(lineage).filter(([, value]) => value !== undefined));
 }
 
-/** A disk's newest snapshot time and whether it was written since. On import, this tells it from its replicas. */
+/**
+ * A disk's newest snapshot time, and whether it was written since. An import uses both to distinguish a guest's current
+ * disk from its replicas on other hosts.
+ */
 function ageOf(state: VolumeState | undefined): Pick<FoundDisk, "snapshotTime" | "modified"> {
   if (state === undefined) return {};
   const newest = state.versions.at(-1);

@@ -89,8 +89,8 @@ interface MissedPeers {
 }
 
 /**
- * The peers that each link does not reach. A peer that is down is not a link problem, and is left out. Without quorum
- * the two cases cannot be distinguished, so all unreached peers are listed.
+ * The hosts that each corosync link does not reach. With quorum, a host outside the membership counts as down, and is
+ * left out. Without quorum, this host's own links may be at fault, so all unreached hosts are listed.
  */
 function missedPeers(links: readonly LinkStatus[], quorum: CorosyncStatus["quorum"] | undefined): MissedPeers[] {
   const members =

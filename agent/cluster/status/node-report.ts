@@ -60,7 +60,7 @@ export class NodeReport {
     this.#hardware = options.hardware ?? { addresses: hostAddresses, capacity: hostCapacity };
   }
 
-  /** Registers the source of the status's fencing and pre-join check results, which is constructed after this class. */
+  /** Sets the provider of fence device and precheck results. It is built after NodeReport, so cannot be injected. */
   include(answers: Answers): void {
     this.#answers = answers;
   }
@@ -84,7 +84,7 @@ export class NodeReport {
     const self = caches.self();
     if (self === undefined) return;
     await corosync.refresh();
-    // The cache may not have the last write yet, so this agent remembers it.
+    // Prefer the status that this agent last wrote, because the cached ClusterNode may not have it yet.
     const before = this.#written ?? self.status;
     const facts = { ...this.#facts(bootId), key: await key(), ...(await this.#findings()) };
     const status = nodeStatus(facts, before, self.metadata.generation ?? 0, rfc3339(clock.wallMs()));
@@ -99,7 +99,7 @@ export class NodeReport {
     this.#options.onWritten(before, status);
   }
 
-  /** The guests and disks on this host that a newly created Cluster, or Guests without a node, could take over. */
+  /** The guests and disks already on this host, which a newly created Cluster or an unbound Guest could adopt. */
   async #findings(): Promise<Pick<NodeFacts, "found" | "sought">> {
     const { caches, found, log, node } = this.#options;
     if (!caches.isAdopted()) return { found: await found.observe() };
@@ -108,7 +108,7 @@ export class NodeReport {
     try {
       return { sought: await found.searchFor(await found.prepareChosen(guests, node)) };
     } catch (error) {
-      // A failed search for the disks of unbound Guests must not block the rest of the status. Those Guests wait.
+      // Write the rest of ClusterNode.status even if the search for unbound Guests' disks fails. They stay unbound.
       log.warn(
         { reason: classify(error).reason },
         `cannot search for guests without a node: ${classify(error).message}`,

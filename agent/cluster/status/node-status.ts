@@ -34,15 +34,15 @@ export interface NodeFacts extends LinkFacts {
         readonly identity?: string;
         /** The watchdog's actual timeout. Absent until the keeper has opened the device. */
         readonly timeoutSeconds?: number;
-        /** Whether the keeper reports the watchdog as armed. It also does when unsure, so only false is certain. */
+        /** Whether the watchdog may be armed. The keeper reports false only if it is certainly closed. */
         readonly armed: boolean;
-        /** Arming failed because the device is missing, in use or unsuitable. `message` has the cause. */
+        /** The keeper cannot arm the watchdog: its device is missing, in use or unsuitable. See `message`. */
         readonly cannotBeArmed?: boolean;
         /** The watchdog should have reset the host during this boot, but did not. */
         readonly outlived?: boolean;
         readonly message?: string;
       }
-    /** Undefined if the keeper does not respond. */
+    /** The watchdog's state is undefined while the keeper does not respond. */
     | undefined;
   /** Why the keeper could not be installed. Reported only while it does not respond. */
   readonly keeperProblem?: string | undefined;
@@ -65,7 +65,7 @@ export interface NodeFacts extends LinkFacts {
   readonly qdevice?: QDeviceState | undefined;
   /** The results of the checks before a join. Undefined unless the host is about to join. */
   readonly prechecks?: readonly Precheck[] | undefined;
-  /** The corosync.conf, guests and disks already on this host. Reported until the Cluster has taken the hosts over. */
+  /** The corosync.conf, guests and disks already on this host. Reported until a Cluster has adopted the host. */
   readonly found?: ClusterNodeStatus["found"];
   /** What this host has of Guests that are not bound to a node: processes, state files and disks. */
   readonly sought?: ClusterNodeStatus["sought"];

@@ -11,8 +11,8 @@ export interface ImportParts {
 }
 
 /**
- * Prepares the disks of a guest imported from other software: creates the volumes that have an image, and takes over
- * existing disks in place, with their data untouched. Checks all disks first. Safe to interrupt and repeat.
+ * Prepares the disks of a guest imported from another hypervisor: creates the volumes that have an image, and marks the
+ * existing disks as this Guest's, without changing their data. Checks all disks first. Safe to interrupt and repeat.
  * @returns the names of the volumes
  * @throws NothingToAdopt, NotSupported, DataMissing, OtherGuest, Locked, InvalidSize, and `Guests.provision`'s errors
  */
@@ -21,7 +21,8 @@ export async function importDisks(
   { node, namespace, storages, drivers }: ImportParts,
 ): Promise<string[]> {
   const { name, uid } = guest.metadata;
-  // A user must confirm that the imported guest is off elsewhere. Older controllers bind it without checking that.
+  // A user must confirm that the guest is stopped on its old hypervisor. The agent checks this too, because controllers
+  // of an earlier release bind an imported Guest without that confirmation.
   if (decidedOf(guest) !== "Adopt")
     throw new QuorateError(
       "NothingToAdopt",
@@ -49,7 +50,7 @@ export async function importDisks(
         "Locked",
         `${volumeName(ref)} is open in process ${pids.slice(0, 5).join(", ")} of ${node}; shut down the guest that uses it`,
       );
-    // Backups, clones and moves create disks of the size in the spec, so it must not be too small.
+    // The volume's `size` must cover the existing disk, because backups, clones and moves create disks of that size.
     if (sizeBytes > ref.sizeBytes)
       throw new QuorateError(
         "InvalidSize",

@@ -63,7 +63,7 @@ function passwordOf(guest: Guest, value: Buffer): string {
   const password = cleaned(value).toString().trim();
   if (!/^\P{Cc}+$/u.test(password))
     throw invalid(guest, "the password is empty or has several lines; put one line into its Secret");
-  // cloud-init recognizes hashes by prefix, and would treat these kinds as plain-text passwords.
+  // cloud-init does not recognize yescrypt, scrypt or bcrypt ($2b$) hashes, and would set them as plain-text passwords.
   if (/^\$(y|gy|7|2b)\$.+\$./.test(password))
     throw invalid(
       guest,

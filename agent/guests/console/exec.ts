@@ -15,7 +15,7 @@ export async function serveExec(tunnel: Duplex, start: Start): Promise<void> {
   const ended = once(child, "close") as Promise<[number | null, NodeJS.Signals]>;
   const end = () => {
     child.kill("SIGKILL");
-    // Processes that the command started in the guest may keep the pipes open.
+    // Close the killed command's stdio explicitly: its child processes in the guest may hold the pipes open.
     for (const stream of [child.stdin, child.stdout, child.stderr]) stream.destroy();
   };
   tunnel.once("close", end);

@@ -81,7 +81,8 @@ export class ConsoleSessions {
       () => end.abort(),
       () => {},
     );
-    // A ConsoleSession with a status was accepted before the agent restarted. Its key is lost, so it is only deleted.
+    // A ConsoleSession with a status was accepted before the agent restarted. The private key for its tunnel was only
+    // in memory, so the session cannot be served, and is deleted.
     if (session.status === undefined)
       await this.#serve(session, log, end.signal).catch((error: unknown) => end.signal.aborted || warn(error));
     end.abort();
@@ -96,7 +97,7 @@ export class ConsoleSessions {
     } catch (error) {
       sendError(tunnel, classify(error));
     }
-    // Let the client close first, so that no data in flight is lost.
+    // Wait for the user's client to close the tunnel, so that it receives the last output or error.
     tunnel.on("data", () => {}).resume();
     await Promise.race([closed(tunnel), clock.sleep(LINGER_MS, signal)]);
   }

@@ -41,8 +41,8 @@ export function newFault(guest: Guest, { conditions }: GuestStatus): GuestFault 
 }
 
 /**
- * Whether the guest has just ceased to run. Ready then gets a new transition time even if it was already False, because
- * the copies fall behind the guest's disks only until that time.
+ * Whether the guest has just ceased to run. Its Ready condition then gets a new `lastTransitionTime` even if it was
+ * already False. That time marks the guest's last possible write, after which its copies fall no further behind.
  */
 export function beginsHalt(guest: Guest, state: GuestStatus["state"], { type, reason }: Finding): boolean {
   return (
@@ -86,7 +86,10 @@ function notReplicated({ spec }: Guest): string {
 
 const NOT_GROWN = "VolumeNotGrown";
 
-/** Computes RestartRequired. Once set, it turns False instead of vanishing: another node's agent cannot remove it. */
+/**
+ * Computes the RestartRequired condition. Once set, it turns False instead of being omitted: server-side apply would
+ * not remove a condition that the agent of the guest's previous node also wrote.
+ */
 function restartRequired(guest: Guest, { state, details }: GuestFacts): Finding[] {
   const type = "RestartRequired";
   const before = findCondition(guest, type);

@@ -24,7 +24,7 @@ export function notReleased(device: string): GuestFault {
   return { reason: "DeviceNotReleased", message: `waiting for the guest to release ${device}. ${remedy}` };
 }
 
-/** The fault shown for a device that is not unplugged, because a spec restored with etcd may predate its hot-plug. */
+/** The fault for a device that the Guest's spec lacks, but that stays plugged in because etcd was restored. */
 export function keptAfterRestore(device: string): GuestFault {
   return notChanged(
     `${device} is not removed: etcd was restored, and the Guest's spec may be from before it was added`,

@@ -24,21 +24,21 @@ export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrde
 
 /** The full definition of a guest for its host. Only its driver reads `spec`. */
 export interface GuestDefinition<Spec = unknown> extends GuestProcess {
-  /** The uid of the Guest object. The guest's volumes carry it. */
+  /** The uid of the Guest object. It is recorded on the guest's volumes, to identify their owner. */
   readonly uid?: string;
   readonly vmid: number;
   readonly cpus: number;
   readonly memoryBytes: number;
   readonly cpuWeight?: number;
-  /** The guest has an I/O limit or CPU weight, or had one since its start, which may still need to be undone. */
+  /** The guest has an I/O limit or CPU weight. Stays set while it runs, so that removing the last one is applied. */
   readonly hasLimits?: true;
   readonly volumes: readonly VolumeDefinition[];
   readonly spec: Spec;
 }
 
-/** Maps Guest objects to the types of one driver. Pure. */
+/** Converts a Guest object into the process identity and the spec that one driver works with. Pure. */
 export interface GuestShape<Spec = unknown> {
-  /** Undefined for guests of other drivers. */
+  /** The guest's name, driver and systemd unit. Undefined if the Guest uses another driver. */
   process(guest: Guest, namespace: string): GuestProcess | undefined;
   spec(guest: Guest): Spec;
 }
@@ -55,7 +55,7 @@ export interface GuestFault {
 export interface GuestStatus {
   readonly state: GuestState;
   readonly pid?: number;
-  /** RFC 3339, whole seconds. */
+  /** When the guest's process started, in RFC 3339 with whole seconds. */
   readonly startedAt?: string;
   /** Details of the state: how the guest exited, or what did not respond. */
   readonly message?: string;
@@ -107,7 +107,7 @@ export interface DiskMirrors extends Disposable {
   start(disks: readonly Disk[]): Promise<void>;
   /** How far each volume is copied to its new disk. @throws QuorateError if a copy job has failed */
   progress(): Promise<ReadonlyMap<string, { readonly leftBytes: number; readonly totalBytes: number }>>;
-  /** Resolves when the new disks equal the old ones. The machine must be paused. */
+  /** Resolves when the disks on the new storage have all data of the old disks. The machine must be paused. */
   drain(signal: AbortSignal): Promise<void>;
   /** Pauses the machine and switches all disks atomically. Even on failure, only `DiskSwitcher.resume` resumes it. */
   switchOver(signal: AbortSignal): Promise<void>;
@@ -165,9 +165,9 @@ export interface ReconcileOptions {
   readonly grow: (volume: VolumeDefinition) => Promise<void>;
   /** The path of an image on this host. @throws while it is not ready */
   readonly image: (name: string) => Promise<string>;
-  /** Reset a failed guest instead of killing it, because HA would not restart it. */
+  /** Reset a crashed machine (QMP `system_reset`) instead of killing it. Set if HA would not restart it. */
   readonly resetsFailed: boolean;
-  /** Do not unplug network interfaces: etcd was restored, so the spec may predate their hot-plug. */
+  /** Keep network interfaces that the Guest's spec lacks, because an etcd restore may have reverted the spec. */
   readonly keepsDevices?: boolean;
 }
 
@@ -181,7 +181,7 @@ export interface Suspects {
 
 /** The consistency that quiescing a guest achieved for a snapshot. */
 export interface QuiesceResult {
-  /** `Frozen`: its file systems are clean. `Crash`: the disks are as after a power cut. */
+  /** `Frozen`: the guest's file systems were frozen, so are clean. `Crash`: its disks are as after a power cut. */
   readonly consistency: "Frozen" | "Crash" | "Stopped";
   readonly note?: string;
 }
@@ -193,8 +193,9 @@ export type ReleaseHold = () => Promise<QuiesceResult | undefined> | Promise<voi
 export interface Quiescer<Spec> {
   /**
    * Blocks the guest's writes for a snapshot, until the returned function is called or about a second has passed. Calls
-   * for one guest take turns. Does nothing for a stopped guest.
-   * @param level `Freeze` is best effort. With `Pause`, this or the returned function throws if the guest could write.
+   * for one guest are serialized. Does nothing for a stopped guest.
+   * @param level `Freeze` is best effort. With `Pause`, `hold` or the returned function throws unless writes were
+   * blocked the whole time.
    */
   hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<ReleaseHold>;
   /** Resumes the guest if a snapshot left it paused or frozen. Returns whether it did. */

@@ -42,7 +42,7 @@ export class GuestPoll {
   #pausedAt = new Map<string, number>();
   #startedAt = new Map<string, string>();
   #askedAt = Number.NEGATIVE_INFINITY;
-  /** Guests that are being started. After `endedAt`, the next poll of the host removes the entry. */
+  /** Guests that are being started. The first poll after the start attempt's end (`endedAt`) removes an entry. */
   readonly #expected = new Map<string, { since: string; endedAt?: number }>();
   /** Guests whose run number was raised before their start. Finding their new process must not raise it again. */
   protected readonly intended = new Set<string>();
@@ -62,7 +62,7 @@ export class GuestPoll {
     return state !== undefined && state !== "Stopped";
   }
 
-  /** Whether the guest failed or runs stably, for HA. Empty from a start until the host is polled again. */
+  /** Why the guest failed, or whether it has run for `STABLE_AFTER_MS`. Empty from its start until the next poll. */
   lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
     const reported = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
     if (reported === undefined) return {};
@@ -115,7 +115,7 @@ export class GuestPoll {
     return this.#states.get(name);
   }
 
-  /** What the last poll found. `pause` is set if the guest has been paused for too long. */
+  /** The guest's status at the last poll of the drivers. `pause` is set once it is paused beyond `PAUSED_MS`. */
   protected polled(name: string): { status: DriverStatus | undefined; pause: GuestFault | undefined } {
     const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
     return { status: this.#statuses.get(name), pause: isPaused ? PAUSED : undefined };
@@ -172,7 +172,8 @@ export class GuestPoll {
         .catch((error: unknown) => log.warn({ guest: name }, `not killed: ${classify(error).message}`))
         .finally(() => this.#killing.delete(name));
     }
-    // Show a killed guest as Stopping until its cleanup ends, which would remove a restarted guest's network and TPM.
+    // Report a killed guest as Stopping until its driver has cleaned up. If the guest were restarted earlier, that
+    // cleanup would remove the new process's tap devices and TPM.
     for (const name of this.#killing)
       if (states.get(name)?.state === "Stopped") states.set(name, { state: "Stopping" });
     return states;

@@ -14,8 +14,8 @@ import { count, KeyedMutex, list, optional, PATHS, record, StateFile, text } fro
 import { HardwareRecords } from "./hardware-records.ts";
 
 /**
- * What a host remembers of a guest that ran on it. Disks are named after the vmid, not after the guest. If the objects
- * are lost, this record is needed to find the guest's disks, and to know which of them there should be.
+ * A host's file about a guest that ran on it. Disks are named after the vmid, not after the guest. If the Guest object
+ * is lost, this record identifies the guest's disks, and shows whether any is missing.
  */
 export interface HostGuestRecord {
   readonly guest: string;
@@ -26,7 +26,7 @@ export interface HostGuestRecord {
   readonly volumes?: readonly GuestVolumeStatus[];
   /** The GuestTemplate as it was applied to the guest, so that a recreated Guest gets the same spec. */
   readonly template?: string;
-  /** The highest `metadata.generation` that the newest Guest object has had since the last start here. */
+  /** The Guest's highest `metadata.generation` since its last start here. A lower one reveals an etcd restore. */
   readonly generation?: number;
 }
 
@@ -67,7 +67,7 @@ export async function writeGuestRecord(host: Host, namespace: string, stored: Ho
   await RECORD.write(host, fileOf(namespace, stored.guest), stored);
 }
 
-/** Deletes this host's file about a guest. Only for a guest whose disks are destroyed and whose name is not reused. */
+/** Deletes a `HostGuestRecord`, bypassing the cache. Only for a destroyed temporary clone, whose name is not reused. */
 export function forgetGuest(host: Host, namespace: string, guest: string): Promise<void> {
   return host.removeFile(fileOf(namespace, guest));
 }
@@ -92,7 +92,7 @@ export class GuestRecords {
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, HostGuestRecord | undefined>();
-  /** What was last saved on this host for each version of a Guest object, so that it is not computed again. */
+  /** The record that `keepRunning` saved for each Guest object, so that it can skip an unchanged Guest. */
   readonly #kept = new WeakMap<Guest, HostGuestRecord | undefined>();
   readonly #mutex = new KeyedMutex();
 
@@ -140,7 +140,7 @@ export class GuestRecords {
     });
   }
 
-  /** Saves the uid of a recreated Guest that took over existing disks, in case the Guest is recreated once more. */
+  /** Adds a recreated Guest's uid to the record of the disks that it adopted, in case it is recreated once more. */
   adopted(guest: Guest): Promise<void> {
     const { name, uid } = guest.metadata;
     return this.#mutex.run(name, async () => {
@@ -153,12 +153,12 @@ export class GuestRecords {
     });
   }
 
-  /** Refreshes this host's file about a guest that runs elsewhere from Guest.status. Never creates the file. */
+  /** Copies Guest.status into this host's record of a guest that runs on another node. Never creates the record. */
   async update(guest: Guest): Promise<void> {
     if ((await this.#of(guest)) !== undefined) await this.keep(await this.complete(guest, false));
   }
 
-  /** Deletes this host's files about a guest whose disks were removed. Without a `uid`, the vmid alone matches. */
+  /** Deletes the guest and hardware records for removed disks. Matches them by vmid, and by Guest uid if given. */
   async forget({ vmid, uid }: DiskRemoval): Promise<void> {
     for (const known of await readGuestRecords(this.#host, this.#namespace)) {
       if (known.vmid !== vmid || (uid !== undefined && !known.uids.includes(uid))) continue;
@@ -169,9 +169,9 @@ export class GuestRecords {
   }
 
   /**
-   * Returns the Guest with the volumes and hardware from this host's records merged into its status, which may have
-   * been lost or restored from a backup.
-   * @param runs whether the guest runs on this host, whose record then takes precedence
+   * Returns the Guest with the volumes and hardware from this host's records merged into its status. Guest.status alone
+   * may be empty because the Guest was recreated, or outdated because etcd was restored.
+   * @param runs whether the guest runs on this host. If so, the host's volume list overrides Guest.status
    */
   async complete(guest: Guest, runs: boolean): Promise<Guest> {
     const reported = guest.status?.volumes ?? [];
@@ -189,7 +189,10 @@ export class GuestRecords {
     return hardware === undefined ? known : { ...known, status: { ...known.status, hardware } };
   }
 
-  /** Whether hot-removal of devices is forbidden, because after an etcd restore the spec may predate a hot-plug. */
+  /**
+   * Whether devices that the Guest's spec lacks must stay plugged in. After an etcd restore, the spec may be from
+   * before they were added, so their absence is no request to remove them.
+   */
   async keepsDevices(guest: Guest, cluster: Cluster | undefined): Promise<boolean> {
     if (findCondition(cluster, STORE_WENT_BACK)?.status === "True") return true;
     return (guest.metadata.generation ?? 0) < (await this.#generation(guest));
@@ -214,8 +217,8 @@ export class GuestRecords {
 }
 
 /**
- * Corrects a volume's `reported` status with a move to another storage that only this host saved (`here`), unless the
- * guest has since run elsewhere on the old storage.
+ * Corrects a volume's entry in Guest.status (`reported`) if only this host's record (`here`) has its move to another
+ * storage. The move is ignored if the guest has since run on another node, where it used the old storage.
  */
 function withLaterMove(
   reported: GuestVolumeStatus,
@@ -227,7 +230,7 @@ function withLaterMove(
   return isLater ? { ...reported, storageName, moveCount, movedInRun } : reported;
 }
 
-/** The volumes assumed for a running guest whose list was lost: all of its spec, so none is recreated empty. */
+/** If a running guest's `status.volumes` is lost, all volumes of its spec count as existing: none is created empty. */
 function presumed(guest: Guest): GuestVolumeStatus[] {
   return volumesOf(guest).map(({ name }) => ({ name }));
 }

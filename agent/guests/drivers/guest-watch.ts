@@ -40,7 +40,7 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
 
 /** How long this agent's own write overrides an older cached Guest. The caches catch up well within this time. */
 const OWN_WRITE_MS = 60_000;
-/** Writes the polled states to Guest.status, and numbers each guest's runs. */
+/** Writes the states of this host's guests to Guest.status, and assigns their run numbers. */
 export class GuestWatch extends GuestPoll {
   readonly #options: GuestWatchOptions;
   #written = new Map<string, string>();
@@ -70,8 +70,8 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Records in the status, before a start, that the guest runs here and with which volumes. Fails if the Guest has
-   * changed.
+   * Before a guest starts, records this node and the guest's volumes in Guest.status. Fails if the Guest's
+   * resourceVersion has changed.
    * @returns the new run number; undefined for a guest without volumes
    * @throws StartRefused IntentNotWritten
    */
@@ -102,16 +102,16 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Refreshes this host's saved list of a guest's volumes before an incoming live migration. Once the guest runs here,
-   * that list overrides Guest.status, so a stale one would corrupt the status.
+   * Updates this host's record of a guest's volumes from Guest.status, before an incoming live migration. Once the
+   * guest runs here, the record overrides `status.volumes`, so it must not be stale.
    */
   prepareArrival(guest: Guest): Promise<void> {
     return this.#options.memory.update(guest);
   }
 
   /**
-   * Records in the status that this node has a stopped guest's newest data. Fails if the Guest has changed.
-   * @param changes whether the disks are about to be modified, which outdates the copies
+   * Sets a stopped Guest's `status.lastNodeName` to this node, which has its newest data. Fails on a write conflict.
+   * @param changes the disks are about to be modified: raise the run number, which marks other copies as outdated
    * @returns the guest's run number
    */
   async holds(guest: Guest, changes: boolean): Promise<number | undefined> {
@@ -132,8 +132,8 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Computes `status.run`. Raises the run number if the guest's last start has none, because it bypassed the agent, an
-   * earlier release made it, or the status was lost.
+   * Computes the Guest's `status.run`. Raises the run number if the guest's last start was not counted: it was started
+   * outside the agent or by an earlier release, or Guest.status was lost.
    */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
     const { node, runOnDisks } = this.#options;
@@ -141,8 +141,8 @@ export class GuestWatch extends GuestPoll {
     const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
     if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
     const onDisks = runOnDisks(guest);
-    // Disks with a higher run number than the status mean that the status was restored from a backup. Do not raise the
-    // number: this node's disks could then outrank newer ones on another node.
+    // If the local disks have a higher run number than Guest.status, the status was reverted, as by an etcd restore.
+    // Assign no new run number: it could make this node's disks appear newer than the current ones on another node.
     if (!running && run !== undefined && onDisks > run.number) return { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
@@ -199,13 +199,14 @@ export class GuestWatch extends GuestPoll {
     if (migrations.isUnsettled(name)) return;
     const status = await this.#status(guest, this.stateOf(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
-    // While the controllers override Ready, each computed status has a new transition time. That is not a change.
+    // While the controllers set Ready to NotConfirmed, the agent's own Ready differs from it, and so gets a new
+    // `lastTransitionTime` at every poll. Ignore those times when checking whether the status has changed.
     const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
     if (isToStart(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
     try {
-      // Write a new run number only if the Guest is unchanged, so that concurrent writers count a start once.
+      // A new run number needs a resourceVersion precondition, so that concurrent writes do not count a start twice.
       const isCounted = status.run?.number !== guest.status?.run?.number;
       await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
       this.#written.set(name, text);
@@ -218,8 +219,8 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Whether to rewrite a status that the controllers overrode, because they considered this host lost or rebound the
-   * guest. A lost host must renew its Lease first, or they would override it again.
+   * Whether to write Guest.status again because the controllers set Ready to NodeChanged (the guest was rebound) or
+   * NotConfirmed (this host seemed lost). NotConfirmed waits for a Lease renewal, or they would set it again.
    */
   #wasWithdrawn(guest: Guest): boolean {
     const renewedAt = this.#options.renewedAt() ?? Number.NEGATIVE_INFINITY;
@@ -246,7 +247,8 @@ export class GuestWatch extends GuestPoll {
       startProblem: health.startProblem(name),
       ...(running ? health.of(guest) : {}),
     };
-    // Each node has its own field manager, so an earlier node's addresses must be overwritten, not omitted.
+    // Clear `status.addresses` with an empty list. Each node has its own field manager, so omitting the field would
+    // keep the addresses that the guest's previous node wrote.
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
     const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
     // A volume that was added to the spec enters the status only once it has a disk.
@@ -259,7 +261,7 @@ export class GuestWatch extends GuestPoll {
       state,
       // Where the guest runs, or ran last. That node's disks hold the newest data.
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
-      // A node that prepared its copies for a failover compares `startTime` to detect that the guest has run since.
+      // A failover's target checks `startTime` to detect that the guest ran again after the target prepared its copies.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
       ...this.#run(guest, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
@@ -297,8 +299,8 @@ function runOf(number: number, startTime: string | undefined): NonNullable<Guest
 }
 
 /**
- * `status.volumes` at a start. Every volume of the spec is listed, so that none is ever created twice. A volume removed
- * from the spec stays listed, since its disk remains, with the node on which the guest last used it.
+ * The Guest's `status.volumes` for a start. It lists every volume of the spec, because a listed volume is never created
+ * again. A volume removed from the spec keeps its disk, so it stays listed, with the node that last used it.
  */
 function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
   const { volumes: known = [], lastNodeName } = guest.status ?? {};

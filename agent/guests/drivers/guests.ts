@@ -100,7 +100,8 @@ export class Guests {
   /** Blocks a guest's writes for a snapshot. @throws QuorateError CannotPause if its driver cannot do a `Pause` */
   async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const { quiesce } = this.#driver(guest);
-    // Check whether another driver still runs the guest. If the host cannot be queried, the calls below fail too.
+    // A recreated Guest may still run under its previous driver. A failed query for that can be ignored, because
+    // quiescing then fails to query the host too.
     const earlier = await this.#earlier(guest).catch(() => undefined);
     if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
     if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;
@@ -195,7 +196,6 @@ export class Guests {
       const others = guests.filter(({ metadata: { name } }) => !ask.has(name));
       const suspects = await driver.suspects(others, namespace, node);
       for (const process of suspects.ask) ask.set(process.name, process);
-      // Running guests without a Guest object are listed, too.
       for (const name of suspects.nameless) here.set(name, { state: "Running" });
     }
     const asked = [...ask.values()];
@@ -211,7 +211,7 @@ export class Guests {
     return this.#drivers.find(({ confinement }) => confinement !== undefined)?.confinement;
   }
 
-  /** Units that may have a process of these guests, or of other guests of the namespace. @throws UnitUnknown */
+  /** The systemd units that may be running any of `guests`, or any other guest of `namespace`. @throws UnitUnknown */
   async runningUnits(namespace: string, guests: readonly GuestProcess[]): Promise<string[]> {
     const known = new Set(guests.map(({ unit }) => unit));
     const running = await this.#running(this.#drivers);
@@ -223,7 +223,7 @@ export class Guests {
     return (await this.#running(this.#drivers)).map(labelOf);
   }
 
-  /** Stops the guests that a host shutdown would not stop gracefully. Tries all, then throws the first failure. */
+  /** For a host shutdown, stops the guests of drivers without `stopsWithHost`. Tries all before it throws. */
   async stopMachines(timeoutSeconds: number): Promise<void> {
     const running = await this.#running(this.#drivers.filter(({ stopsWithHost }) => stopsWithHost !== true));
     await eachOf(running, (guest) => this.stop(guest, { timeoutSeconds }));
@@ -254,8 +254,8 @@ export class Guests {
   }
 
   /**
-   * Resumes guests that a snapshot left paused or frozen. An agent calls it first of all, and then every few seconds. A
-   * guest that does not answer does not hold up the others. @returns their names
+   * Resumes guests that a snapshot left paused or frozen. The agent calls it at startup, and then every few seconds. An
+   * unresponsive guest does not delay the others. @returns the names of the resumed guests
    */
   async resumeForgotten(): Promise<string[]> {
     const running = await this.#running(this.#drivers.filter(({ quiesce }) => quiesce !== undefined));
@@ -285,13 +285,16 @@ export class Guests {
     for (const driver of this.#drivers) driver.close?.();
   }
 
-  /** Finds the guest under other drivers. A deleted Guest keeps running, and may be recreated with a new driver. */
+  /**
+   * The guest's processes under drivers other than its own. A process outlives the deletion of its Guest, which may
+   * then be recreated with a different driver.
+   */
   async #ofOtherDrivers({ namespace, name, driver }: GuestProcess): Promise<GuestProcess[]> {
     const running = await this.#running(this.#drivers.filter((other) => other.name !== driver));
     return running.filter((other) => other.namespace === namespace && other.name === name);
   }
 
-  /** The process that is left over from before the Guest changed its driver, unless the new driver runs one too. */
+  /** The guest's process under its previous driver, provided that its current driver reports it as stopped. */
   async #earlier(guest: GuestProcess): Promise<GuestProcess | undefined> {
     const [other] = await this.#ofOtherDrivers(guest);
     return other && (await this.#states([guest]))[0]?.state === "Stopped" ? other : undefined;

@@ -6,7 +6,7 @@ export const UNRESPONSIVE = "Unresponsive";
 export const HUNG = "Hung";
 
 const LIMIT_MS = 180_000;
-/** How long a migrating QEMU may hang before it is killed. It exceeds the migration timeouts, which may unblock it. */
+/** How long a migrating QEMU may hang before it is killed. The migration times out first, which may unblock QEMU. */
 const MIGRATION_LIMIT_MS = 600_000;
 /** The most that one poll adds to a guest's hang time. A longer gap means that the agent or the host stalled. */
 const MAX_GAP_MS = 5_000;
@@ -62,7 +62,7 @@ export class Hangs {
   }
 }
 
-/** Why a hung guest must not be killed: HA may not touch it, or a failed storage explains the hang. */
+/** Why a hung guest must not be killed: HA is disarmed, its HAResource is `Ignored`, or its storage has failed. */
 export function whyHangIsSpared(
   guest: Guest,
   cluster: Cluster | undefined,

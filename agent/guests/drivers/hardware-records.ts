@@ -18,8 +18,8 @@ export const RECORD = new StateFile<HardwareRecord>(
 );
 
 /**
- * This host's copies of `Guest.status.hardware`. Every host has one for every guest, so they survive the loss of the
- * objects and of any host.
+ * This host's copies of `Guest.status.hardware`. Every host saves a copy for every machine, so that its virtual
+ * hardware survives the loss of both the Guest object and the machine's own host.
  */
 export class HardwareRecords {
   readonly #host: Host;
@@ -32,8 +32,8 @@ export class HardwareRecords {
   }
 
   /**
-   * The newer of the hardware in the status, which may be lost or restored from a backup, and in this host's record.
-   * Undefined before a machine's first start, and for other guests.
+   * A machine's virtual hardware: the newer of this host's record and `Guest.status.hardware`, which may be lost, or
+   * reverted by an etcd restore. Undefined before the first start, and for containers and services.
    */
   async of(guest: Guest): Promise<GuestHardware | undefined> {
     if (guest.spec.machine === undefined) return undefined;
@@ -50,7 +50,7 @@ export class HardwareRecords {
     if (guest.status?.hardware !== undefined) await this.#write(guest, await this.of(guest));
   }
 
-  /** Gives the machine a new VM generation ID at its next start. Call it when its disks revert to other data. */
+  /** Gives the machine a new VM generation ID at its next start. Call it if its disks are rolled back or replaced. */
   async endGeneration(guest: Guest): Promise<void> {
     const known = await this.of(guest);
     if (known?.generationId === undefined) return;
@@ -71,8 +71,8 @@ export class HardwareRecords {
     const record = { vmid: status.vmid, uid, hardware };
     const before = await this.#read(name);
     if (isDeepStrictEqual(record, before)) return;
-    // A recreated Guest cannot overwrite its predecessor's file early: it has no `status.hardware` until it takes over
-    // the old disks.
+    // A recreated Guest does not overwrite the deleted Guest's hardware record before it inherits that hardware: it has
+    // no `status.hardware` until it has adopted the old disks.
     await RECORD.write(this.#host, this.#file(name), record);
     this.#known.set(name, record);
   }

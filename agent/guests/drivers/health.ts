@@ -13,7 +13,7 @@ const RECONCILE_MS = 2_000;
 const CONNECT_WITHIN_MS = 2_000;
 /** How long Guest.status shows why a start was refused. A start that is still requested is retried within seconds. */
 const REFUSAL_MS = 20_000;
-/** Start refusals that may need a person's action. The others are transient, and are not shown. */
+/** The `StartRefused` reasons that Guest.status shows, because a user may have to act. The others are transient. */
 const SHOWN_REFUSAL = /^(Image|Source|Restoring|CloudInit|MirrorMissing|WaitsForPeer|StaleEpoch|HostsNotHeard)/;
 
 export interface GuestHealthOptions extends Pick<NodeContext, "namespace" | "clock" | "log"> {
@@ -21,7 +21,7 @@ export interface GuestHealthOptions extends Pick<NodeContext, "namespace" | "clo
   readonly memory: Pick<GuestRecords, "complete" | "hardware">;
   /** Hot-plugs volumes; see `HotVolumes.change`. */
   readonly volumes: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
-  /** Whether devices must stay plugged in, because a spec restored with etcd may predate their hot-plug. */
+  /** Whether to keep devices that the Guest's spec lacks, because an etcd restore may have reverted the spec. */
   readonly keepsDevices: (guest: Guest) => Promise<boolean>;
   /** Whether HA restarts the guest when it exits. */
   readonly isKeptRunning: (guest: string) => boolean;
@@ -42,12 +42,12 @@ interface Run {
   details?: GuestDetails;
   isChangingVolumes?: boolean;
   volumeObstacle?: GuestFault | undefined;
-  /** Failed probes in a row. Infinite before the first success. */
+  /** Consecutive failures of the guest's readiness probe. Infinite before the first success. */
   failures: number;
   why: string;
 }
 
-/** Reconciles and probes the guests that run on this node, and knows why others did not start. */
+/** Reconciles this node's running guests, runs their readiness probes, and records why guests failed to start. */
 export class GuestHealth {
   readonly #options: GuestHealthOptions;
   readonly #runs = new Map<string, Run>();
@@ -85,7 +85,7 @@ export class GuestHealth {
     return { ...(details && { details }), ...(isFailing && { notServing: why }) };
   }
 
-  /** Records the outcome of a start. Without `error`, it clears the guest's start problem. */
+  /** Records why a guest's start failed, for its Ready condition. Without `error`, clears the recorded failure. */
   startEnded(name: string, error?: unknown): void {
     this.#runs.delete(name);
     if (error === undefined) return void this.#startProblems.delete(name);
@@ -105,7 +105,8 @@ export class GuestHealth {
     const { name } = guest.metadata;
     const known = this.#runs.get(name);
     if (known !== undefined) return known;
-    // Carry readiness over, so that an agent restart or a live migration does not fail the probe.
+    // Initialize the readiness probe from the Guest's Ready condition. Otherwise an agent restart or a live migration
+    // would make the guest unready until its next probe.
     const { status, reason } = findCondition(guest, "Ready") ?? {};
     const failures = status === "True" || reason === NODE_CHANGED ? 0 : Infinity;
     const run = {

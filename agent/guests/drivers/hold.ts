@@ -6,8 +6,8 @@ const TIMEOUT_MS = 10_000;
 const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.(service|scope)$/;
 
 /**
- * Freezes guests' systemd units after the host has slept, until it is certain that they were not failed over. A file
- * lists the frozen units; it survives an agent restart, but not a reboot.
+ * Freezes guests' systemd units after the host was suspended, until it is certain that HA has not restarted the guests
+ * on another node. A file lists the frozen units; it survives an agent restart, but not a reboot.
  */
 export class UnitFreezer {
   readonly #host: Host;
@@ -18,22 +18,22 @@ export class UnitFreezer {
     this.#path = `${PATHS.heldPrefix}${namespace}`;
   }
 
-  /** The units that are, or may be, frozen. */
+  /** The guests' systemd units that `hold` may have frozen, and that `release` has not thawed yet. */
   async held(): Promise<string[]> {
     const names = (await this.#host.readFile(this.#path))?.toString().split("\n") ?? [];
     return names.filter((name) => UNIT.test(name));
   }
 
-  /** Freezes the units concurrently. @throws QuorateError NotHeld if some keep running; the others stay frozen */
+  /** Runs `systemctl freeze` on guests' units. @throws QuorateError NotHeld if any fails; the others stay frozen */
   async hold(units: readonly string[]): Promise<void> {
     const all = [...new Set([...(await this.held()), ...units])].filter((unit) => UNIT.test(unit));
     if (all.length === 0) return;
-    // Written before the freeze: a frozen guest that no file names would never be thawed.
+    // Save the list of units before freezing them: after an agent crash, only listed units are thawed.
     await this.#host.writeFileAtomic(this.#path, all.join("\n"), { mode: 0o600 });
     await this.#each("freeze", all);
   }
 
-  /** Thaws the units. @throws QuorateError NotReleased: try again */
+  /** Thaws the systemd units that `hold` froze. @throws QuorateError NotReleased: the caller must retry */
   async release(): Promise<void> {
     const units = await this.held();
     if (units.length > 0) await this.#each("thaw", units);

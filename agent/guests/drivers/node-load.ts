@@ -33,7 +33,7 @@ const MATTERS = { share: 0.1, cpuMillicores: 50, memoryBytes: 16 * 1024 * 1024 }
 interface MovingAverage {
   readonly sample: Sample;
   readonly at: number;
-  /** Undefined until there are two samples to compare. */
+  /** The smoothed CPU and memory usage. Undefined until there are two samples of the CPU time. */
   readonly load?: Load;
 }
 
@@ -94,7 +94,7 @@ export class NodeLoad {
     this.#options = { ...context, ...collaborators };
   }
 
-  /** The load to publish, which ignores small changes. Undefined until it has been measured. */
+  /** The load for `ClusterNode.status.usage`, updated only on significant changes. Undefined until measured. */
   get usage(): NodeUsage | undefined {
     return this.#shown?.usage;
   }

@@ -3,11 +3,11 @@ import { findCondition, type Guest, type GuestStatus, ROUTINE_WAIT_MS } from "..
 const ON_THE_WAY: ReadonlySet<string | undefined> = new Set(["Stopped", "Starting"]);
 const NOT_RUNNING: ReadonlySet<string | undefined> = new Set([...ON_THE_WAY, "Unknown", undefined]);
 
-/** Defers routine status writes of a guest that is about to start, since the next write would replace them. */
+/** Saves API writes: briefly defers a Guest.status of Stopped or Starting while the guest is about to run. */
 export class PendingStarts {
   readonly #since = new Map<string, number>();
 
-  /** Whether to briefly defer this status write. Never defers a fault, a stop or a new run number. */
+  /** Whether to defer writing `status` to the Guest. Never for a fault, a running guest's stop or a new run number. */
   defers(guest: Guest, status: GuestStatus, now: number): boolean {
     const isRoutine = ON_THE_WAY.has(findCondition({ status }, "Ready")?.reason);
     if (!isRoutine || !NOT_RUNNING.has(guest.status?.state) || status.run?.number !== guest.status?.run?.number)

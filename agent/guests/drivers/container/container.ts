@@ -49,7 +49,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
   readonly #allowed: ContainerOptions["allowedToContainers"];
   readonly #units: HostUnits;
   readonly #reconciler: Reconciler;
-  /** Held for a container while it starts. */
+  /** One mutex per container, locked while the container starts. */
   readonly #starts = new KeyedMutex();
   #installed: { readonly revision: string; readonly version: string | undefined } | undefined;
 

@@ -1,6 +1,7 @@
 /**
  * Adds and removes the network interfaces of a running container. An interface is saved in started.json only once it is
- * fully configured, so an interrupted change is repeated. So are the changes that a reboot of the container undoes.
+ * fully configured, so an interrupted hot-plug is retried. A reboot inside the container reverts to the interfaces that
+ * it was started with, and the hot-plugs are then applied again.
  */
 import type { GuestContainerNetwork } from "../../../../crds/index.ts";
 import type { Host } from "../../../host/index.ts";
@@ -85,7 +86,7 @@ async function create(host: Host, guest: Container): Promise<void> {
     if (fault !== undefined) throw invalid(fault.message);
     await inside("link", "set", "dev", name, "up");
     for (const own of [address, ipv6Address]) if (own !== undefined) await inside("address", "add", own, "dev", name);
-    // Append the route with a high metric, so that an existing default route stays the preferred one.
+    // Give the new interface's default route a high metric, so that the container's existing one stays preferred.
     for (const via of [gateway, ipv6Gateway])
       if (via !== undefined)
         await inside("route", "append", "default", "via", via, "dev", name, "onlink", "metric", "2048");

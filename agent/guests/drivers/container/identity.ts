@@ -14,7 +14,7 @@ export async function renewIdentity(host: Host, root: UntrustedTree, guest: Cont
   try {
     await renewHostKeys(host, root, guest);
     const id = randomUUID().replaceAll("-", "");
-    // Skip an empty or "uninitialized" file, for which systemd generates an id at the first boot.
+    // Skip a machine-id file that is empty or "uninitialized": systemd fills it at the first boot.
     for (const path of MACHINE_IDS)
       if (/^[0-9a-f]{32}\s*$/.test((await root.read(path).catch(() => "")) ?? ""))
         await root.write(path, `${id}\n`, 0o444);

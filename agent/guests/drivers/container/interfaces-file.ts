@@ -26,7 +26,7 @@ export function interfacesFile(present: string, networks: readonly GuestContaine
   ]);
 }
 
-/** Returns the text without the selected stanzas, and collects their user-added options in `options`. */
+/** Removes the selected interfaces from /etc/network/interfaces text. Saves their user-added lines in `options`. */
 function takeStanzas(text: string, isTaken: (name: string) => boolean, options: Options): string {
   let stanza: string | undefined;
   const kept = text.split("\n").flatMap((line) => {

@@ -48,7 +48,7 @@ export async function launchContainer(
   await unplug(host, vethsOf(guest));
   await options.beforeLaunch?.();
   options.signal?.throwIfAborted();
-  // This writes to the volumes, so it must follow `options.beforeLaunch`, which records the new guest run.
+  // `prepareVolumes` writes to the volumes, so `options.beforeLaunch` must have recorded the new guest run first.
   const problems = await prepareVolumes(host, guest, mounts);
   await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();
@@ -119,7 +119,8 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
     );
   }
   if (path !== "/") return;
-  // Check the owner of the root directory: a Guest that was recreated for existing disks may have another id map.
+  // The owner of the container's root directory must be within `container.idMap`. A Guest that was recreated for
+  // existing disks may have a different uid mapping than their files were written with.
   const owner = Number(await ask("stat", "-c", "%u", "--", source));
   const ranges = idMapOf(spec) === undefined ? [{ hostId: 0, count: 65_536 }] : rangesOf(spec, "User");
   if (!ranges.some(({ hostId, count }) => owner >= hostId && owner < hostId + count))
@@ -128,7 +129,7 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
     );
 }
 
-/** Creates the mount points, and writes configuration into the root. @returns a message for each failed write */
+/** Creates a container's mount points, and configures its root file system. @returns a message per failed write */
 async function prepareVolumes(host: Host, guest: Container, mounts: readonly Mount[]): Promise<string[]> {
   const treeOf = ({ source }: Mount) => new UntrustedTree(host.path(source), rootIdsOf(guest.spec));
   for (const { path } of mounts.filter((mount) => mount.path !== "/")) {

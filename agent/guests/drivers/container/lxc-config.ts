@@ -14,7 +14,7 @@ const BTRFS_IOCTLS = ["0x5000940E", "0x50009418", "0x50009401", "0x50009417", "0
 const [ENOTTY, ENOSYS] = [25, 38];
 
 export interface Mount {
-  /** The path on the host. */
+  /** The host path of the volume or folder that is mounted into the container. */
   readonly source: string;
   /** Where the host path is bind-mounted for LXC, since the container's root user cannot reach the original path. */
   readonly staged: string;
@@ -88,7 +88,7 @@ export function lxcFiles(guest: Container, mounts: readonly Mount[], host: LxcHo
   return Object.fromEntries(Object.entries(files).map(([name, lines]) => [name, `${lines.join("\n")}\n`]));
 }
 
-/** Resource limits are set on the unit. The container's cgroup is below it, so it cannot raise them. */
+/** The systemd properties of a container's unit. The container runs in a child cgroup, so cannot raise the limits. */
 export function unitProperties(guest: Container): string[] {
   const { cpus, memoryBytes, spec } = guest;
   return [

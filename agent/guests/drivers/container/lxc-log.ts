@@ -1,4 +1,4 @@
-/** With cgroup v2, LXC logs this at every start: it enables controllers before leaving the unit's cgroup. */
+/** An error that LXC logs at every start: it enables cgroup v2 controllers while still in the unit's own cgroup. */
 const HARMLESS = /^Device or resource busy - Could not enable "[^"]*" controllers/;
 
 /** The first two errors of an LXC log, without C source positions. Later errors are only their consequences. */

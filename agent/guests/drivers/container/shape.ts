@@ -3,7 +3,7 @@ import { PATHS } from "../../../runtime/index.ts";
 import type { GuestDefinition, GuestKey, GuestProcess, GuestShape } from "../driver.ts";
 import { guestId } from "../names.ts";
 
-/** The lxcpath, with each container's config and logs. It is in memory, so nothing can start from it after a reset. */
+/** The lxcpath, with containers' configs and logs. It is a tmpfs path, so LXC cannot start one after a host reset. */
 export const CONTAINERS = PATHS.containers;
 
 const DEFAULT_ID_MAP: readonly GuestIdMapping[] = [{ containerId: 0, hostId: 100_000, count: 65_536 }];
@@ -18,7 +18,10 @@ export interface Container extends GuestDefinition<ContainerSpec> {
   readonly vethNumbers?: readonly number[];
 }
 
-/** Names a container's unit with the same prefix as a VM's, so one systemd drop-in sets both shutdown orders. */
+/**
+ * Identifies a container. Its unit starts with `quorate-guest-`, like a machine's, so that one systemd drop-in orders
+ * both kinds of guest at a host shutdown.
+ */
 export function containerProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "LXC", unit: `quorate-guest-${guestId({ namespace, name })}.container.service` };
 }
@@ -37,7 +40,7 @@ export function folderOf(key: GuestKey): string {
   return `${CONTAINERS}/${guestId(key)}`;
 }
 
-/** Undefined for a privileged container. */
+/** The mapping of a container's uids and gids to the host's. Undefined for a privileged container. */
 export function idMapOf({ privileged, idMap }: GuestContainer): readonly GuestIdMapping[] | undefined {
   return privileged === true ? undefined : (idMap ?? DEFAULT_ID_MAP);
 }

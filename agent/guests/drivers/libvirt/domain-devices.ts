@@ -72,7 +72,10 @@ export function macAddresses(domain: Tag): string[] {
   return cards.map((card) => String(card.one("mac")?.attributes.address).toLowerCase());
 }
 
-/** Refuses devices through which a clone could write its original's data. Any <hostdev> may be a disk. */
+/**
+ * Refuses a cloned guest whose XML has a writable disk or file system that is not one of its own volumes, because the
+ * original guest uses the same XML. Also refuses any <hostdev>, which may be a disk.
+ */
 function requireOwnData(devices: Tag, guest: DomainGuest): void {
   const shared = [...devices.all("disk", "filesystem").filter(isWritten), ...devices.all("hostdev")];
   const device = shared.find((each) => !isVolume(each, guest));
@@ -147,8 +150,8 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
 
 export function setSource(drive: Tag, { path, device }: Pick<Disk, "path" | "device">): void {
   drive.attributes.type = device === undefined ? "file" : "block";
-  // Keep libvirt from relabeling the file. It would store the owner in extended attributes, which get replicated, and
-  // would revoke a migration target's access to a shared file.
+  // Keep libvirt from changing a disk file's owner. libvirt would save the old owner in extended attributes, which get
+  // replicated, and would revoke a migration target's access to a file on shared storage.
   if (device === undefined) drive.set("source", { file: path }, new Tag("seclabel", { model: "dac", relabel: "no" }));
   else drive.set("source", { dev: path });
 }

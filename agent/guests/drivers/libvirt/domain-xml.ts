@@ -21,7 +21,7 @@ export interface DomainSetup extends Backends {
   readonly accelerator: MachineAccelerator;
   /** Whether disks may use QEMU I/O threads on this host. See `mayUseIoThreads`. */
   readonly ioThreads: boolean;
-  /** A file that QEMU needs to start. It exists only while the agent starts the domain, so nobody else can. */
+  /** A file without which QEMU fails to start. It keeps anyone but the agent from starting the domain. */
   readonly permit: string;
   readonly uefi?: Uefi | undefined;
   /** A slightly larger memory size that avoids a QEMU live migration bug. See `paddedMemory`. */
@@ -114,7 +114,7 @@ function fillBoot(domain: Tag, { name, spec }: DomainGuest, { uefi, disks, isInc
   if (uefi.needsSmm) domain.ensure("features").set("smm", { state: "on" });
 }
 
-/** QEMU arguments for the UEFI variables. They fill only part of their volume, which libvirt cannot express. */
+/** QEMU arguments that limit the UEFI variable store to the start of its larger volume. libvirt's XML cannot. */
 function variablesOf({ uefi }: DomainSetup): string[] {
   if (uefi === undefined) return [];
   const node = { driver: "raw", "node-name": "uefi-vars", size: uefi.variablesBytes, file: "libvirt-pflash1-storage" };

@@ -52,7 +52,8 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     const ofCluster = (keys: GuestKey[]) => keys.filter((key) => key.namespace === namespace).map(({ name }) => name);
     const [started, running] = [ofCluster(await tracedGuests(this.host, "Records")), ofCluster(await this.running())];
     const failed = await this.faults.failed(namespace);
-    // A domain's leftover files must not hide a guest that another driver runs under the same name.
+    // Report a stopped domain only if its Guest still uses the Libvirt driver. Otherwise the domain's leftover files
+    // would make a guest that runs under another driver appear stopped.
     const asked = guests.filter(
       ({ metadata: { name }, spec, status }) =>
         running.includes(name) ||
@@ -107,7 +108,10 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return pidOf(this.host, key);
   }
 
-  /** Whether the domain is neither starting nor running. Checks in that order, so no concurrent start is missed. */
+  /**
+   * Whether the domain is neither starting (it has a permit file) nor running (it has a pid). In the reverse order, a
+   * start that completes between the two checks would be missed.
+   */
   protected async isGone(key: GuestKey): Promise<boolean> {
     return (await this.host.readFile(permitFileOf(key))) === undefined && (await this.pidOf(key)) === undefined;
   }
@@ -170,7 +174,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
   async #screen(key: GuestKey): ReturnType<ConsoleAccess["connect"]> {
     if (await this.isGone(key))
       throw new QuorateError("NotStarted", `guest "${key.name}" does not run; start it first`);
-    // Until the start has ended, libvirt may not know the domain, or QEMU has not opened the screen.
+    // While the domain is starting, libvirt may not list it yet, or QEMU may not have opened its VNC socket.
     if ((await this.host.readFile(permitFileOf(key))) !== undefined)
       throw new QuorateError("NotStarted", `guest "${key.name}" is starting, and has no screen yet`);
     const socket = await connectNoFollow(this.host.path(await this.monitors.with(key, folderOf)), "vnc.sock");

@@ -42,7 +42,7 @@ export class Domain implements Disposable {
     this.#key = key;
   }
 
-  /** The domain need not exist. @param isPatient use the long timeout, for a daemon that is still starting */
+  /** Connects to libvirtd, even if the domain does not exist. @param isPatient wait longer, for libvirtd's startup */
   static async connect(host: Host, key: GuestKey, isPatient = false): Promise<Domain> {
     const wire = await Wire.connect(host);
     const timeoutMs = isPatient ? SLOW_TIMEOUT_MS : TIMEOUT_MS;

@@ -1,6 +1,6 @@
 /**
- * Domains migrate over QMP like other machines. libvirt's own migration would kill the source before the target's agent
- * has confirmed the transfer.
+ * Live migration of libvirt domains. It uses QMP, as the QEMU driver does: libvirt's own migration would kill the
+ * source QEMU before the target's agent has confirmed the transfer.
  */
 import { stateVolumes } from "../../../../crds/index.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
@@ -69,7 +69,8 @@ export async function describeDomain(host: Host, qmp: MigrationMonitor, key: Gue
   const { tpm } = stateVolumes(guest.spec);
   const lost = guest.volumes.find(({ volume }) => volume !== tpm && !nodes.has(`volume/${volume}`));
   if (lost !== undefined) throw refusal(`volume "${lost.volume}" was detached from the domain`);
-  // Nodes advertise only q35 machine types. One that has a q35 version also has the same i440fx version.
+  // Report an i440fx machine type as the q35 type of the same version, because ClusterNodes list only q35 types. A QEMU
+  // that supports one also supports the other.
   const hardware = { revision: 0, machineType: machineType.replace("i440fx", "q35"), cpuModel, devices: [] };
   const started = { ...record.guest.spec.started, machineType };
   const definition: DomainGuest = { ...guest, spec: { ...guest.spec, hardware, started } };

@@ -38,7 +38,7 @@ function isClone({ metadata: { name }, spec: { source = {} } }: Guest): boolean 
   return (source.snapshotName ?? source.copyOf) !== undefined || (source.backup?.guestName ?? name) !== name;
 }
 
-/** Strips the fields that the driver added, and the fields whose change needs no restart. */
+/** Reduces a domain's definition for detecting pending changes: drops `nodeNames` and the fields the driver added. */
 export function ofSpec(guest: DomainGuest): DomainGuest {
   const {
     isClone: _clone,

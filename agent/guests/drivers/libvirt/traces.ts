@@ -7,7 +7,7 @@ import { type DomainGuest, domainName } from "./shape.ts";
 
 const PID_FILES = "/run/libvirt/qemu";
 
-/** Written before libvirt is asked to start the domain, and removed when its process is gone. */
+/** A host file with what a domain was started with. It exists from before the start until QEMU has exited. */
 export interface Started {
   readonly guest: DomainGuest;
   readonly hostDevices: readonly string[];
@@ -35,7 +35,7 @@ export async function removeRecord(host: Host, key: GuestKey): Promise<void> {
   await host.removeFile(recordOf(key));
 }
 
-/** The guests with a file from Quorate's start of a domain or, unless `only`, a pid file. They may have exited. */
+/** The guests that have a `Started` file or, unless `only` is set, a libvirt pid file. Their QEMU may have exited. */
 export async function tracedGuests({ folders }: Host, only?: "Records"): Promise<GuestKey[]> {
   const files = (await Promise.all([folders.list(PATHS.libvirt), only ? [] : folders.list(PID_FILES)])).flat();
   const keys = files.flatMap((file) => {
@@ -69,8 +69,8 @@ export async function unitOfProcess(host: Host, pid: number): Promise<string | u
 }
 
 /**
- * A file that QEMU needs at startup, and that exists only while the agent starts the domain. So autostart, a saved
- * state or a person cannot bypass the agent's start checks.
+ * A file that QEMU needs at startup, and that exists only while the agent starts the domain. So libvirt's autostart,
+ * `virsh restore` or `virsh start` cannot bypass the agent's checks that the guest may run here.
  */
 export function permitFileOf(key: GuestKey): string {
   return `${PATHS.libvirt}/${guestId(key)}.permit`;

@@ -57,7 +57,7 @@ export class Reader {
   }
 }
 
-/** One connection. Errors: `NoAnswer`, `Refusal`. It keeps the process alive only during a call. */
+/** An RPC connection to libvirtd. It keeps Node.js alive only during a call. Errors: `NoAnswer`, `Refusal`. */
 export class Wire {
   onEvent: (event: Reader) => void = () => {};
   readonly #socket: Socket;
@@ -85,7 +85,10 @@ export class Wire {
     return this.#socket.destroyed;
   }
 
-  /** A timeout closes the connection, because libvirtd serves only a few concurrent calls per connection. */
+  /**
+   * Calls a libvirt procedure. A timeout closes the connection: libvirtd serves only a few calls per connection at
+   * once, so stuck calls would block later ones.
+   */
   async call([program, number]: Procedure, args: readonly Argument[], timeoutMs: number): Promise<Reader> {
     if (this.isClosed) throw noAnswer("the connection is closed");
     const [serial, body, answer] = [++this.#serial, encode(args), Promise.withResolvers<Reader>()];

@@ -12,7 +12,7 @@ export interface Needs {
   readonly writes: readonly string[];
   /** Files that the unit reads, and that its mount namespace might otherwise hide. */
   readonly reads?: readonly string[];
-  /** Private device nodes, keyed by the host path over which each is mounted. They need a mount namespace. */
+  /** Device files owned by the guest's user, by the host device path that each covers in the mount namespace. */
   readonly nodes?: ReadonlyMap<string, string>;
   /** The unit runs as root. Otherwise its command first changes to another user, and needs root only for that. */
   readonly root: boolean;

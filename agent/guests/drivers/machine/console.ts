@@ -14,7 +14,7 @@ export function machineConsole(host: Host): ConsoleAccess {
       const socket = await connectNoFollow(folder, kind === "VNC" ? "vnc.sock" : "console.sock");
       if (socket !== undefined) return socket;
       const names = await host.folders.list(runtimeFolder(guest));
-      // QEMU opens the screen after the serial console, so the caller may retry.
+      // A starting QEMU creates its VNC socket after its serial socket. NotStarted lets the caller retry.
       if (kind === "VNC" && names.includes("console.sock") && !names.includes("vnc.sock"))
         throw new QuorateError(
           "NotStarted",

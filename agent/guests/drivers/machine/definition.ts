@@ -40,7 +40,7 @@ export function pendingChanges(started: Machine, wanted: Machine): string[] {
   return [...names].filter((name) => !isDeepStrictEqual(before.get(name), after.get(name))).sort();
 }
 
-/** Default values, which compare equal to an omitted field. */
+/** The defaults of the fields of `spec.machine`. Setting an omitted field to its default needs no restart. */
 const DEFAULTS = new Set<unknown>(["BIOS", "Disabled", "Linux", "VirtIO"]);
 
 type Fields = Map<string, unknown>;

@@ -9,7 +9,7 @@ import type { QmpEvent } from "./qmp.ts";
 
 /** A folder with the last QEMU run state of each machine that was killed because it had failed. */
 const FAILED = PATHS.failed;
-/** How long a fault stays visible after a resume. A retried write fails again or succeeds within this time. */
+/** How long a machine's fault is still reported after it is resumed. A retried disk write ends within this time. */
 const RETRY_MS = 2_000;
 
 /** The QEMU run states from which a machine cannot resume without a reset. */
@@ -65,14 +65,14 @@ export class Faults {
         FAILURES.has(((await qmp.command("query-status")) as { status: string }).status);
       if (FAILURES.has(runState)) {
         await qmp.command("system_reset");
-        // QEMU performs the reset only after it has responded.
+        // QEMU acknowledges `system_reset` before it resets the machine, so wait for the run state to change.
         await pollUntil(this.#clock, async () => !(await isStillFailed()), RETRY_MS);
       }
       await qmp.command("cont");
     });
   }
 
-  /** If QEMU's run state is fatal, such as a panic, saves it and calls `end`. Otherwise returns it. */
+  /** Returns QEMU's run state unless it is fatal, such as a panic. A fatal one is saved, and `end` stops QEMU. */
   async endIfFailed(key: GuestKey, runState: string, end: () => Promise<void>): Promise<string | undefined> {
     if (!FAILURES.has(runState)) return runState;
     await this.#host.writeFileAtomic(mark(key), runState, { mode: 0o600, untilReset: true });

@@ -21,7 +21,10 @@ export class Freezes {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #connect: ConnectAgent;
-  /** Guest agent connections, kept open from freeze to thaw: one that cannot deliver a late reply stops reading. */
+  /**
+   * Connections to QEMU guest agents, kept open from freeze to thaw. A guest agent that cannot deliver a late reply
+   * stops reading commands, and would miss the thaw.
+   */
   readonly #agents = new Map<string, AgentConnection>();
   readonly #thaws = new Map<string, Promise<void>>();
 
@@ -60,8 +63,8 @@ export class Freezes {
   }
 
   /**
-   * @returns false if there was nothing to thaw
-   * @throws QuorateError if the guest does not confirm promptly. The thaw then continues in the background
+   * Thaws the machine's file systems. @returns false if they were not frozen
+   * @throws QuorateError if the guest agent does not confirm promptly. The thaw then continues in the background
    */
   async thaw(key: GuestKey): Promise<boolean> {
     if ((await this.#host.readFile(mark(key))) === undefined && !this.#thaws.has(guestId(key))) return false;

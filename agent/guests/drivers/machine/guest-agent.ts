@@ -17,7 +17,7 @@ const RESET = "\xff";
  */
 export class GuestAgent implements Disposable {
   readonly #socket: Socket;
-  /** Answers come in the order of the commands. */
+  /** The commands that await a reply, oldest first. The QEMU guest agent replies in that order. */
   readonly #waiting: PromiseWithResolvers<unknown>[] = [];
   /** Until the guest echoes this number, its responses belong to an earlier connection. */
   #greeting: number | undefined = randomInt(2 ** 16, 2 ** 31);
@@ -44,7 +44,7 @@ export class GuestAgent implements Disposable {
     });
   }
 
-  /** Sends the command at once, even if an earlier one has no answer yet. */
+  /** Sends a command to the QEMU guest agent at once, even if an earlier command has no reply yet. */
   async command(execute: string, args?: object): Promise<unknown> {
     if (this.#socket.destroyed) throw new QuorateError("NoAnswer", "the guest agent: the connection is closed");
     const answer = Promise.withResolvers<unknown>();

@@ -37,7 +37,7 @@ export class GuestClocks {
     const clock = this.#clock;
     const ask = (name: string, args?: object) =>
       answerWithin(clock, ANSWER_WITHIN_MS, "the guest agent", agent.command(name, args));
-    // Count the clock as checked beforehand, so that a pause during this check makes another one due.
+    // Mark the guest's clock as checked first. If the machine is paused meanwhile, `forget` then causes a new check.
     this.#checked.add(guestId(key));
     try {
       // The host's time is read first, so that a slow answer does not count as lag.

@@ -15,7 +15,7 @@ export async function requestShutdown(clock: Clock, connect: () => Promise<Agent
     const ask = (name: string) => answerWithin(clock, ANSWER_WITHIN_MS, "the guest agent", agent.command(name));
     // Ping first: with no guest agent running, a shutdown would stay queued, and could fire after a cancelled stop.
     await ask("guest-ping");
-    // The guest agent answers only if the command fails.
+    // `guest-shutdown` has a reply only if it fails, so NoAnswer means success.
     return await ask("guest-shutdown").then(
       () => true,
       (error: unknown) => classify(error).reason === "NoAnswer",

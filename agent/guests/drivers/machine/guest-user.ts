@@ -28,7 +28,7 @@ export interface Opens {
 export interface GuestUser {
   /** The uid. Absent if the process runs as root. */
   readonly user?: number;
-  /** The command prefix that switches to the user. */
+  /** The command prefix that runs a program under the guest's uid. */
   readonly prefix: readonly string[];
   /** The private device files that were created for the guest's user, by the path of the host's device. */
   readonly nodes?: ReadonlyMap<string, string>;
@@ -110,7 +110,7 @@ export class GuestUsers {
     else this.#roots.set(id, problem);
   }
 
-  /** Finds out once which user the guest's process has, whoever started it. */
+  /** Records whether the guest's process runs as root, even if an earlier agent started it. Checks each pid once. */
   async identify(key: GuestKey, pid: number): Promise<void> {
     const id = guestId(key);
     if (this.#seen.get(id) === pid) return;
@@ -123,13 +123,13 @@ export class GuestUsers {
       this.#roots.set(id, "an earlier agent started it so; it is tried again at its next start");
   }
 
-  /** Forgets all guests except these, which still run here. */
+  /** Drops the records of which guests run as root, except for `guests`, which still run on this host. */
   keep(guests: readonly GuestKey[]): void {
     const here = new Set(guests.map(guestId));
     for (const known of [this.#roots, this.#seen]) for (const id of known.keys()) if (!here.has(id)) known.delete(id);
   }
 
-  /** Gives the user the guest's folder with its contents, exclusive access to the disks, and a path to them. */
+  /** Makes the guest's uid own its runtime folder and disk files, and lets it traverse the disks' folders. */
   async #chown(user: number, { folder, disks: files }: Opens): Promise<void> {
     await this.#run("chown", "-R", "-h", "-P", "--", `${user}:${user}`, folder);
     if (files.length > 0) await this.#chownFiles(user, files);
@@ -145,8 +145,8 @@ export class GuestUsers {
   }
 
   /**
-   * Refuses to take over a disk file whose owner is neither root nor a guest. That owner may be the only account that
-   * can open the file from another host, such as `nobody` on a share with root_squash.
+   * Refuses to chown a disk file whose owner is neither root nor a guest's uid. That owner may be the only account that
+   * can open the file from another host, such as `nobody` on an NFS share with root_squash.
    */
   async #requireNoAccountOwns(files: readonly string[]): Promise<void> {
     const owners = (await this.#run("stat", "-c", "%u", "--", ...files)).trim().split("\n").map(Number);
@@ -169,8 +169,8 @@ export class GuestUsers {
   }
 
   /**
-   * Tests access by opening the paths, without changing them. Some implementations of `test -w` only compare mode bits,
-   * and some of `dd` seek in a device.
+   * Whether the guest's user can open all paths. Uses a shell redirection, because some implementations of `test -w`
+   * only compare mode bits, and some implementations of `dd` seek in a device.
    */
   async #canOpen(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<boolean> {
     const script = `for f; do test -e "$f" && (true ${how === "read" ? "<" : "<>"}"$f") || exit 1; done`;

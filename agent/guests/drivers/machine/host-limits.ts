@@ -12,7 +12,7 @@ type Limited = GuestDefinition<{ readonly networks?: readonly Pick<GuestNetwork,
 /** Applies the limits that the host's kernel enforces on running guests: CPU weight and network bandwidth. */
 export class HostLimits {
   readonly #host: Host;
-  /** The applied values by guest and setting, so that no program runs while nothing changes. */
+  /** The CPU weight and bandwidth limits last applied to each guest, so that unchanged ones cost no command. */
   readonly #applied = new Map<string, Map<string, string>>();
 
   constructor(host: Host) {

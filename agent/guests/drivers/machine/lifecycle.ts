@@ -39,8 +39,8 @@ export interface MachineOptions extends SupportOptions {
   /** Detects the host's QEMU, firmware and TPM emulator. By default, the driver creates its own instance. */
   readonly support?: MachineSupport;
   /**
-   * Called when a machine shuts down or fails. Only the agent may set it, because the driver then occupies a QMP socket
-   * of each machine.
+   * Called when a machine shuts down or fails. To receive these events, the driver stays connected to each machine's
+   * QMP socket, which serves only one client. So no process other than the agent may set this.
    */
   readonly onEvent?: () => void;
 }
@@ -111,11 +111,11 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   }
 
   protected abstract state(guest: GuestProcess): Promise<GuestStatus>;
-  /** Whether the guest already runs, so a start has nothing to do. @throws Locked if a process is in another state */
+  /** Whether the machine already runs. @throws Locked if it is starting or stopping, or blocks a migration to here */
   protected abstract isStarted(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<boolean>;
   /** Starts the process, and resolves when it runs. */
   protected abstract launch(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void>;
-  /** The path of a file that the machine needs to start. It exists only during the agent's own starts. */
+  /** A file without which the machine cannot start. The agent creates it for each start, to block starts by others. */
   protected abstract permitFileOf(key: GuestKey): string;
   protected abstract pidOf(guest: GuestProcess): Promise<number | undefined>;
   /** Whether the machine has no process, and none is being started. @param pid a pid that it had */

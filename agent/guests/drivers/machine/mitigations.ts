@@ -4,7 +4,7 @@
  */
 const MITIGATIONS = ["spec-ctrl", "ssbd", "md-clear", "ibpb", "amd-ssbd", "virt-ssbd"];
 
-/** The known mitigation flags that all lists contain. The result is safe on a command line, whatever the input. */
+/** The `MITIGATIONS` that are in every given list of CPU flags. No other string can reach QEMU's command line. */
 export function mitigationsIn(...lists: readonly (readonly string[] | undefined)[]): string[] {
   return MITIGATIONS.filter((flag) => lists.every((list) => list?.includes(flag)));
 }

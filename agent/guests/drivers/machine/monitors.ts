@@ -19,7 +19,7 @@ export type OnEvent = (key: GuestKey, event: QmpEvent) => void;
 export abstract class MonitorAccess<Qmp extends QmpConnection["qmp"] = QmpConnection["qmp"]> {
   protected readonly host: Host;
   protected readonly onEvent: OnEvent | undefined;
-  /** The connections that stay open, by guest. */
+  /** The QMP connections that stay open between commands, by guest. */
   protected readonly held = new Map<string, Qmp>();
   protected isClosed = false;
   readonly #mutex = new KeyedMutex();

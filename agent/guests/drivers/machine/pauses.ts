@@ -17,7 +17,7 @@ export interface PausesOptions {
 const TIMEOUT_MS = 15_000;
 const RESUME_ATTEMPTS = 3;
 const RESUME_PAUSE_MS = 500;
-/** Holds a marker file for each machine paused for a snapshot. It is apart from the logs, which can fill a folder. */
+/** The folder of markers for machines paused for a snapshot. A guest's own tmpfs could be full of console logs. */
 const PAUSED = PATHS.paused;
 /** The content of a pause marker if only the machine's disk writes are blocked. */
 const WRITES = "writes";
@@ -30,7 +30,7 @@ export class Pauses {
     this.#options = options;
   }
 
-  /** Resumes a machine that a snapshot left paused, after an agent crash or a lost command. Returns whether it did. */
+  /** Resumes a machine that a snapshot left paused, as the agent crashed or `cont` failed. Returns whether it did. */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if ((await this.#markOf(key)) === undefined) return false;
     await this.#options.withQmp(key, (qmp) => this.#continue(key, qmp));
@@ -43,11 +43,12 @@ export class Pauses {
   }
 
   /**
-   * The state of a machine that needs no pause: stopped, or paused by a person or a fault. Otherwise undefined.
-   * @throws QuorateError Locked if the state is unknown or changing
+   * The machine's state if a snapshot need not pause it: it is stopped, or paused by a user or a fault. Else undefined.
+   * @throws QuorateError Locked if the machine is neither running, paused nor stopped
    */
   async atRest(guest: GuestProcess): Promise<"Stopped" | "Paused" | undefined> {
-    // Check for a snapshot's leftover pause marker before the state: if it is gone, that pause has already ended.
+    // Read an earlier snapshot's pause marker before the machine's state. In the reverse order, a snapshot's pause that
+    // ends between the two reads would be mistaken for a user's pause.
     const forgotten = (await this.#markOf(guest)) === "";
     const { state, message } = await this.#options.state(guest);
     if (state === "Stopped" || (state === "Paused" && !forgotten)) return state;

@@ -99,7 +99,6 @@ export class QmpClient implements Disposable {
     return this.#socket.destroyed;
   }
 
-  /** The connection does not keep this process alive. */
   unref(): void {
     this.#socket.unref();
   }

@@ -88,7 +88,8 @@ export class Reconciler {
     for (const volume of diskVolumes(guest)) {
       const { node, size } = nodes.get(`volume/${volume.volume}`) ?? {};
       const before = started.volumes.find((each) => each.volume === volume.volume);
-      // The disk's block node is not found if an earlier release started the machine. It then grows at a restart.
+      // If an earlier release of Quorate started the machine, the disk's QEMU block node is unknown. The volume then
+      // grows only when the machine is restarted.
       if (size === undefined) isPending ||= volume.sizeBytes > (before?.sizeBytes ?? Infinity);
       else if (volume.sizeBytes > size)
         try {

@@ -81,7 +81,10 @@ export class RunStates {
     return { state, ...(fault && { fault }) };
   }
 
-  /** Runs `ask` with a timeout, so that one machine cannot delay the others. Reuses a pending query. Never throws. */
+  /**
+   * Queries a machine's state with `ask`, or joins its pending query. A timeout or error yields `Unknown`, so that one
+   * hung QEMU cannot delay the poll of the other guests.
+   */
   async bounded(
     key: GuestKey,
     ask: () => Promise<GuestStatus>,

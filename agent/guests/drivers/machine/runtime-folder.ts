@@ -29,7 +29,7 @@ export async function makeRuntimeFolder(host: Host, key: GuestKey): Promise<stri
   return folder;
 }
 
-/** The last lines of a log in the folder, as one printable line. */
+/** The last lines of a log in the guest's runtime folder, as one printable line. */
 export async function logTail(host: Host, key: GuestKey, log: string): Promise<string> {
   const text = await readEndNoFollow(host.path(runtimeFolder(key)), log, 1000).catch(() => undefined);
   return String(text ?? "")

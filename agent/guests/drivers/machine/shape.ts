@@ -16,8 +16,8 @@ export interface MachineSpec extends Partial<GuestMachine> {
 /** A virtual machine's definition. The fields added here are set only in the copy saved for a running machine. */
 export interface Machine extends GuestDefinition<MachineSpec> {
   /**
-   * Device changes in the spec are applied while the machine runs. Absent if a release without that feature started it,
-   * because its user expects such changes to wait for a restart.
+   * Device changes in the Guest's spec are applied while the machine runs. Absent if a Quorate release without hot-plug
+   * started the machine: whoever edited the spec then expected the changes to wait for a restart.
    */
   readonly followsSpec?: true;
   /** The index in the name of each card's tap device; by default the card's position in `networks`. */

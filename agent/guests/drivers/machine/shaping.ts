@@ -1,6 +1,6 @@
 /**
- * Limits of the bandwidth of taps and veths. Linux queues only what a device sends, which is what the guest receives.
- * So what the guest sends is redirected through a second device.
+ * Limits the bandwidth of guests' tap and veth devices with `tc`. Linux shapes only a device's egress, which is the
+ * traffic to the guest. So traffic from the guest is redirected through an ifb device, and shaped there.
  */
 import type { Host } from "../../../host/index.ts";
 

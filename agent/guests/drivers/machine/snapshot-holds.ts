@@ -9,7 +9,7 @@ import { Pauses, type PausesOptions } from "./pauses.ts";
 import type { Machine, MachineSpec } from "./shape.ts";
 
 const LIMIT_MS = 1_000;
-/** How long writes may be blocked. Well below the 30 s after which guests reset a disk. */
+/** How long a snapshot may block a running machine's disk writes. Guest kernels reset a disk after 30 s. */
 const WRITES_LIMIT_MS = 10_000;
 
 interface Hold {
@@ -63,7 +63,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
-      // Unlock only a stopped machine. One that a failed write has paused could be resumed between its snapshots.
+      // Release the mutex early only for a stopped machine. For a machine that a failed disk write has paused, the
+      // mutex keeps the agent from resuming it between the snapshots of its volumes.
       if (hold.atRest === "Stopped") unlock();
       return async (): Promise<QuiesceResult> => {
         const after = await this.#pauses
@@ -80,10 +81,12 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
     const heldMs = () => this.#clock.elapsedMs() - sinceMs;
-    // Extend the snapshots' time limit by the freezing time that a raised `freezeTimeoutSeconds` has allowed.
+    // If `freezeTimeoutSeconds` exceeds LIMIT_MS, the guest may stay frozen longer: by the time that freezing it took,
+    // up to that excess.
     const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
     const done = new AbortController();
-    // Resume the guest at its time limit, but leave the snapshots at least half of it, however slowly it froze.
+    // Resume the guest when `limitMs` expires, even if the snapshots are not done. They get at least half of `limitMs`,
+    // however long it took to freeze the guest.
     const ended = this.#clock
       .sleep(Math.max(limitMs + grantedMs - heldMs(), limitMs / 2), done.signal)
       .catch(() => {})
@@ -159,7 +162,10 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** Runs `work` between snapshots. Undoes a leftover pause, but no freeze: a guest with blocked writes cannot thaw. */
+  /**
+   * Runs `work` while no snapshot of the machine is in progress. Undoes a pause that an earlier snapshot left behind.
+   * Does not thaw file systems, which would hang while synchronous replication blocks the guest's writes.
+   */
   betweenHolds<T>(key: GuestKey, work: () => Promise<T>): Promise<T> {
     return this.#mutex.run(guestId(key), async () => {
       await this.#pauses.resumeForgotten(key);
@@ -175,7 +181,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** Clears the pause and freeze markers of an earlier process, before a new start. */
+  /** Before a machine starts, removes the pause and freeze marker files left from its previous QEMU process. */
   async forget(key: GuestKey): Promise<void> {
     await this.#pauses.forget(key);
     await this.#freezes.forget(key);
@@ -197,7 +203,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         hold.notes.push(`not frozen: ${classify(error).message}`);
       }
     }
-    // `Freeze` is for one atomic snapshot, which is crash-consistent anyway. A pause would only make the clock lag.
+    // Do not pause at level `Freeze`: the caller takes one atomic snapshot, which is crash-consistent anyway, and a
+    // pause makes the guest's clock lag.
     if (level === "Freeze") return;
     // A frozen guest still writes to disks without a mounted file system. Only a pause makes several snapshots mutually
     // consistent.
@@ -214,7 +221,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     await this.#pauses.pause(guest).finally(() => answered.abort());
   }
 
-  /** Resumes, then thaws, because a paused guest cannot thaw. `resumeForgotten` retries failures. */
+  /** Resumes the machine, then thaws its file systems, which needs it running. `resumeForgotten` retries failures. */
   async #release(key: GuestKey, hold: Hold): Promise<void> {
     try {
       if (hold.paused) await this.#pauses.resume(key);

@@ -21,7 +21,7 @@ export interface SupportOptions {
 /** QEMU binaries to try. The second is the path on Red Hat and its rebuilds. */
 const EMULATORS = ["qemu-system-x86_64", "/usr/libexec/qemu-kvm"];
 const TIMEOUT_MS = 30_000;
-/** A QEMU that could not use the best accelerator is asked again after this long. */
+/** If QEMU could not use the preferred accelerator (KVM), it is probed again after this long. */
 const EMULATOR_AGAIN_MS = 600_000;
 const TPM_PACKAGES = "swtpm, and on Ubuntu quorate-host for its AppArmor rules";
 const PACKAGES_AGAIN_MS = 60_000;
@@ -138,7 +138,8 @@ export class MachineSupport {
       (uefi) =>
         uefi.secureBoot === (secureBoot === "Enabled") && uefi.variablesBytes === (bytes ?? uefi.variablesBytes),
     );
-    // Prefer firmware that uses SMM only with Secure Boot, which needs it to protect UEFI variables from the guest.
+    // Prefer a UEFI build with System Management Mode (SMM) for Secure Boot, and one without it otherwise. Secure Boot
+    // needs SMM to protect the UEFI variables from the guest.
     const uefi = fitting.find(({ needsSmm, secureBoot }) => needsSmm === secureBoot) ?? fitting[0];
     if (uefi !== undefined) return uefi;
     const kind = secureBoot === "Enabled" ? "UEFI firmware with Secure Boot keys" : "UEFI firmware";
@@ -210,7 +211,7 @@ async function isIoUringDisabled(host: Host): Promise<boolean> {
   return String((await host.readFile("/proc/sys/kernel/io_uring_disabled")) ?? "0").trim() !== "0";
 }
 
-/** Whether QEMU can use io_uring. Also checks the sysctl, which may deny a machine's user what root may do. */
+/** Whether QEMU can use io_uring. The test runs as root, so `kernel.io_uring_disabled` is checked for other users. */
 async function hasIoUring(host: Host, emulator: string): Promise<boolean> {
   const disabled = await isIoUringDisabled(host);
   const file = "driver=file,node-name=probe,filename=/etc/passwd,read-only=on,locking=off,aio=io_uring";

@@ -66,8 +66,8 @@ export async function unplug(host: Host, taps: readonly Pick<Tap, "device">[]): 
 }
 
 /**
- * Takes a tap out of its bridge and VLAN, so that `replug` puts it into new ones.
- * @throws QuorateError BridgeMissing if it cannot join them
+ * Removes a tap from its bridge and VLAN, so that `replug` adds it to the bridge and VLAN of `next`.
+ * @throws QuorateError BridgeMissing if the new bridge is missing or unsuitable, or has a different MTU
  */
 export async function release(host: Host, next: Tap): Promise<void> {
   const [mtu, own] = [await requireBridge(host, next), Number(await attribute(host, next.device, "mtu"))];
@@ -104,7 +104,7 @@ async function join(host: Host, tap: Tap): Promise<void> {
   const { device, bridge, vlan } = tap;
   const mtu = await requireBridge(host, tap);
   const own = await attribute(host, bridge, "address");
-  // Pin the address of a bridge without ports, which would otherwise adopt the tap's.
+  // Pin the MAC address of a bridge without ports. Linux would otherwise change it to the tap's MAC address.
   if (own !== undefined && !/^(00:){5}00$/.test(own) && (await host.folders.list(`${NET}/${bridge}/brif`)).length === 0)
     await run(host, "ip", "link", "set", "dev", bridge, "address", own);
   const high = `${tap.macAddress.startsWith("fe") ? "fa" : "fe"}${tap.macAddress.slice(2)}`;

@@ -49,7 +49,7 @@ export async function areWritesLimited(qmp: Qmp): Promise<boolean> {
 }
 
 /**
- * Blocks writes by throttling. QEMU lets the first write pass any limit, so this briefly waits for it.
+ * Blocks a machine's disk writes with a limit of 1 byte/s. QEMU still lets one write pass, which is briefly awaited.
  * @returns the count of `completedWrites` afterwards
  */
 export async function stallWrites(qmp: Qmp, clock: Clock): Promise<number> {

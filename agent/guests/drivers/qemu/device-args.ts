@@ -22,7 +22,7 @@ export interface Backends {
 /** The PCI bridge uses a free function of the chipset's slot, so it takes no slot and displaces no device. */
 const BRIDGE = { driver: "pci-bridge", id: "bridge", chassis_nr: 1, shpc: false, bus: "pcie.0", addr: "1f.7" };
 
-/** Address space reserved for hot-plug. Otherwise the firmware sizes the bridge for the devices present at boot. */
+/** The PCI bridge's address space for hot-plug. By default, the firmware sizes it for the devices present at boot. */
 const FOR_NEW_CARDS = { "io-reserve": 4096, "mem-reserve": 2 ** 25, "pref64-reserve": 2 ** 25 };
 
 /** QEMU's `-device` settings for controllers, and for devices that have no disk or tap on the host. */
@@ -42,8 +42,8 @@ export function deviceArguments(guest: Machine, backends: Backends): string[] {
   const { devices } = backends.hardware;
   const has = (name: string) => devices.some((each) => each.name === name);
   const boots = bootOrder(guest);
-  // Reserve no hot-plug space for a machine that migrates in from a release without hot-plug (no `followsSpec`): its
-  // devices must match the source's.
+  // Reserve no PCI address space for an incoming machine that a Quorate release without hot-plug started (no
+  // `followsSpec`): in a live migration, the target QEMU's devices must match the source's.
   const reserve = guest.followsSpec && guest.spec.hotPlug === "Enabled" && FOR_NEW_CARDS;
   return [
     ...["-object", "iothread,id=io"],

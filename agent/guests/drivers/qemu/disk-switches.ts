@@ -1,6 +1,7 @@
 /**
- * Moves the disks of a running machine to other files or devices of its host. Each disk keeps its block node, and gets
- * a new protocol node below it. So its device, its limits and later migrations are not affected.
+ * Moves the disks of a running machine to another storage of its host. Each disk keeps its top QEMU block node; only
+ * the child node that opens the file or device is replaced. So the guest's drive, its I/O limits and later migrations
+ * are not affected.
  */
 import type { Clock } from "../../../../lib/clock.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
@@ -132,7 +133,7 @@ class Mirrors implements DiskMirrors {
     for (const [i, disk] of disks.entries()) {
       const { node, size } = this.#node(disk.volume);
       const opened = { ...disk, direct: disk.direct && node !== UEFI_VARIABLES_NODE };
-      // Define the file's block node inline, so that QEMU closes the file by itself once the disk moves on again.
+      // Define the new file's block node inline. QEMU then closes the file by itself when a later move replaces it.
       const link = (path: string) => {
         const file = { ...fileNode({ ...opened, path }, ioUring), "node-name": fileName(this.#id, i) };
         return { ...diskNode(linkOf(node), file), size };
@@ -190,7 +191,7 @@ function fileName(id: string, index: number): string {
   return `file-${id}-${index}`;
 }
 
-/** A marker file that exists while a disk switch may have paused the machine. */
+/** A marker file that exists while the machine may be paused to switch its disks to another storage. */
 function markOf(key: GuestKey): string {
   return `${PATHS.switching}/${guestId(key)}`;
 }

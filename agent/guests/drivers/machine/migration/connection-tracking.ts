@@ -6,7 +6,7 @@ import type { Host } from "../../../../host/index.ts";
 
 const FILTERS = ["iptables", "ip6tables"].map((family) => `/proc/sys/net/bridge/bridge-nf-call-${family}`);
 const LIBERAL = "nf_conntrack_tcp_be_liberal";
-/** If this sysctl is off, the host rejects any connection whose handshake it has not seen. */
+/** If this sysctl is off, conntrack rejects the TCP connections that a guest opened before it migrated here. */
 const LOOSE = "nf_conntrack_tcp_loose";
 const FOLDER = "/proc/sys/net/netfilter";
 const BRIEFLY = { timeoutMs: 15_000, exitCodes: [0, 1] };

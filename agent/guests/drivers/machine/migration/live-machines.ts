@@ -83,7 +83,10 @@ export class LiveMachines {
     }
   }
 
-  /** Stops tracking disk writes for a migration. Waits for running snapshots, or it would unblock writes under them. */
+  /**
+   * Stops tracking disk writes for a migration. Waits for snapshots in progress, because `abort` also removes the QEMU
+   * throttle that blocks the guest's writes during them.
+   */
   stopTracking(key: GuestKey): Promise<void> {
     return this.#parts.holds.afterHolds(key, () => this.abort(key));
   }
@@ -98,7 +101,10 @@ export class LiveMachines {
     await this.#parts.holds.afterHolds(key, () => markMigration(this.#parts.host, key, "Source"));
   }
 
-  /** Cancels a migration and resumes the source. Close its `MigrationSource` first. Never once the target may run. */
+  /**
+   * Cancels a migration, and resumes the machine on this host. Close its `MigrationSource` first. Never call it once
+   * the target may have resumed the machine, which would then run twice.
+   */
   async abort(key: GuestKey): Promise<void> {
     const { host } = this.#parts;
     this.#sending.delete(guestId(key));

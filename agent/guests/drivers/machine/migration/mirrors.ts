@@ -9,7 +9,10 @@ import { filesBelow } from "../block-nodes.ts";
 import type { MigrationMonitor } from "./monitor.ts";
 import type { DiskNode } from "./running.ts";
 
-/** The dirty bitmap's block size, costing 32 MiB per TiB. With 64 KiB, scattered writes cost ten times as much. */
+/**
+ * The block size of a QEMU mirror job's dirty bitmap, which takes 32 MiB of memory per TiB of disk. With QEMU's default
+ * of 64 KiB, scattered writes cause ten times as much data to be copied.
+ */
 const GRANULARITY = 4096;
 const PREFIX = "move-";
 /** Name parts of the helper block nodes of a QEMU mirror job, in the order in which they can be deleted. */
@@ -103,8 +106,8 @@ export async function mirrorToLink(
 }
 
 /**
- * The bytes left to mirror. No single figure suffices: a job is "ready" from its start, its bitmap omits writes in
- * flight, and its progress is stale after a pause.
+ * The bytes that the QEMU mirror jobs have yet to copy, from both their dirty bitmaps and their progress counters. A
+ * bitmap omits writes in flight, the counters are stale after a job's pause, and a job is "ready" from its start.
  */
 export async function bytesLeft(qmp: MigrationMonitor): Promise<number> {
   const jobs = await soundJobs(qmp);

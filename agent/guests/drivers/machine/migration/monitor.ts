@@ -5,7 +5,7 @@ import { pollPauseMs } from "../answer-within.ts";
 import type { OpenLine, QmpConnection } from "../monitors.ts";
 import type { QmpEvent } from "../qmp.ts";
 
-/** The timeout is long, because QEMU does not respond while it flushes its disks. */
+/** The timeout of a migration's QMP commands. It is long, because QEMU does not respond while it flushes disks. */
 const TIMEOUT_MS = 60_000;
 
 export interface MigrationInfo {

@@ -1,6 +1,6 @@
 /**
- * A machine as it runs. The target of a migration is built from this: the spec, the bridges and the images may have
- * changed since the start.
+ * Describes a running machine's actual configuration, from which a migration's target QEMU is started. The Guest's
+ * spec, the host's bridges and the images may all have changed since the machine started.
  */
 import { stateVolumes } from "../../../../../crds/index.ts";
 import type { VolumeId } from "../../../../storage/drivers/index.ts";
@@ -14,7 +14,7 @@ export interface RunningMachine extends Replica {
   readonly version: string;
   /** The sizes of the disks and of the loaded CDs, by device: `volume/root`, `cd/installer`. */
   readonly sizes: Readonly<Record<string, number>>;
-  /** Block node names by device. By default, they are derived from the machine's hardware. */
+  /** QEMU's block node names by device, such as `volume/root`. Default: derived from each device's bus and slot. */
   readonly nodes?: Readonly<Record<string, string>>;
 }
 
@@ -35,7 +35,7 @@ export async function processFacts(qmp: MigrationMonitor) {
   } as const;
 }
 
-/** The machine's block nodes that currently exist in QEMU, with their sizes. */
+/** Queries the QEMU block nodes of the machine's drives, with their sizes. Omits drives that have no node. */
 export async function presentNodes(
   run: (command: string, args: Readonly<Record<string, unknown>>) => Promise<unknown>,
   machine: WithNodes,

@@ -16,13 +16,16 @@ import {
   updateConvergence,
 } from "./steering.ts";
 
-/** QEMU's `max-bandwidth`. The agent enforces the real limit, because QEMU ignores limits for a ready mirror job. */
+/**
+ * An unlimited `max-bandwidth` for QEMU. The agent limits a migration's bandwidth itself, because QEMU ignores the
+ * speed limit of a mirror job that has reached the state "ready".
+ */
 const UNLIMITED = 2 ** 40;
 const CLEAN_UP_MS = 60_000;
 
 /** Forwards the source QEMU's streams to the target's QEMU. */
 export interface Relay {
-  /** Opens a stream to the target: `memory`, or a disk's node name. The result attaches the source QEMU's socket. */
+  /** Opens the stream `memory`, or a disk's, to the target. @returns a function that pipes a local socket to it */
   open(stream: string): Promise<(socket: Socket) => void>;
   sentBytes(): number;
 }
@@ -76,7 +79,7 @@ export class MigrationSource implements Disposable {
     const qmp = this.#qmp;
     const { held, whole } = this.#disks;
     const disks = [...held, ...whole];
-    // Open the target's ends first, because QEMU blocks during the NBD handshake.
+    // Open all disks' streams to the target host before QEMU connects, because QEMU blocks during the NBD handshake.
     for (const [disk, carry] of await mapSettled(disks, async (each) => [each, await relay.open(each.node)] as const))
       await this.#through(carry, (socket) => connectMirror(qmp, disk.node, socket, held.includes(disk)));
     const { memoryBytes } = this.machine;
@@ -93,7 +96,7 @@ export class MigrationSource implements Disposable {
     let limit = memoryDowntimeMs(downtimeMs, 0);
     await qmp.run("migrate-set-parameters", { "downtime-limit": limit, "max-bandwidth": UNLIMITED });
     await this.#through(await relay.open("memory"), (socket) => {
-      // Report the phase at once: a small memory may be sent before the first poll.
+      // Report the Memory phase at once: QEMU may send a small guest's RAM before its progress is first polled.
       options.onProgress("Memory", memoryBytes);
       return qmp.run("migrate", { uri: `unix:${socket}` });
     });
@@ -174,7 +177,7 @@ export async function undoMigration(qmp: MigrationMonitor, resumes: boolean): Pr
   }, signal);
   if (resumes) {
     if ((await qmp.runState()) === "postmigrate") await qmp.run("cont");
-    // Announce the guest's MAC addresses again, since the target's QEMU may have drawn its traffic already.
+    // Announce the guest's MAC addresses from this host: switches may already have learned them from the target's QEMU.
     await qmp.announce();
   }
   await limitWrites(qmp.run, 0);

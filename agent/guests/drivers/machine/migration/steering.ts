@@ -30,7 +30,7 @@ export interface Convergence {
   readonly lastMoved: Sample;
   /** The progress sample with the fewest bytes left to send. */
   readonly best: Sample;
-  /** The progress sample from which the next decision to throttle the guest measures how the unsent data shrank. */
+  /** The baseline for throttling: the guest is slowed if its unsent disk data shrank too little since this sample. */
   readonly behindFrom: Sample;
 }
 
@@ -68,8 +68,9 @@ export function updateConvergence(before: Convergence, now: Sample, diskDowntime
 }
 
 /**
- * QEMU's `downtime-limit` after `passes` over the memory. QEMU uses all it is given, so the first passes get a tenth of
- * the allowed downtime. Later ones get half: the rest is for the disks and for resuming on the target.
+ * QEMU's `downtime-limit` after it has copied the guest's memory `passes` times. QEMU pauses the guest as soon as the
+ * rest fits into that limit, so the first passes get only a tenth of the allowed downtime. Later passes get half; the
+ * other half is for the disks and for resuming on the target.
  */
 export function memoryDowntimeMs(downtimeMs: number, passes: number): number {
   return Math.ceil(passes <= QUICK_PASSES ? downtimeMs / 10 : downtimeMs / 2);

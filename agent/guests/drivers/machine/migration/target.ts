@@ -51,7 +51,7 @@ export class MigrationTarget implements Disposable {
     return socket.on("error", () => {});
   }
 
-  /** Resolves when the machine has all of its state, and nobody else can write to its disks. */
+  /** Waits until QEMU has received the migration, then stops its NBD server, so the source cannot write the disks. */
   async completed(signal: AbortSignal): Promise<void> {
     const { qmp } = this;
     try {

@@ -9,7 +9,10 @@ import { syncLinkOf } from "./graph.ts";
 
 const REST_MS = 100;
 
-/** Resumes the mirror jobs until their backlog fits into a short pause. Throttles a guest that writes faster. */
+/**
+ * Runs the QEMU mirror jobs to a synchronous copy, until the rest can be copied during a short pause of the machine.
+ * Throttles a guest that writes faster than the jobs copy.
+ */
 export async function catchUp(
   qmp: MigrationMonitor,
   clock: Clock,

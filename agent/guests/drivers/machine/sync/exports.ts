@@ -22,8 +22,9 @@ const ARGUMENTS = [
 type Parts = HelperParts & { readonly support: MachineSupport };
 
 /**
- * The NBD servers that receive synchronous replication. Each is a QEMU without a machine: unlike qemu-nbd, it is passed
- * its disks and socket as descriptors. So it needs no right to open them, and cannot serve again after a restart.
+ * The NBD servers that receive synchronous replication. Each is a QEMU without a machine, because QEMU, unlike
+ * qemu-nbd, accepts its disks and socket as file descriptors. So the server needs no permission to open the disks, and
+ * a restarted server process has no access to them.
  */
 export class SyncExports {
   readonly #parts: Parts;
@@ -32,7 +33,7 @@ export class SyncExports {
     this.#parts = parts;
   }
 
-  /** Exports each disk under its volume's name. The guest must not run here. Call `close` after a failure. */
+  /** Serves a synchronous copy over NBD, by volume name. The guest must not run here. On failure, call `close`. */
   async open(
     key: GuestKey,
     vmid: number,
@@ -68,7 +69,7 @@ export class SyncExports {
     return !hasEnded(await new HostUnits(this.#parts.host).status(unitOf(key)));
   }
 
-  /** Kills the NBD server, so that nothing writes to the disks. The kernel has every acknowledged write. */
+  /** Kills a synchronous copy's NBD server. No acknowledged write is lost, since each has reached the kernel. */
   close(key: GuestKey): Promise<void> {
     return killHelpers(this.#parts, [unitOf(key)]);
   }

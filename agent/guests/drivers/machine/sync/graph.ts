@@ -1,7 +1,7 @@
 /**
- * The block graph of a synchronously replicated disk: disk -> both -> (here -> file, link). `link` is the NBD client.
- * `both` is a quorum node that fails a write unless both children have it, and the device then pauses the machine. A
- * write-blocking mirror would hide that error.
+ * The QEMU block graph of a synchronously replicated disk: disk -> both -> (here -> file, link). `link` is the NBD
+ * client of the remote copy. `both` uses QEMU's quorum driver, which fails a write unless both children complete it;
+ * QEMU then pauses the machine. A mirror job in write-blocking mode would instead acknowledge a failed remote write.
  */
 import { QuorateError } from "../../../../../lib/errors.ts";
 import { diskNode, filesBelow } from "../block-nodes.ts";
@@ -27,8 +27,9 @@ export function syncLinkOf(node: string): string {
 export async function insertQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   const files = await filesBelow(qmp);
   for (const { node } of disks) {
-    // QEMU's quorum driver cannot share the local file with the disk that still writes it, so its local child starts on
-    // the NBD client. A null node would not do: the quorum would inherit its inability to free space for zeros.
+    // QEMU's quorum driver cannot open the local file while the disk's node still writes to it. So the child `here`
+    // points to the NBD client until the `blockdev-reopen` below. With `null-co` as that placeholder, the quorum node
+    // would inherit its inability to deallocate zeroed blocks.
     await qmp.run("blockdev-add", here(node, syncLinkOf(node)));
     await qmp.run("blockdev-add", {
       driver: "quorum",
@@ -47,7 +48,7 @@ export async function hasQuorums(qmp: MigrationMonitor, disks: readonly DiskNode
   return disks.some(({ node }) => files.has(named("here", node)));
 }
 
-/** Detaches the disks from their remote copies, from any partial state. Pause the machine first if `hasQuorums`. */
+/** Detaches disks from their synchronous copies, even if half attached. If `hasQuorums`, pause the machine first. */
 export async function removeQuorums(
   qmp: MigrationMonitor,
   disks: readonly DiskNode[],
@@ -57,8 +58,8 @@ export async function removeQuorums(
   for (const { node, size } of disks.filter(({ node }) => files.get(node) === named("both", node))) {
     const standIn = named("null", node);
     if (!files.has(standIn)) await qmp.run("blockdev-add", { driver: "null-co", "node-name": standIn, size });
-    // Put a filter above the NBD client: the QEMU mirror job that replaces it must start at a root node, with only
-    // filters in between.
+    // Put a filter node above the NBD client. `replaceLink` swaps the client out with a QEMU mirror job, whose source
+    // must be a root node that reaches the replaced node only through filters.
     const root = { driver: "copy-on-read", "node-name": named("root", node), file: syncLinkOf(node) };
     if (!files.has(root["node-name"])) await qmp.run("blockdev-add", root);
     await replaceLink(qmp, node, signal);

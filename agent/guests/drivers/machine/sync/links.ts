@@ -14,7 +14,7 @@ import { CREDENTIALS, type HelperParts, hasEnded, killHelpers, startHelper, TIME
 import type { SyncDisk, SyncMark } from "./marks.ts";
 
 const STALLED_AFTER_MS = 2_000;
-/** A replication target that accepts this many bytes while a health check is unanswered is flushing, not hung. */
+/** A synchronous copy's NBD server that misses a health check, but accepts this many bytes, is busy and not hung. */
 const PROGRESS_BYTES = 4 * 1024 * 1024;
 /** socat options. TCP_USER_TIMEOUT (6:18) ends a dead connection after 15 s, before the guest would reset its disk. */
 const TCP_OPTIONS = "nodelay,connect-timeout=2,keepalive,keepidle=5,keepintvl=2,setsockopt-int=6:18:15000";
@@ -101,7 +101,8 @@ export class Links {
       if (since === undefined || now.bytes - since.bytes >= PROGRESS_BYTES) this.#unanswered.set(disk, now);
       else if (now.at - since.at >= STALLED_AFTER_MS)
         problem = { state: "Stalled", message: `the target does not answer for volume "${disk.volume}"` };
-      // Skip the health check while socat is stopped by a signal. It bypasses socat, and would hide the stall.
+      // Skip the NBD server's health check while the socat relay is stopped by a signal. The check has its own
+      // connection, so it would succeed although the guest's writes are stalled.
       if (/^State:\s+T/im.test(status)) continue;
       probe.check().then(
         () => this.#unanswered.delete(disk),
@@ -111,7 +112,7 @@ export class Links {
     return problem;
   }
 
-  /** Closes the health check connections. Replication itself continues. */
+  /** Closes the connections that check the health of the copy's NBD server. Synchronous replication continues. */
   close(): void {
     for (const probe of this.#probes.values()) probe.close();
   }

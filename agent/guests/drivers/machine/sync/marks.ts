@@ -15,7 +15,7 @@ export interface SyncDisk extends DiskNode {
 
 export interface SyncMark extends GuestKey {
   readonly id: string;
-  /** The pid of the QEMU that replicates synchronously. A restarted machine is not attached to the copy. */
+  /** The pid of the QEMU attached to the synchronous copy. A different pid means that this record is obsolete. */
   readonly pid: number;
   readonly disks: readonly SyncDisk[];
   readonly phase: "Joining" | "Joined" | "Leaving";
@@ -53,7 +53,7 @@ export async function requireNoSyncSession(host: Host, key: GuestKey): Promise<v
     throw new QuorateError("Locked", `guest "${key.name}" is still joined to its synchronous copy; try again`);
 }
 
-/** Throws while synchronous replication uses the disks or pauses the machine, which a migration would disturb. */
+/** Refuses a migration or disk move while the machine is attached to a synchronous copy, or paused to await one. */
 export async function requireFreeOfSync(host: Host, key: GuestKey): Promise<void> {
   await requireNoSyncSession(host, key);
   if (await isHeldForSync(host, key))

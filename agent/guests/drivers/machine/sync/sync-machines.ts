@@ -44,7 +44,7 @@ interface Parts extends HelperParts {
 interface Join {
   readonly id: string;
   readonly volumes: readonly string[];
-  /** Sends fresh snapshots to the target, and returns its NBD server. Called once QEMU tracks all further writes. */
+  /** Sends new snapshots to the copy's node, and returns its NBD endpoint. Called once QEMU tracks dirty blocks. */
   readonly prepare: () => Promise<NbdEndpoint>;
   readonly signal: AbortSignal;
 }
@@ -162,7 +162,7 @@ export class SyncMachines {
     const { host, holds, monitors } = this.#parts;
     return holds.betweenHolds(key, async () => {
       if (!(await this.#isHeld(key))) return;
-      // Do not resume while the copy is half detached: a disk may still be connected to QEMU's null device.
+      // Do not resume the machine while its synchronous copy is half detached: a disk may still use a `null-co` node.
       if ((await this.#read(key))?.phase === "Leaving")
         throw new QuorateError("Locked", `guest "${key.name}" has not left its copy yet`);
       await monitors.command(key, "cont");
@@ -178,7 +178,8 @@ export class SyncMachines {
   }
 
   async observe(namespace: string): Promise<(Health & { readonly mark: SyncMark })[]> {
-    // Note first which copies are being attached. One that finishes while the files are read would look interrupted.
+    // Copy the running `join` calls before reading the marker files. Otherwise a join that ends in between would appear
+    // interrupted: its file has the phase Joining, but no call is running.
     const joins = new Map(this.#joins);
     const marks = await SYNC_MARK.readAll(this.#parts.host, PATHS.syncSources, namespace);
     return Promise.all(marks.map(async (mark) => ({ mark, ...(await this.#health(mark, joins.has(guestId(mark)))) })));
@@ -194,7 +195,10 @@ export class SyncMachines {
     return "message" in health && !health.hasEnded ? health.message : undefined;
   }
 
-  /** Notes QEMU's shutdown and remote write error events. A missed error recurs when the machine is resumed. */
+  /**
+   * Records QEMU's events for a shutdown, and for a failed write to the synchronous copy. A missed write error is
+   * harmless: QEMU retries the write when the machine is resumed, and reports it again.
+   */
   heard(key: GuestKey, { event, data }: QmpEvent): void {
     if (event === "SHUTDOWN") this.#exiting.add(guestId(key));
     if (event !== "QUORUM_REPORT_BAD") return;
@@ -221,7 +225,7 @@ export class SyncMachines {
     return problem ?? { state: "Joined" };
   }
 
-  /** Saves on the host that a synchronous copy is being attached. Locks out hot-plug until that file exists. */
+  /** Writes the `SyncMark` file with the phase Joining. Holds the machine's mutex, so no hot-plug interferes. */
   #begin(qmp: MigrationMonitor, key: GuestKey, id: string, volumes: readonly string[]): Promise<SyncMark> {
     const { host, holds, disksOf } = this.#parts;
     return holds.betweenHolds(key, async () => {
@@ -239,7 +243,7 @@ export class SyncMachines {
     });
   }
 
-  /** Runs the daily fstrim. It must precede the mirror jobs, which would copy each discarded range. */
+  /** Runs the guest's daily fstrim. Call it before QEMU's mirror jobs start, or they copy each discarded range. */
   async #trimIfDue(key: GuestKey, pid: number, signal: AbortSignal): Promise<void> {
     const { holds, monitors } = this.#parts;
     if ((await this.#isHeld(key)) || !this.#trims.takeTurn(key, pid)) return;
@@ -264,7 +268,7 @@ export class SyncMachines {
     const watched = watch().catch(async (error: unknown) => {
       if (done.signal.aborted) return;
       failed.abort(outer.reason ?? error);
-      // A failure is harmless: the caller's cleanup (`leave`) cuts the NBD connections again.
+      // Ignore a failure to kill the socat relays: `leave`, which follows every failed `join`, kills them again.
       await cutLinks(this.#parts, mark).catch(() => {});
     });
     await work(failed.signal).catch((error: unknown) => failed.abort(error));
@@ -285,7 +289,7 @@ export class SyncMachines {
     await dropMirrors(qmp, signal);
     this.#writeErrors.delete(guestId(mark));
     await insertQuorums(qmp, mark.disks);
-    // If the machine ran between the end of the initial copy and now, its writes reached only the local disk.
+    // If the machine ran between `finishMirrors` and `insertQuorums`, the synchronous copy lacks its writes.
     if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
     if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
   }

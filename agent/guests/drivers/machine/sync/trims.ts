@@ -6,25 +6,29 @@ import type { AgentConnection } from "../freezes.ts";
 
 const EVERY_MS = 86_400_000;
 const ANSWER_WITHIN_MS = 3_000;
-/** Trimming is time-limited, because the guest has no synchronous copy meanwhile. */
+/** The time limit of fstrim in a guest, which runs while the guest's synchronous copy is detached. */
 const TRIM_WITHIN_MS = 30_000;
-/** Two fstrim passes: ext4 skips what it considers trimmed, unless the minimum is lower than last time. */
+/**
+ * The minimum extent size for each of two `guest-fstrim` passes. ext4 skips the block groups that it has trimmed
+ * before, even if QEMU dropped those discards, unless the minimum is lower than in the previous pass.
+ */
 const MINIMUM_BYTES = [4 * 1024 * 1024, 0];
 
 /**
- * Runs fstrim in each synchronously replicated guest once a day, while its copy is detached, because QEMU drops
- * discards while it is attached. It runs whether needed or not: a dirty bitmap could not reliably detect discards.
+ * Runs fstrim in each synchronously replicated guest once a day, while its copy is detached. While the copy is
+ * attached, QEMU drops the guest's discards. A dirty bitmap cannot reliably show if any were dropped, so fstrim always
+ * runs.
  */
 export class Trims {
   readonly #clock: Clock;
-  /** By guest: QEMU's pid when its synchronous copy was last attached, and since when the next fstrim is awaited. */
+  /** By guest: QEMU's pid when its synchronous copy was last attached, and the start of the daily fstrim timer. */
   readonly #known = new Map<string, { readonly pid: number; readonly since: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Whether the daily fstrim is due; if so, restarts its timer. False for a new `pid`, whose guest may be booting. */
+  /** Whether the daily fstrim is due; if so, restarts its timer. False for a new QEMU pid: the guest may be booting. */
   takeTurn(key: GuestKey, pid: number): boolean {
     const now = this.#clock.elapsedMs();
     const last = this.#known.get(guestId(key)) ?? { pid, since: now };
