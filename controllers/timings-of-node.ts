@@ -15,7 +15,7 @@ export function timingsOfNode(
 ): TimingsResult {
   return derive({
     ...input,
-    // Without a watchdog status, assume the slowest kind: the status may have been lost while the host runs guests.
+    // A host may run guests although its status was lost, so assume a watchdog that resets late, like Intel's iTCO.
     isWatchdogUnreported: input.nodes.some(({ metadata, status }) => metadata.name === name && !status?.watchdog),
     nodes: input.nodes.map((node) => (node.metadata.name === name ? node : withoutReportedTimings(node))),
   });

@@ -135,7 +135,8 @@ function isConfirmed(now: RoleState, facts: Facts): boolean {
   const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
   if (isWithoutPeer || isOnConfirmation(facts)) return true;
-  // A peer that never received the guest cannot run it. Check the disks' epochs too, in case the GuestMirror was lost.
+  // The peer can run the guest only if it was ever sent there. If the GuestMirror was lost, the disks' stamps show
+  // that.
   const wasSent = now.epoch > 1 || sent !== undefined || volumes.some(({ epoch = 0 }) => epoch > 0);
   const hasNothing = peer?.role === undefined && peer?.running !== true && !wasSent;
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");

@@ -60,8 +60,8 @@ function usersOf(guests: readonly Guest[]): Map<string, string[]> {
 }
 
 /**
- * Reports storages with volumes that the spec has removed or relocated. The CRD's validation rejects such edits only
- * once the storage is listed in the status.
+ * Reports storages that hold volumes, but were removed from the Cluster's spec or given another path or dataset. The
+ * CRD's validation rejects such edits only once the storage is listed in the status.
  */
 function changed(used: readonly StorageInUse[], declared: readonly ClusterStorage[]): Finding | undefined {
   const lost = used.filter(

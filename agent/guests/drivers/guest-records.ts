@@ -203,7 +203,9 @@ export class GuestRecords {
     return stored?.uids[0] === uid ? (stored?.generation ?? 0) : 0;
   }
 
-  /** What this host has saved about the Guest. Ignores an earlier guest of that name with another vmid or uid. */
+  /**
+   * What this host has saved about the Guest, or about the Guest that it adopted. Ignores other guests of that name.
+   */
   async #of({ metadata, status }: Guest): Promise<HostGuestRecord | undefined> {
     const stored = await this.#read(metadata.name);
     const uids = [metadata.uid, ...(status?.adoptedFrom ?? [])];

@@ -79,7 +79,7 @@ export class StartGate {
     this.#began = undefined;
   }
 
-  /** The hosts that must still renew their Lease to rule out an etcd restore. @param beats their earlier heartbeats */
+  /** The hosts whose next Lease renewal is awaited. A host that detects an etcd restore reports it in that renewal. */
   #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
     // If `begin` or `forget` ran while the Leases were being read, `beats` is outdated, and no Lease counts as renewed.
     const noted = beats === this.#began?.beats ? beats : undefined;

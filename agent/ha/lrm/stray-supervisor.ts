@@ -53,8 +53,8 @@ export class StraySupervisor {
     let other: string | undefined;
     try {
       const status = (await read(name))?.status;
-      // An HAResource from an etcd backup could name the wrong node, and get the only running instance killed. So after
-      // reading it, check this node's Lease for signs of an etcd restore.
+      // An HAResource from an etcd backup could name the wrong node, and get the only running instance killed. So check
+      // afterwards that this node's Lease in etcd is not older than the agent's last write to it.
       if (await isPresent()) other = runsForCertainOn(node, factOf(status));
       if (other === undefined) since = undefined;
       else {

@@ -208,8 +208,8 @@ export class VolumeSources {
   }
 
   /**
-   * Cleans up after creating a disk from a volume's `source`. Also destroys the disk, unless the guest has used it or
-   * may still attach it.
+   * Removes the leftovers of copying a volume's `source` to a new disk. The disk itself is destroyed only if nobody
+   * needs it, as after a cancelled copy: see `isKept`.
    */
   async #tidy(fill: VolumeFill): Promise<void> {
     const { caches, client, host, namespace, node, sets } = this.#options;

@@ -64,15 +64,13 @@ export function forward(
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
-        // Also forward GuestSnapshots taken while this site was the primary. Once the target has a newer snapshot, it
-        // cannot receive them.
+        // Also forward GuestSnapshots from this site's time as the primary: they cannot arrive after a newer snapshot.
         const isCarried = (snapshot: Snapshot) =>
           snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
         const earlier = disk.versions.filter((snapshot) => isCarried(snapshot) && snapshot.order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
-        // The target's standby copy loses its common snapshot if the peer site resends the volume in full to this node
-        // while the target is unreachable. Such a copy is obsolete, and can be replaced.
+        // A standby copy that missed a full resend from the peer site has no common snapshot, and may be replaced.
         const isObsolete = copy.replicaOf === job || isAddedAfterBase(copy, here, there);
         if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
           const kept = await parts.target.setAside(job, ref);

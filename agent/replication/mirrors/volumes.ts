@@ -38,7 +38,9 @@ export function isContainer({ status }: GuestMirror): boolean {
   }
 }
 
-/** Whether this site is the mirror's standby and its demotion is over, so that the guest's volumes should be copies. */
+/**
+ * Whether this site is the standby and has finished stopping the guest, so its volumes only receive the peer's data.
+ */
 export function isReleased({ status }: GuestMirror): boolean {
   return status?.role === "Standby" && status.phase !== "Demoting";
 }

@@ -103,7 +103,7 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
     .filter(({ nodes }) => nodes.length > 0);
   // Keep lower-priority nodes as a fallback, so the guest still starts if anti-affinity excludes all preferred ones.
   const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
-  // Prefer any uncordoned node to a cordoned one of higher priority, but only among those with the newest data.
+  // Among nodes with the newest data, prefer any uncordoned node to a cordoned one of higher priority.
   const uncordoned = classes.map((nodes) => nodes.filter((node) => !isCordonedFor(record, node, world)));
   return { newest, preferred: [...uncordoned, ...classes].find((nodes) => nodes.length > 0) ?? [] };
 }

@@ -33,7 +33,7 @@ export interface CrmPolicy {
   readonly moveClearsHome: boolean;
   /** A failed return to the original node after maintenance is retried. */
   readonly homeOutlastsFailedMove: boolean;
-  /** A node that is being fenced still counts as lost if it rejoins corosync. */
+  /** If true, a node that rejoins corosync while it is being fenced still counts as lost. */
   readonly fenceCoversMembers: boolean;
   /** If A must run with B, and B apart from C, then A avoids C too. Otherwise B might never be able to join A. */
   readonly apartHoldsForSets: boolean;
