@@ -5,7 +5,7 @@ import { type KubeObject, patch, type ResourceType, type Write } from "../lib/ku
 
 export type { Finding };
 
-/** Adds the generation and transition time to conditions. `now` (RFC 3339) is used where the status changed. */
+/** Adds `observedGeneration` and `lastTransitionTime`, which is `now` (RFC 3339) if a condition's status changed. */
 export function conditionsOf(
   findings: readonly Finding[],
   existing: readonly Condition[] | undefined,

@@ -114,12 +114,12 @@ export class Controllers {
     this.#isStarted = true;
   }
 
-  /** Runs the controllers until leadership ends. If it throws, they have stopped too. */
+  /** Runs the controllers until leadership ends. All of them have stopped when this returns or throws. */
   async lead(leadership: Leadership): Promise<void> {
     const { only = ALL } = this.#options;
     const { signal } = leadership;
     const parts = { ...this.#options, caches: this.#caches, events: this.#events };
-    // The watch streams may not have delivered yet what the previous leader wrote.
+    // Reload the caches, because the watches may not have delivered the previous leader's last writes yet.
     await this.#caches.relist();
     if (signal.aborted) return;
     const { client, clock } = parts;
@@ -182,7 +182,7 @@ export class Controllers {
     }
   }
 
-  /** Whether this site is the standby for the job's guest. Such a job does not run, and is not reported as late. */
+  /** Whether the ReplicationJob's guest is a mirror's standby. Such a job does not run, so it is never late. */
   #isOfStandby({ metadata, spec }: ReplicationJob): boolean {
     const key = `${metadata.namespace}/${spec.guestName}`;
     return isStandby(this.#caches.guestMirrors.get(key), this.#caches.guests.get(key));
@@ -200,7 +200,7 @@ export class Controllers {
     return this.#crm.health();
   }
 
-  /** Why this replica is not ready to lead, or undefined if it is. */
+  /** Why this controller replica is not ready to become the leader, or undefined if it is ready. */
   unready(): string | undefined {
     return this.#isStarted ? undefined : "the caches are not filled yet";
   }

@@ -3,8 +3,8 @@ import { type KubeApi, LeaderElection } from "../lib/kube/index.ts";
 import type { Logger } from "../lib/log.ts";
 
 /**
- * The default namespace of the Lease for leader election. All installations in a Kubernetes cluster share it: each
- * leader works on all clusters, so two leaders would overwrite each other's writes for ever.
+ * The default namespace of the Lease for leader election. All installations of Quorate in a Kubernetes cluster share
+ * this Lease: a leader reconciles all namespaces, so two leaders would keep overwriting each other's writes.
  */
 export const ELECTION_NAMESPACE = "kube-system";
 
@@ -17,7 +17,7 @@ export interface ElectionParts {
   /** The namespace in which Quorate is installed. */
   readonly releaseNamespace: string;
   readonly electionNamespace: string;
-  /** Returns a number in [0, 1), for jitter. */
+  /** Returns a number in [0, 1), to jitter the timing of the leader election. */
   readonly random?: () => number;
 }
 

@@ -2,8 +2,8 @@
 import type { ClusterNode, FenceDevice, FenceDeviceCheck } from "../crds/index.ts";
 
 /**
- * Device name -> problem, for each of the node's fence devices that may control another host. HA does not use them.
- * @param checks the live agents' checks of this node's devices
+ * Device name -> problem, for each of the node's fence devices that may control another host, and so must not be used.
+ * @param checks the results of the live agents' periodic checks of this node's fence devices
  */
 export function foreignDevices(
   { metadata, spec }: ClusterNode,

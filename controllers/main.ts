@@ -17,8 +17,8 @@ for all that run in a Kubernetes cluster. With --drain-image, the image of this 
 `;
 
 /**
- * Runs until SIGTERM or SIGINT. A leader releases its Lease at the end, so that the other replica takes over at once.
- * @param agents for benchmarks with simulated agents. It has no flag, because real agents renew at a fixed interval.
+ * Runs the controllers until SIGTERM or SIGINT. A leader then releases the election Lease, so another can lead at once.
+ * @param agents the Lease renewal interval of simulated agents in benchmarks. Real agents use a fixed one.
  */
 export async function main(args: string[], agents: { leaseRenewalMilliseconds?: number } = {}): Promise<void> {
   const { values } = parseArgs({
@@ -65,7 +65,7 @@ export async function main(args: string[], agents: { leaseRenewalMilliseconds?: 
         .finally(() => log.info({ epoch }, "leading no more"));
     });
   } catch (error) {
-    // Exit, so that Kubernetes restarts the pod. Meanwhile the other replica leads.
+    // Exit, so that Kubernetes restarts the pod. Meanwhile another controller replica becomes the leader.
     log.fatal({ err: error }, "a term ended with an error");
     process.exitCode = 1;
   }

@@ -18,7 +18,7 @@ import { recordEvent, type Work } from "../runtime/index.ts";
 import { backupsOf, type Explanation, newest, nodesOf, storeNamed, timeOf, toPhase, type World } from "./world.ts";
 
 const COPY_WAIT_MS = 20 * 60_000;
-/** How long the last manual backup's snapshot is kept as the base for the next. It grows as the guest writes. */
+/** How long the last manual backup's snapshot is kept as the next one's base. An aging snapshot takes more space. */
 const BASE_KEPT_MS = 7 * 86_400_000;
 const FAILURES_KEPT = 3;
 
@@ -33,8 +33,8 @@ export function planBackups(world: World): Work[] {
       if (spare.includes(backup) || storeIsGone(world, backup)) return [remove(BACKUPS, backup)];
       if (backup.spec.id !== undefined) return [];
       const label = backup.metadata.labels?.[BACKUP_IN_USE_LABEL];
-      // A finished Backup was reapplied without its status. Delete it, or it would run again; it is recreated from the
-      // BackupStore's listing.
+      // The label marks this Backup as finished, so it was reapplied without its status, and would run again. Delete
+      // the object: it is recreated from the contents of the restic repository.
       if (label === "false" && !hasEnded(backup)) return [remove(BACKUPS, backup)];
       const wanted = String(!hasEnded(backup) || isBase(world, backup, all, guest));
       if (label === wanted) return hasEnded(backup) ? [] : advance(world, backup, guest);
@@ -112,7 +112,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
   const jobs = world.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
   const isCopied = snapshotName !== undefined && backedUpVolumes(guest).every(({ replicate }) => replicate);
   const others = isCopied ? nodesOf(world, store).filter((node) => node !== home) : [];
-  // A copy made after the backup's snapshot contains it, because replication also transfers older snapshots.
+  // A copy replicated after the backup's snapshot was taken has that snapshot: replication sends older snapshots too.
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const current = others.filter((node) =>
     copies.some(({ nodeName, creationTime }) => nodeName === node && Date.parse(creationTime) > timeOf(backup)),
@@ -121,7 +121,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
     world.backups.filter(({ status }) => status?.phase === "Running" && status.nodeName === node).length;
   const canHome = reachesStore(home, store) && !world.isLost(home);
   const earlier = newest(backupsOf(world, guest).filter(hasEnded));
-  // Upload from the guest's own node if the backup is manual, or if the last one failed, perhaps because of a bad copy.
+  // Upload from the guest's own node for a manual backup, and after a failed backup, which may have read a bad copy.
   const isHurried = canHome && (backup.spec.policyName === undefined || earlier?.status?.phase === "Failed");
   const [copy] = isHurried ? [] : current.toSorted((a, b) => load(a) - load(b));
   if (copy !== undefined) return to("Running", "Uploading", `it is read from the copy on ${copy}`, copy);

@@ -5,7 +5,7 @@ import { planPolicy, planStore } from "./policies.ts";
 import { planRestore } from "./restores.ts";
 import type { World } from "./world.ts";
 
-/** The polling interval during backups and restores. Copies and Leases change too often to reconcile on each change. */
+/** The reconcile interval while a Backup or Restore runs. Replication status and Leases change too often to watch. */
 const BUSY_MS = 5_000;
 const MINUTE_MS = 60_000;
 

@@ -7,7 +7,7 @@ import { agesOf, createdAt, unselected } from "./coverage.ts";
 /** The caches to export metrics from. Empty unless this replica is the leader. */
 const shown = new LiveSet<ClusterCaches>();
 
-/** Shows backups as metrics, until the returned function is called. */
+/** Exports the backup metrics from these caches, until the returned function is called. */
 export function showBackups(caches: ClusterCaches): () => void {
   shown.add(caches);
   return () => shown.delete(caches);
@@ -22,7 +22,7 @@ function collect(samples: (caches: ClusterCaches) => Sample[]) {
   };
 }
 
-/** Each guest of each policy, with the time of its last good backup. */
+/** For each BackupPolicy and guest that it selects: the times of the last good backup and of the next due one. */
 function scheduled(caches: ClusterCaches) {
   return caches.backupPolicies.list().flatMap((policy) => {
     const { namespace = "", name } = policy.metadata;

@@ -53,7 +53,7 @@ export function planPolicy(world: World, policy: BackupPolicy): Work[] {
   };
   if (!isDeepStrictEqual(wanted, status))
     return [applyStatus(BACKUP_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.backups)];
-  // A Backup's name derives from the stored `lastScheduleTime`, so a stale cache cannot create it twice.
+  // Backups are named after the policy's stored `lastScheduleTime`, so a stale cache cannot cause a duplicate Backup.
   if (problem !== undefined || spec.suspend || lastScheduleTime === undefined) return [];
   return guests.flatMap((guest) => backupIfDue(world, policy, guest, own(guest), lastScheduleTime));
 }

@@ -1,4 +1,4 @@
-/** Advances each Restore through its phases, and creates a new Guest unless it overwrites an existing one. Pure. */
+/** Advances each Restore through its phases, and creates its Guest, unless it restores into an existing one. Pure. */
 import {
   type Backup,
   cloneSpec,
@@ -173,7 +173,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     template,
     ...rest
   } = (isSame ? undefined : cloneSpec(was.spec, source)) ?? was.spec;
-  // Keep the original vmid if it is free, because MAC addresses and the cloud-init instance id derive from it.
+  // Reuse the backed-up guest's vmid if it is free: MAC addresses and cloud-init's instance ID derive from it.
   const vmid = was.status?.vmid;
   const isFree =
     !world.guests.some((each) => [each.spec.vmid, each.status?.vmid].includes(vmid)) &&
@@ -188,7 +188,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     })),
     ...(machine !== undefined && { machine: withoutReferences(machine) }),
     ...(container !== undefined && { container: withoutImage(container) }),
-    // Drop `template.overrides`: the spec already includes them, and reapplying them would undo the Restore's edits.
+    // Drop `template.overrides`: the backed-up spec includes them, and they would undo the Restore's changes to it.
     ...(template?.takenSpec && { template: { name: template.name, takenSpec: template.takenSpec } }),
     ...(runStrategy !== undefined && { runStrategy: runStrategy === "Always" ? ("Halted" as const) : runStrategy }),
     ...(isSame && isFree && vmid !== undefined && { vmid }),
@@ -200,19 +200,19 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     [RESTORE_ANNOTATION]: restore.metadata.uid ?? "",
     ...(mirror !== undefined && { [MIRROR_ANNOTATION]: mirror }),
   };
-  // Drop the label of a FailoverTest's clone, or the agent would treat the restored disks as temporary.
+  // If the backup is of a FailoverTest's clone, drop `DRILL_LABEL`, or the agent would treat the disks as temporary.
   const { [DRILL_LABEL]: _drill, ...labels } = isSame ? (was.metadata.labels ?? {}) : {};
   return { metadata: { namespace: world.namespace, name, labels, annotations }, spec };
 }
 
 /**
- * The mirror annotation for a guest restored from a backup, if it was mirrored. The guest may be running at the peer
- * site, and only this annotation keeps it from also starting here, since restored disks carry no epoch.
+ * The value of `MIRROR_ANNOTATION` for a mirrored guest that is restored from a backup. The guest may be running at the
+ * peer site. Restored disks carry no mirror epoch, so only the annotation keeps it from starting at this site too.
  */
 function mirrorIdOf({ guestMirrors }: World, restore: Restore, { metadata }: Guest): string | undefined {
   const record = guestMirrors.find((each) => each.metadata.name === metadata.name);
-  // At a standby site, return an id that matches no GuestMirror. Otherwise the disks restored from the backup would
-  // replace the mirror's standby copy.
+  // At a standby site, give the restored Guest a mirror ID that matches no GuestMirror. Otherwise the disks from the
+  // backup would replace the mirror's standby copy.
   if (record?.status?.role === "Standby") return restore.metadata.uid;
   return record?.spec.id ?? metadata.annotations?.[MIRROR_ANNOTATION];
 }

@@ -29,7 +29,7 @@ export interface World
   readonly backupsOf: ReadonlyMap<string, readonly Backup[]>;
   /** The sorted names of the nodes whose agent is renewing its Lease. */
   readonly alive: readonly string[];
-  /** Whether a node is fenced, removed, or silent for a minute: longer than an agent restart, which backups survive. */
+  /** Whether a node is fenced or removed, or its agent has been down for a minute (longer than a restart takes). */
   readonly isLost: (node: string) => boolean;
   readonly wallMs: number;
 }

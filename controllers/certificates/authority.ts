@@ -2,7 +2,7 @@ import { webcrypto } from "node:crypto";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 
-/** The algorithm of all generated keys. */
+/** The WebCrypto algorithm for the keys and signatures of all certificates. */
 export const CURVE = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const DAY_MS = 86_400_000;
 /** Certificates are backdated by this much, so that a host whose clock is a little behind accepts a new one. */
@@ -10,7 +10,7 @@ const BACKDATE_MS = 300_000;
 export const CERTIFICATE_DAYS = 90;
 export const AUTHORITY_DAYS = 3_650;
 
-/** The certificate authority of one cluster, as PEM. The key is a secret of the controllers. */
+/** The certificate and private key of one cluster's CA, as PEM. Only the controllers may read the key. */
 export interface Authority {
   readonly cert: string;
   readonly key: string;
@@ -97,7 +97,7 @@ export const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 export interface Certified {
   readonly subject: x509.JsonName;
   readonly publicKey: webcrypto.CryptoKey;
-  /** The validity period, capped at the authority's expiry. */
+  /** How long the new certificate is valid, unless the CA's certificate expires earlier. */
   readonly days: number;
   readonly uses: readonly string[];
   readonly names?: x509.JsonGeneralNames;
@@ -131,7 +131,7 @@ export async function certify(authority: Authority, wallMs: number, of: Certifie
   });
 }
 
-/** 127 random bits, never negative. */
+/** A certificate serial number in hex. The top bit is cleared, because X.509 forbids negative serial numbers. */
 function serial(): string {
   const bytes = webcrypto.getRandomValues(new Uint8Array(16));
   bytes[0] = (bytes[0] ?? 0) & 0x7f;

@@ -128,7 +128,7 @@ export function planRequest(
   if ("first" in decided) return { work: decided.first, requeueAfterMs: 0 };
   if (certificate === undefined) return { needs: ["certificate"] };
   const { name, uid, resourceVersion } = request.metadata;
-  // If the CSR is already approved, check its resourceVersion: a stale cache may hide that it was signed too.
+  // An approved CSR in a stale cache may already have its certificate, so write with a resourceVersion precondition.
   const isApproved = request.status?.conditions?.some(({ type }) => type === "Approved");
   const metadata = { uid, ...(isApproved && { resourceVersion }) };
   const signed = { metadata, status: { certificate: Buffer.from(certificate).toString("base64") } };
@@ -177,7 +177,7 @@ function setCondition(
   message: string,
   { wallMs }: Moment,
 ): Work {
-  // An earlier process approved the request, but did not issue the certificate.
+  // The CSR already has the condition if a controller stopped between approving it and issuing its certificate.
   if (status?.conditions?.some((one) => one.type === type)) return NOTHING;
   const condition = { type, status: "True", reason, message, lastUpdateTime: rfc3339(wallMs) };
   const change = { metadata: { resourceVersion: metadata.resourceVersion }, status: { conditions: [condition] } };

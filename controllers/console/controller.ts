@@ -12,10 +12,7 @@ interface Facts {
 /** When each ConsoleSession was first seen, by uid, on the monotonic clock. */
 type FirstSeenTimes = ReadonlyMap<string, number>;
 
-/**
- * Deletes the ConsoleSessions that no agent deletes: those that nobody answers, those of lost nodes, and those past the
- * time limit.
- */
+/** Deletes ConsoleSessions that no live agent serves, or that are older than `SESSION_LIMIT_MS`. */
 export function consoleController(client: Pick<KubeApi, "list">): Controller<FirstSeenTimes, Facts> {
   return {
     name: "console",

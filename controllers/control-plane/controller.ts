@@ -9,7 +9,7 @@ interface Facts {
   readonly controlPlane: readonly ControlPlaneNode[];
 }
 
-/** How often to check a Kubernetes control plane that runs on the hosts. Short, as drains and reboots wait for it. */
+/** How often to check a Kubernetes control plane that runs on the hosts. Drains and reboots wait for the result. */
 const ON_HOSTS_EVERY_MS = 5_000;
 const ELSEWHERE_EVERY_MS = 300_000;
 

@@ -1,11 +1,11 @@
-/** The Nodes that run the control plane of Kubernetes. A managed or separate control plane has none. */
+/** Finds the Nodes that run the Kubernetes control plane. There are none if it is managed or runs elsewhere. */
 import { API_SERVERS_PATH, type EndpointSlice, type KubeApi, NODES, type Node } from "../../lib/kube/index.ts";
 
 export interface ControlPlaneNode {
   readonly name: string;
   readonly ready: boolean;
   readonly addresses: readonly string[];
-  /** The firmware's system UUID, in lower case. */
+  /** The Node's `status.nodeInfo.systemUUID`, in lower case. */
   readonly uuid: string | undefined;
 }
 
@@ -20,9 +20,9 @@ export async function readControlPlane(client: Pick<KubeApi, "list" | "readText"
 }
 
 /**
- * Determines which control plane Nodes are healthy. A Node is if its API server is among the `kubernetes` Service's
- * endpoints, which also needs a working etcd. If the endpoints do not match the Nodes' addresses, the Node's condition
- * Ready is used instead.
+ * Determines which control plane Nodes are healthy. A Node is healthy if its API server is an endpoint of the Service
+ * `kubernetes`, which implies that it reaches etcd. If the endpoints do not match the Nodes' addresses, the Node's
+ * condition Ready is used instead.
  */
 export function controlPlaneOf(nodes: readonly Node[], endpoints: readonly string[]): ControlPlaneNode[] {
   const addressesOf = ({ status }: Node) => status?.addresses?.map(({ address }) => address) ?? [];

@@ -28,7 +28,7 @@ import { FINALIZER, podFor } from "./pod.ts";
 import { type DrainObjects, remainingOn, remainingText } from "./remaining.ts";
 
 export interface DrainView {
-  /** Undefined if the Node does not exist or lacks the cluster label. */
+  /** The host's Kubernetes Node. Undefined if it does not exist, or lacks `CLUSTER_NAMESPACE_LABEL`. */
   readonly kubeNode: Node | undefined;
   /** The ClusterNodes with the same name as the Kubernetes Node, in all namespaces. */
   readonly nodes: readonly ClusterNode[];
@@ -134,8 +134,8 @@ function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "m
 }
 
 /**
- * Why rebooting the drained host would lose quorum. Undefined if the cluster needs this host even with all hosts up,
- * because the drain would wait forever.
+ * Why corosync would lose quorum if the drained host rebooted, or undefined. Also undefined if quorum needs this host
+ * even with all other hosts up, because the drain would then wait forever.
  */
 function quorumRisk(
   node: ClusterNode,
@@ -157,7 +157,7 @@ function show(node: ClusterNode, findings: readonly Finding[], wallMs: number): 
   return applyStatus(CLUSTER_NODES, { metadata: identityOf(node), status: { conditions } }, MANAGERS.drain);
 }
 
-/** Emits a drain's progress as events on the ClusterNode and on its placeholder pod, which kubectl drain names. */
+/** Emits a drain's progress as Events on the ClusterNode, and on the placeholder pod that `kubectl drain` waits for. */
 function drainEvents(node: ClusterNode, pod: Pod | undefined, drained: Finding | undefined): Work[] {
   if (drained === undefined || drained.message === findCondition(node, DRAINED)?.message) return [];
   const { reason, message } = drained;

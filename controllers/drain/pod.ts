@@ -1,8 +1,8 @@
 /**
- * The pod that stands for a host's guests in a drain. Kubernetes has no other sign of a drain than the eviction of
- * pods, and every tool that drains waits until the evicted pods are gone. So the eviction of this pod begins the
- * maintenance, and its finalizer makes the drain wait. The pod exits at once: a finished pod uses no resources, and is
- * evicted like any other.
+ * The placeholder pod that represents a host's guests to `kubectl drain`. A drain is visible only as the eviction of
+ * pods, and it waits until they are gone. So evicting this pod starts the host's maintenance, and the pod's finalizer
+ * delays the drain until the guests have left. The pod exits at once: a finished pod uses no resources, but is still
+ * evicted.
  */
 import type { Node, Pod, Written } from "../../lib/kube/index.ts";
 
@@ -17,7 +17,7 @@ export function podFor({ metadata: { name, uid = "" } }: Node, namespace: string
   const container = {
     name: "drain",
     image,
-    // The image is already on the host, because the agent uses it too.
+    // The placeholder pod uses the agent's image, which is already on the host.
     imagePullPolicy: "IfNotPresent",
     args: ["--help"],
     resources: { requests: { cpu: "1m", memory: "16Mi" }, limits: { memory: "128Mi" } },

@@ -21,7 +21,7 @@ export interface Remaining {
   readonly guest: string;
   /** Why the guest is still on the drained host, as a phrase that follows its name, such as "moves to node2". */
   readonly why: string;
-  /** The guest cannot leave without an administrator's action. */
+  /** The guest cannot leave the drained host without an administrator's action. */
   readonly isStuck: boolean;
 }
 
@@ -41,7 +41,7 @@ export function remainingOn(host: string, { cluster, ...others }: DrainObjects, 
   const resources = new Map(resourcesOf(objects).map((resource) => [resource.metadata.name, resource]));
   const { state, view } = onRecord(objects, wallMs);
   const all = worldOf(state, view);
-  // Exclude the host from placement even before its maintenance has begun.
+  // Do not count the drained host as a possible node for its guests, even before its maintenance has begun.
   const world = { ...all, placeable: all.placeable.filter((node) => node !== host) };
   const known = objects.guests.flatMap((guest) => {
     const { name } = guest.metadata;

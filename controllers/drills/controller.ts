@@ -100,7 +100,7 @@ function step(test: FailoverTest, snapshot: CacheSnapshot, begins: boolean, wall
   if (verdict !== undefined) return end(test, status, drill, verdict, clone, wallMs);
   if (guest === undefined) return show(test, status, wallMs);
   if (clone !== undefined) return apart(copyHardware(guest, clone), show(test, status, wallMs));
-  // Reuse the previous test clone's vmid once its disks are gone. The allocator never reuses one, and would run out.
+  // Reuse the previous test clone's vmid once its disks are gone, or repeated tests would use up the range of vmids.
   const isUsed =
     status.lastRun?.reason === "NameTaken" ||
     snapshot.guests.some((each) => each.status?.vmid === status.cloneVmid) ||
@@ -156,7 +156,7 @@ function end(
   );
 }
 
-/** Writes a FailoverTest's status, conditionally, so that a stale cache cannot begin or end a test twice. */
+/** Writes a FailoverTest's status. A resourceVersion precondition keeps a test from beginning or ending twice. */
 function show(test: FailoverTest, { nextScheduleTime: _, ...status }: FailoverTestStatus, wallMs: number): Work {
   const { generation = 0, resourceVersion = "" } = test.metadata;
   const due = scheduled({ ...test, status });

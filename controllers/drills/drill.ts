@@ -27,7 +27,7 @@ export function failed(reason: string, message: string): Verdict {
   return { outcome: "Failed", reason, message: message.slice(0, 1024) };
 }
 
-/** A failed verdict if the guest cannot be tested as specified. */
+/** The failure of a FailoverTest whose guest is missing or does not suit the test's spec; otherwise undefined. */
 export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict | undefined {
   if (guest === undefined)
     return failed("GuestNotFound", `there is no Guest "${spec.guestName}"; correct spec.guestName`);
@@ -101,7 +101,7 @@ export function cloneOf(
       namespace,
       name: drill.cloneName,
       labels: { [DRILL_LABEL]: name },
-      // Start the test clone by a one-time request. With a `runStrategy`, host maintenance would migrate it.
+      // Start the test clone by annotation: a guest with `spec.runStrategy` would be migrated for host maintenance.
       annotations: {
         [REQUEST_ANNOTATION]: "Start/drill",
         ...(text !== undefined && { [CONSOLE_TEXT_ANNOTATION]: text }),

@@ -1,3 +1,3 @@
-/** Runs FailoverTests: starts, checks and removes a clone of a copy or backup, never on the real guest's bridges. */
+/** Runs FailoverTests: clones a guest from a copy or backup, boots the clone off the guest's network, and checks it. */
 export { drillsController } from "./controller.ts";
 export { showDrills } from "./metrics.ts";

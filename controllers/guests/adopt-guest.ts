@@ -18,7 +18,7 @@ export interface GuestAdoption extends Home {
   readonly vmid: number | undefined;
   /** The uids of earlier Guest objects for this guest, with which its disks may still be labelled. */
   readonly uids: readonly string[];
-  /** Set when a disk is on another storage than the spec names. */
+  /** The Guest's `status.volumes`, if that field was lost and had to be rebuilt from the disks found. */
   readonly volumes?: AssignedStatus["volumes"];
 }
 
@@ -90,7 +90,7 @@ export function adoptGuest(
   if (left !== undefined && isStopped)
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/how-to/back-to-proxmox.md)`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
-  // If no host has listed the running guest's disks yet, take the earlier Guest UIDs that its agent remembers.
+  // The UIDs of earlier Guest objects come from the disks or, if no host has listed those yet, from agents' records.
   const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;
   return { guest: name, ...home, vmid, uids: withOlderUids(earlier, records, uid), ...(volumes && { volumes }) };
 }
@@ -106,8 +106,8 @@ function isOfLastRun(
 }
 
 /**
- * Adds the UIDs of still earlier Guest objects that agents remember, since recovery points and an offline host's disks
- * may carry them. They go last, because a mirror uses the first UID as its ID.
+ * Extends the Guest UIDs found on disks (`uids`) with older ones that agents remember, which recovery points and an
+ * offline host's disks may still carry. The older UIDs go last, because a mirror uses the first UID as its ID.
  */
 function withOlderUids(uids: readonly string[], records: readonly FoundOnNode<FoundGuest>[], own?: string): string[] {
   const found = uids.filter((uid) => uid !== own).sort();

@@ -9,11 +9,11 @@ export interface FoundOnNode<T> {
 
 export interface Home {
   readonly node: string;
-  /** The run number to record in the Guest, so that other nodes' disks are not mistaken for the newest. */
+  /** The run number to record in the Guest, so that the disks on `node` count as newer than those on other nodes. */
   readonly run?: number;
 }
 
-/** Added to the run number of disks that a user chose, so that an offline host's later runs cannot outrank them. */
+/** Added to the run number of disks chosen with `adopt --node`, so that they outrank any disks on an offline host. */
 const UNSEEN_RUNS = 1000;
 
 /** The local volumes of the guest on one node. */
@@ -23,7 +23,7 @@ interface Holding {
   readonly isOwn: boolean;
   /** The volumes are a standby copy that a mirror's peer updates. */
   readonly isStandby: boolean;
-  /** The guest could start from these volumes. */
+  /** The node has all volumes that the guest needs to start, and they are from the same point in time. */
   readonly isComplete: boolean;
   /** The node has a copy of each volume, but from different snapshots. Using them needs a rollback to a common one. */
   readonly isUneven: boolean;
@@ -31,7 +31,7 @@ interface Holding {
   readonly newest: FoundDisk | undefined;
 }
 
-/** Picks the node with a stopped guest's newest disks. The user's `chosen` node counts only if that is ambiguous. */
+/** Picks the node with a stopped guest's newest disks. If that is unclear, `chosen` (from `adopt --node`) decides. */
 export function homeOf(
   guest: Guest,
   records: readonly FoundOnNode<FoundGuest>[],
@@ -93,12 +93,12 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
   return holdings.sort((a, b) => rank(b) - rank(a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1));
 }
 
-/** The node whose disks are provably the newest, or undefined. */
+/** The node that provably has the guest's newest disks, or undefined. */
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
   const owners = holdings.filter(({ isOwn }) => isOwn);
   const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;
-  // If several nodes have a mirror's standby copy, prefer the guest's bound node, which its HAResource may still name.
-  // That copy need not be the newest, because a promotion selects the newest one itself.
+  // If several nodes have a mirror's standby copy, prefer the node that the guest is bound to, since its HAResource may
+  // name that node. An older copy there does no harm: a promotion selects the newest copy itself.
   const standbys = holdings.filter(({ isStandby }) => isStandby);
   const standby = standbys.some(isOfLastRun)
     ? (standbys.find(({ node }) => node === bound) ?? standbys.find(isOfLastRun))
@@ -106,7 +106,7 @@ function newestOf(holdings: readonly Holding[], lastRun: number, bound: string |
   const [best] = owners.filter(isOfLastRun);
   if (best === undefined) return standby;
   if (owners.length > 1 && owners.some(({ newest }) => newest === undefined)) return undefined;
-  // After an etcd restore, two nodes may have written under the same run number. Neither is then provably newer.
+  // After an etcd restore, the guest may have run on two nodes with one run number. Neither's disks are provably newer.
   const writers = owners.filter((owner) => isOfLastRun(owner) && owner.newest?.sequence === undefined);
   return writers.length > 1 ? undefined : best;
 }

@@ -37,7 +37,7 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
 export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   if ((guest.status?.volumes ?? []).length > 0) return undefined;
   const storageOf = (volume: string) => disks.find(({ what }) => what.volume === volume)?.what.storageName;
-  // Also list used volumes whose disk was not found: one missing from `status.volumes` would get a new, empty disk.
+  // Keep a volume whose disk no host reported: if `status.volumes` omitted it, the agent would create an empty disk.
   const had = volumesOf(guest).filter(({ name }) => storageOf(name) || !hadDisks(guest) || !isNewVolume(guest, name));
   const hasMoved = had.some(({ name, storageName }) => (storageOf(name) ?? storageName) !== storageName);
   const areOwn = disks.every(({ what }) => what.replicaOf === undefined) && disks.some(({ what }) => what.run);

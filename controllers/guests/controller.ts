@@ -77,7 +77,7 @@ export function planGuests(
   { present }: Partial<GuestsFacts>,
 ): Plan<never, GuestsFacts> {
   const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
-  // Wait until the Cluster controls its hosts. Taking over running hosts also binds the guests found on them.
+  // Place no guest until the Cluster is Adopted: a recreated Cluster first binds the guests that it finds on its hosts.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const now = { ...snapshot, ...present, cluster, wallMs, alive: new Set(alive) };
@@ -103,7 +103,7 @@ interface PlanContext extends CacheSnapshot {
 }
 
 /**
- * Assigns nodes and vmids. A vmid is recorded as used first, and stays reserved if the Guest's write fails.
+ * Assigns nodes and vmids to Guests. Each vmid is first reserved in the Cluster, so a failed Guest write can reuse it.
  * @throws QuorateError UsedVmidsUnreadable
  */
 function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: string): Work {
@@ -191,7 +191,7 @@ function isMarked({ metadata }: Guest): boolean {
   return metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined;
 }
 
-/** Annotates the Guest as having disks. The annotation survives a loss of the status. */
+/** Records that the guest has disks in `PROVISIONED_ANNOTATION`, which survives a loss of the Guest's status. */
 function markProvisioned({ metadata }: Guest): Work {
   const { uid, resourceVersion } = metadata;
   const marked = { metadata: { uid, resourceVersion, annotations: { [PROVISIONED_ANNOTATION]: "true" } } };

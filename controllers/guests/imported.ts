@@ -23,7 +23,7 @@ export function importObstacle(guest: Guest, nodes: readonly ClusterNode[]): Imp
   return { reason: "NotAdopted", message };
 }
 
-/** Describes the disks that an import would take over, and warns of hosts that could not be checked for newer ones. */
+/** Describes the disks to import from another hypervisor, and warns of hosts that were not checked for newer ones. */
 function describeImport(guest: Guest, volumes: readonly GuestVolume[], nodes: readonly ClusterNode[]): string {
   const { metadata, spec } = guest;
   const disks = nodes.find((node) => node.metadata.name === spec.initialNodeName)?.status?.sought?.disks ?? [];

@@ -46,8 +46,8 @@ function comparedFields(guest: Guest): string {
 }
 
 /**
- * Copies a missing run number or mirror ID from the hosts' ledgers to the Guest. A resourceVersion precondition keeps
- * the write from replacing a newer value.
+ * Gives a Guest back the run number or mirror ID that an etcd restore erased, from the records (ledgers) that agents
+ * keep on their hosts. A resourceVersion precondition keeps the write from replacing a newer value.
  */
 function repair(guest: Guest, entries: readonly LedgerEntry[]): Write | undefined {
   const { uid, resourceVersion } = guest.metadata;

@@ -1,4 +1,4 @@
-/** Chooses the node of a guest that never had one, by the CRM's placement. Pure. */
+/** Chooses the first node of a new guest, with the placement logic that the CRM uses for failovers. Pure. */
 import {
   bytesOf,
   type ClusterNode,
@@ -20,7 +20,7 @@ export interface Obstacle {
   readonly message: string;
 }
 
-/** The placement verdicts with which `spec.initialNodeName` is used: it overrides preferences, affinity and cordons. */
+/** `spec.initialNodeName` is honored if its node has one of these verdicts, so it overrides affinity and cordons. */
 const OVERRIDABLE_VERDICTS: ReadonlySet<NodeVerdict | undefined> = new Set([
   "Possible",
   "LessPreferred",
@@ -45,7 +45,7 @@ export class Places {
     for (const guest of context.guests) this.add(guest, guest.status?.nodeName);
   }
 
-  /** Counts the guest on the node for subsequent placements. */
+  /** Adds the guest's CPUs and memory to the node's load, for the placement of further guests. */
   add({ metadata, spec }: Guest, node: string | undefined): void {
     if (node === undefined) return;
     this.#nodeOf.set(metadata.name, node);
@@ -53,7 +53,7 @@ export class Places {
     this.#defined.set(node, { cpu: cpu + spec.resources.cpu, bytes: bytes + bytesOf(spec.resources.memory) });
   }
 
-  /** Chooses the guest's first node. An unusable `spec.initialNodeName` is an obstacle, without a fallback. */
+  /** Chooses the guest's first node, or returns why none fits. With `spec.initialNodeName`, no other node is tried. */
   choose(guest: Guest): string | Obstacle {
     const { node, verdicts } = place(guest.metadata.name, { node: "", triedNodes: [] }, "recover", this.#for(guest));
     const { initialNodeName: requested } = guest.spec;
@@ -93,7 +93,7 @@ export class Places {
     };
   }
 
-  /** The node's allocated share of CPU or memory, whichever is higher, including this guest. Infinite if unknown. */
+  /** The fraction of the node's CPUs or memory (the higher) allocated if it gets this guest. Infinity if unknown. */
   #loadWith({ spec: { resources } }: Guest, node: string): number {
     const capacity = named(this.#world.view.nodes, node)?.capacity;
     if (!capacity?.cpu || !capacity.memory) return Number.POSITIVE_INFINITY;

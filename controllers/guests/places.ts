@@ -36,7 +36,8 @@ export function withGiven(guest: Guest, given: AssignedStatus): Guest {
 }
 
 /**
- * Refuses disks that belong to another Guest. A manifest copied from that guest's export would otherwise match them.
+ * Refuses to give a Guest existing disks whose vmid another Guest has. This happens if the Guest's manifest was copied
+ * from an export of the other one.
  */
 function takenBy(guest: Guest, { vmid, adoptedFrom }: AssignedStatus, guests: readonly Guest[]): Verdict | undefined {
   const holder = adoptedFrom && guests.find((other) => other !== guest && other.status?.vmid === vmid);

@@ -1,4 +1,4 @@
-/** A Guest's fields, made of its template and its overrides. Pure. */
+/** Computes a Guest's spec fields from its GuestTemplate and `spec.template.overrides`. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { TEMPLATE_FIELDS } from "../../crds/index.ts";
 

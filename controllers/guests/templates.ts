@@ -27,7 +27,7 @@ import {
 import { difference, overridden, rememberedSpec, templateFields } from "./template-spec.ts";
 import { whereaboutsOf } from "./whereabouts.ts";
 
-/** The reconcile interval while a guest awaits its template, to detect agents that become unresponsive. */
+/** The reconcile interval while a GuestTemplate is not applied yet. That waits for live agents, which may die. */
 const REQUEUE_MS = 2_000;
 const MESSAGE_LENGTH = 1024;
 
@@ -60,7 +60,7 @@ export function templatesController(): Controller<never, Record<never, never>> {
   };
 }
 
-/** Copies a GuestTemplate into a Guest's spec. A guest that already exists on a host gets the version saved there. */
+/** Copies a GuestTemplate into a Guest's spec. A recreated Guest gets the template version that its host has saved. */
 function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSnapshot, wall: string): Work {
   if (cluster === undefined) return NOTHING;
   const notReady = (reason: NotPlaced, message: string) => {
@@ -97,7 +97,7 @@ function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSna
   );
 }
 
-/** Enforces `spec.template.overrides` on the Guest's spec for as long as they are set. */
+/** Patches the Guest's spec wherever it differs from `spec.template.overrides`. */
 function override(guest: Guest): Work {
   const present = templateFields(guest.spec);
   const change = difference(present, overridden(present, guest.spec.template?.overrides));

@@ -1,6 +1,6 @@
 /**
- * Records all vmids ever used, because volumes are named after them and outlive their guest. The list is an annotation
- * on both the Cluster and the ConfigMap that outlives it. Pure.
+ * Records all vmids ever used, so that none is reused: volumes are named after the vmid, and outlive their guest. The
+ * list is an annotation on the Cluster, and on the corosync ConfigMap in case the Cluster is deleted. Pure.
  */
 import { CLUSTERS, type Cluster, RESERVED_VMIDS_ANNOTATION, USED_VMIDS_ANNOTATION } from "../../crds/index.ts";
 import {
@@ -22,10 +22,10 @@ export function usedBefore({ cluster, config }: Notes): string {
   return [noteIn(cluster), config === undefined ? "" : noteIn(config)].filter((note) => note !== "").join(",");
 }
 
-/** The most vmid reservations in the Cluster's annotation. An unreserved vmid is lost if writing its Guest fails. */
+/** How many vmids the Cluster's annotation can reserve for Guests whose status does not have them yet. */
 const MOST_RESERVED = 200;
 
-/** Guest UID -> its reserved vmid. A malformed entry is ignored, so its vmid is never assigned. */
+/** Guest UID -> the vmid that the Cluster's annotation reserves for it. Malformed entries are ignored. */
 export function reservedBefore({ cluster }: Notes): Map<string | undefined, number> {
   const entries = reservedIn(cluster).matchAll(/(?:^|,)([^=,]+)=([0-9]{1,10})(?=,|$)/g);
   return new Map([...entries].map(([, uid, vmid]) => [uid, Number(vmid)]));

@@ -21,7 +21,7 @@ import type { AssignedStatus } from "../binding.ts";
 import { adoptGuest, bindingOf, type GuestAdoption } from "./adopt-guest.ts";
 import type { FoundOnNode } from "./adopt-home.ts";
 
-/** The objects that may record a guest's previous node. */
+/** The API objects that may show on which node a guest was before its Guest lost `status.nodeName`. */
 export interface Witnesses {
   readonly nodes: readonly ClusterNode[];
   /** Nodes whose agents renew their Leases. */
@@ -56,7 +56,8 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
   const known = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.guests));
   const disks = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.disks));
   const places = placesOf(guest, witnesses);
-  // The annotation of `adopt --as-new` (start with fresh disks) persists, so ignore it once the Guest has had disks.
+  // `kubectl quorate adopt --as-new` asks for empty disks by an annotation that stays on the Guest. Ignore it once the
+  // Guest has had disks.
   const hadDisks = annotations?.[PROVISIONED_ANNOTATION] !== undefined || disks.some(({ what }) => what.uid === uid);
   const mayBeNew = places.size === 0 && !hadDisks;
   if (mayBeNew && decidedOf(guest) === "StartAsNew") return { is: "New" };
@@ -79,7 +80,7 @@ function on<T>(node: string, found: readonly T[] = []): FoundOnNode<T>[] {
   return found.map((what) => ({ node, what }));
 }
 
-/** Node -> a description of the evidence that the guest is there. */
+/** The nodes on which an unbound guest runs or last ran, each with the evidence as a phrase for messages. */
 function placesOf({ metadata: { name }, status }: Guest, { nodes, leases, resources }: Witnesses): Map<string, string> {
   const places = new Map<string, string>();
   const last = status?.lastNodeName;
@@ -105,7 +106,10 @@ function hasCopies({ metadata: { name } }: Guest, { jobs }: Witnesses): boolean 
   return jobs.some(({ spec, status }) => spec.guestName === name && (status?.copies ?? []).length > 0);
 }
 
-/** Whether another hypervisor may own the disks: no agent remembers the guest, and a disk has no Guest UID. */
+/**
+ * Whether the disks with the guest's vmid may be another hypervisor's: one has no Guest UID, and no agent remembers the
+ * guest.
+ */
 function isOfOthers(
   { guest, vmid }: GuestAdoption,
   known: readonly FoundOnNode<FoundGuest>[],
@@ -159,7 +163,7 @@ function notOnHosts(
 ): Whereabouts {
   const [place, ...others] = places;
   if (others.length > 0) return unclear([...places.values()].join(", but "));
-  // A guest that had disks but lost its vmid must wait until they are found, or it would get a new vmid without them.
+  // If a Guest with disks has lost `status.vmid`, wait until a host reports them: a new vmid would mean empty disks.
   const needsNumber = (spec.volumes ?? []).length > 0 && status?.vmid === undefined;
   if (needsNumber && (hadDisks || (place !== undefined && silent.includes(place[0])))) {
     const where = place === undefined ? "it had disks" : place[1];

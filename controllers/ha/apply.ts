@@ -93,7 +93,7 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
       const write = writeOf(effect, objects, context, now);
       if (write === undefined) return false;
       if (effect.type === "setNodeOwner" && effect.forced) await requireSameLease(effect.from, objects, context);
-      // A binding lets another node start the guest. A controller that no longer leads must not write it.
+      // Changing `Guest.status.nodeName` lets another node start the guest, so only the current leader may do it.
       if (effect.type === "setNodeOwner") requireMayAct(context);
       await execute(client, write, { signal });
       return false;
@@ -179,8 +179,8 @@ async function recordArrival(
 }
 
 /**
- * Removes a stale guest lock. Uses a patch, because another field manager owns the lock, and a resourceVersion
- * precondition, because a live host may lock the guest again.
+ * Removes a stale `Guest.status.lock`. Uses a patch, because another field manager owns the field, and a
+ * resourceVersion precondition, because a live agent may have locked the guest again.
  */
 async function removeLock(name: string, lock: string, context: ApplyContext): Promise<void> {
   const { client, namespace, signal } = context;

@@ -34,7 +34,7 @@ export function stateOnRecord(objects: ClusterObjects, remembered: VolatileState
   };
 }
 
-/** HAResource -> its command UID and resourceVersion when the leader rebuilt its state. */
+/** HAResource name -> its command UID and resourceVersion when the CRM last loaded its state from the API server. */
 export type InitialCommands = ReadonlyMap<
   string,
   { readonly command: string | undefined; readonly version: string | undefined }

@@ -60,7 +60,7 @@ export interface ClusterCrmOptions {
 }
 
 const ROUND_MS = 1_000;
-/** How often the CRM evaluates an unchanged cluster, to notice expired timers. An idle CRM's timers take minutes. */
+/** How often the CRM evaluates an idle, unchanged cluster. Only timeouts of several minutes can expire in one. */
 const QUIET_ROUND_MS = 5_000;
 /** How long a new leader observes Leases before it reports an agent as unresponsive. */
 const SETTLE_MS = 10_000;
@@ -102,7 +102,7 @@ export class ClusterCrm {
   /** Consecutive calls of `round` that threw. */
   #failures = 0;
   #changes = 0;
-  /** The count of object changes and the membership when the CRM last had nothing to do. It idles while both match. */
+  /** `#changes` and the corosync membership when the CRM last had nothing to do. It idles until either changes. */
   #quiet: { readonly changes: number; readonly verdict: string } | undefined;
 
   constructor(options: ClusterCrmOptions) {
@@ -168,7 +168,7 @@ export class ClusterCrm {
         if (stored && isOverwritten(this.#begun, resourcesOf(stored), this.#beginning)) this.#state = undefined;
         if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
         const read = await this.#reread(leadership);
-        // After a fence, reread the disk reports: the host may have completed a replication run just before it.
+        // After a fence, reread the DiskInventories: the cache may lack the fenced host's last replication run.
         const reports = step === 0 ? {} : await readInventories(this.#options, leadership.signal);
         this.observe();
         const known = { changes: this.#changes, verdict: this.#watch.observer.verdict };

@@ -21,7 +21,7 @@ export function disarmOf(cluster: Cluster): DisarmRecord | undefined {
   if (cluster.status?.disarm !== undefined) return cluster.status.disarm;
   const armed = findCondition(cluster, ARMED);
   if (armed === undefined || armed.status === "True") return undefined;
-  // Older controllers did not write `status.disarm`, so take the mode from the spec.
+  // Older controllers did not write `status.disarm`, so rebuild it from `spec.ha.disarm` and the condition Armed.
   const mode: DisarmMode = cluster.spec.ha.disarm ?? "Freeze";
   switch (armed.reason) {
     case "Disarming":

@@ -38,7 +38,7 @@ export class ClusterWatch {
     this.#leaseRenewalMilliseconds = leaseRenewalMilliseconds;
   }
 
-  /** The longest watchdog timeout, in seconds, that the current fence timings cover. Hosts must not exceed it. */
+  /** The longest watchdog timeout, in seconds, that the CRM waits out before a fence. No host may use a longer one. */
   get awaitedWatchdog(): number | undefined {
     return this.#awaitedWatchdog;
   }
@@ -91,8 +91,8 @@ export function observerInput({ cluster, nodes, resources, leases }: ClusterObje
 }
 
 /**
- * Nodes that may still apply `spec.quorumOverride`, and so be quorate alone. That is all nodes if the status lags the
- * spec by two generations, because an override may have been set and removed unrecorded.
+ * Nodes that may still apply the Cluster's `spec.quorumOverride`, and so be quorate alone. Returns all nodes if
+ * `observedGeneration` lags by two or more: an override may have been set and removed without a trace in the status.
  */
 function mayRunOverride(
   { metadata, status }: ClusterObjects["cluster"],
@@ -103,7 +103,7 @@ function mayRunOverride(
   return status?.config?.overrideRisk?.nodeNames ?? [];
 }
 
-/** The fencing delays of each node. Some hosts need longer to reset than the cluster-wide delays assume. */
+/** Node -> the delays to wait before fencing it. They exceed the cluster's for a host that is slower to reset. */
 function ownTimings(input: TimingsInput): OwnTimings {
   const own = input.nodes.map(({ metadata: { name } }) => name);
   return new Map(own.map((name) => [name, parametersBy(timingsOfNode(timingsToFenceBy, input, name))]));

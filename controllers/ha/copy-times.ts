@@ -57,7 +57,7 @@ export class CopyTimes {
     });
   }
 
-  /** Dates a snapshot on the local clock. Skips timestamps far in the future, whose age counts as unknown. */
+  /** Converts a copy's `dataTime` to this process's monotonic clock. Undefined if absent or far in the future. */
   #date({ dataTime }: DiskReport, source: string, { elapsedMs, wallMs }: Now) {
     const offsetMs = Math.max(this.#clocks.get(source)?.offsetMs ?? -Infinity, wallMs - elapsedMs);
     if (dataTime === undefined || isInFuture(dataTime, elapsedMs + offsetMs)) return undefined;

@@ -98,7 +98,7 @@ function limitByPeer(mirror: GuestMirror | undefined, guest: Guest, jobs: readon
 /** Caches the longest gap in each ReplicationJob's schedule, in seconds, to avoid parsing it at each evaluation. */
 const periods = new WeakMap<ReplicationJob["spec"], number>();
 
-/** The longest gap between a job's scheduled runs, in seconds. 0 if the schedule is invalid. */
+/** The longest gap between a ReplicationJob's scheduled runs, in seconds. 0 if the schedule is invalid. */
 function periodOf(spec: ReplicationJob["spec"]): number {
   try {
     if (!periods.has(spec)) periods.set(spec, longestPause(parseSchedule(spec.schedule)));
@@ -108,14 +108,14 @@ function periodOf(spec: ReplicationJob["spec"]): number {
   return periods.get(spec) ?? 0;
 }
 
-/** The nodes whose copies these jobs keep up to date. */
+/** The target nodes of the active ReplicationJobs, whose copies are therefore kept up to date. */
 export function updatedNodes(jobs: readonly ReplicationJob[]): string[] {
   return jobs.filter(isActiveJob).map(({ spec, status }) => status?.targetNodeName ?? spec.targetNodeName);
 }
 
 /**
- * When a storage failure stopped the guest's writes; later time does not count as data loss. Undefined if the guest may
- * still write, such as to another storage or to an open file on an unmounted one.
+ * When a storage failure stopped the guest's writes. A failover's data loss is measured up to this time. Undefined if
+ * the guest may still write, such as to another storage or to an open file on an unmounted one.
  */
 function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number | undefined {
   const { storages = [] } =
@@ -124,7 +124,7 @@ function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number
   if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");
-  // Use the time at which the guest halted on the storage failure, unless it has been started again since.
+  // If the storage failure has halted the guest since its last start, its condition Ready shows when.
   if (isHalted(guest.status?.state, ready?.reason) && since >= Date.parse(guest.status?.startTime ?? "")) return since;
   const suspended = used.map((storage) => Date.parse((storage?.state === "Suspended" && storage.failureTime) || ""));
   return Math.max(...suspended) || undefined;
@@ -204,7 +204,7 @@ export function freshness(
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
 }
 
-/** A message suffix that lists nodes with a copy that are offline or lack a prerequisite, such as a bridge. */
+/** A sentence to append to a message: which other nodes have a copy of the guest, but cannot start it at present. */
 function unusableCopies(data: NonNullable<Data["data"]>, node: string, command: string): string {
   const nodes = Object.entries(data).flatMap(([other, found]) => (other !== node && "rank" in found ? other : []));
   if (nodes.length === 0) return "";

@@ -41,7 +41,7 @@ export interface HostObservation {
   /** The agent has not renewed its Lease for three renewal intervals. */
   readonly isSilent: boolean;
   readonly quorumOverride: boolean;
-  /** A user requested the fence. */
+  /** A user has requested that the host be powered off. */
   readonly isRequested: boolean;
 }
 
@@ -57,8 +57,8 @@ export function fenceRequest(
 }
 
 /**
- * Whether fence devices may power the host off. It must have left the membership and stopped renewing its Lease. With
- * `spec.quorumOverride`, two quorate partitions could power each other off, so a user must also request it.
+ * Whether fence devices may power the host off: it must have left corosync, and stopped renewing its Lease. With
+ * `spec.quorumOverride`, a user must also request the power-off, as two quorate partitions could power each other off.
  */
 export function maySwitchOff({ spec }: ClusterNode, lease: Lease | undefined, host: HostObservation): boolean {
   const { mode, devices = [] } = spec.fencing;

@@ -92,7 +92,7 @@ export class FenceOrders {
 
   /**
    * The order for another node's agent to power this node off.
-   * @param isThere only a user wants the power-off, and the host may be alive. Success is then no fence proof.
+   * @param isThere the host may be alive, and only a user wants it off. The power-off then permits no failover.
    */
   #orderFor(
     node: ClusterNode,
@@ -143,7 +143,7 @@ export function fenceRequests({ nodes, leases }: ClusterObjects, wallMs: number)
   return new Map(
     nodes.flatMap((node) => {
       const { name } = node.metadata;
-      // Skip the Lease lookup in the common case.
+      // Few nodes have a power-off request, so check for one before searching the Leases.
       if (node.metadata.annotations?.[FENCE_ANNOTATION] === undefined) return [];
       const request = fenceRequest(node, leaseOf(name, leases), wallMs);
       return request === undefined ? [] : [[name, request] as const];
@@ -162,7 +162,7 @@ function orderEvents(
   if (now === undefined || now === before) return [];
   const events: HaEvent[] = [];
   const answer = before && answerTo(before.order, nodes);
-  // Skip a failure of the node's last fence device (`isLast`): its event was emitted when the retry delay began.
+  // If all fence devices had failed (`isLast`), `fence.failed` was already emitted before the pause between attempts.
   if (answer?.outcome === "Failed" && before?.isLast !== true)
     events.push(haEvent("fence.failed", node, { by: before?.order.nodeName ?? "", error: answer.message }));
   const { uid, nodeName: by, level } = now.order;

@@ -38,7 +38,7 @@ export interface ForcedVerdict extends MigrationVerdict {
   readonly recovers?: true;
 }
 
-/** The highest `acceptDataAgeSeconds`. It accepts a copy of unknown age, too. */
+/** The maximum of a Migration's `acceptDataAgeSeconds`. Only this value accepts a copy of unknown age. */
 const ANY_AGE_SECONDS = 315_360_000;
 /**
  * A forced Migration of a guest without HA fails if the guest is not running after this long. The target's agent may be
@@ -84,7 +84,7 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   return { ...(tooOld(migration, age) ?? withConsent(migration, guest, source, facts)), ageOfDataSeconds: age };
 }
 
-/** The age in seconds of the target's copy when the Migration was created, as the user saw it. Undefined if none. */
+/** How old, in seconds, the guest's copy on the target was when the Migration was created. Undefined without a copy. */
 function ageOfCopy({ metadata, spec }: Migration, guest: Guest, facts: ForceFacts): number | undefined {
   const data = dataOn(spec.targetNodeName, guest, facts);
   if (data === undefined || !("time" in data)) return undefined;
@@ -166,7 +166,7 @@ function isConfirmedOff(node: string, guest: string, { objects, view }: ForceFac
   const lease = leaseOf(node, objects.leases);
   if (seen === undefined || lease === undefined || seen.lease === "agent" || seen.spokeAt !== undefined) return false;
   if (seen.fence.confirmedOff === true) return true;
-  // A power-off confirmation expires when the CRM takes the Lease. After that, `status.fence.lastFence` has it.
+  // `confirmedOff` is cleared when the CRM takes the node's Lease, so also check the ClusterNode's stored `lastFence`.
   const { by, proof } = objects.nodes.find(({ metadata }) => metadata.name === node)?.status?.fence?.lastFence ?? {};
   return confirmsOff(by) && proof?.lease.epoch === leaseEpoch(lease) - 1 && guestsIn(lease)?.has(guest) !== true;
 }

@@ -45,7 +45,7 @@ export interface CrmOptions {
   readonly log: Logger;
   /** The caches shared by all controllers of the process. By default, the CRM creates its own. */
   readonly caches?: ClusterCaches;
-  /** The pod's name, reported in Events. */
+  /** The name of this controller replica's pod, reported in Events. */
   readonly instance: string;
   /** The agents' Lease renewal interval. Default: 2000. Only benchmarks with many simulated agents change it. */
   readonly leaseRenewalMilliseconds?: number;
@@ -191,7 +191,7 @@ export class Crm {
     this.#act(namespace, entry);
   }
 
-  /** Samples a cluster's Leases. Runs in every replica, not only the leader. */
+  /** Records the current state of a cluster's node Leases. Runs in every controller replica, not only the leader. */
   #observe(namespace: string): Entry | undefined {
     const entry = this.#entry(namespace);
     try {
@@ -260,7 +260,7 @@ export class Crm {
     const caches = this.#caches;
     if (!caches.synced || caches.leases.lastSeenAgeMs() > STALE_MS) return undefined;
     const cluster = this.#cluster(namespace);
-    // A recreated Cluster does not know where guests run until it has taken over its hosts, so decide nothing.
+    // Decide nothing until the Cluster is Adopted: if it was recreated, its guests may run on unknown nodes.
     if (cluster === undefined || !isAdopted(cluster)) return undefined;
     return {
       cluster,
@@ -278,7 +278,7 @@ export class Crm {
   }
 }
 
-/** Everything in a Lease that decisions depend on, except its renew time. */
+/** Serializes the parts of a node's Lease that HA decisions read. A mere renewal does not change the result. */
 function leaseFingerprint(lease: Lease | undefined): string {
   if (lease === undefined) return "";
   const annotations = lease.metadata.annotations ?? {};

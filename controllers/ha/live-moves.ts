@@ -49,7 +49,7 @@ export class LiveMigrationView {
     this.#reports = Map.groupBy(open, ({ guest }) => guest);
   }
 
-  /** Whether a live migration keeps the guest paused on the node: a target not yet resumed, or a source it has left. */
+  /** Whether the guest is paused on the node: a live migration's target before it resumes, or its source afterwards. */
   standsStill(guest: string, node: string): boolean {
     const report = this.#reports.get(guest)?.find((each) => each.node === node);
     if (report === undefined) return false;
@@ -69,7 +69,8 @@ export class LiveMigrationView {
     // Trust only a live migration whose source is the node that the guest is bound to.
     const sent = reports.find(({ node, source }) => node === source && node === status?.nodeName);
     const isNew = sent !== undefined && sent.guestUid === metadata.uid && !this.#isPast(sent);
-    // Ignore the migration if the guest runs anywhere but on its target: the Lease may be from an etcd backup.
+    // If the guest runs elsewhere than on the target, ignore the reported live migration: an etcd restore may have
+    // brought back an old Lease.
     if (!isNew || !this.#isHandedOver(sent) || runsOn.some((node) => node !== sent.target)) return { ...incoming };
     const { source, target, run } = sent;
     return { ...incoming, arrival: { source, target, run, armed: this.#at(target, sent)?.armed === true } };
@@ -86,7 +87,7 @@ export class LiveMigrationView {
     return lease !== undefined && reportsOf(lease) !== undefined;
   }
 
-  /** Whether a live-migrating guest surely does not run on `report.node` once that node's watchdog timeout is over. */
+  /** Whether fencing `report.node` by watchdog timeout proves that the live-migrating guest does not run there. */
   #isLeft(report: Report): boolean {
     const { node, source, armed } = report;
     if (node === source) return this.#isPast(report);
@@ -98,7 +99,7 @@ export class LiveMigrationView {
     return sent.phase === "HandedOver" || this.#at(sent.target, sent)?.phase === "Resumed";
   }
 
-  /** Whether the Guest's status already has the migration's run number, or a later one. */
+  /** Whether the live migration is already recorded: the Guest's status has its run number, or a later one. */
   #isPast({ guest, run }: Report): boolean {
     const { status } = this.#objects.guests.find(({ metadata }) => metadata.name === guest) ?? {};
     return (status?.run?.number ?? 0) >= run;

@@ -18,7 +18,7 @@ import {
  */
 export class CrmMetrics {
   readonly #namespace: string;
-  /** Guests in recovery, each with the time when its node was last a member. */
+  /** Guest that is failing over -> when its lost node was last a corosync member. */
   readonly #recoveries = new Map<string, Milliseconds>();
   readonly #stranded = new Set<string>();
 
@@ -26,7 +26,7 @@ export class CrmMetrics {
     this.#namespace = namespace;
   }
 
-  /** Updates the counters. @param cutAt when a node was last seen as a corosync member, on the monotonic clock */
+  /** Counts the CRM's events. @param cutAt when a node was last seen as a corosync member, on the monotonic clock */
   count(events: readonly HaEvent[], cutAt: (node: string) => Milliseconds | undefined): void {
     for (const event of events) this.#count(event, events, cutAt);
   }

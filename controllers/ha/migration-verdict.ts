@@ -135,7 +135,7 @@ function underWay(migration: Migration, record: GuestRecord | undefined, objects
   const { node, state, command } = record;
   if (command.request === uidOf(migration)) {
     const lock = manualLockMessage(objects.guests.find(({ metadata }) => metadata.name === guest));
-    // A user's lock on the Guest delays the move only if the transfer has not begun.
+    // A user's lock on the Guest delays a Migration only if it has not begun to transfer data.
     return lock !== undefined && migration.status?.progress === undefined
       ? runs("Moving", `"${guest}" waits on ${node}: ${lock}`)
       : runs("Moving", `"${guest}" moves from ${node} to ${target}; to cancel, delete this Migration`);

@@ -38,7 +38,7 @@ export function expired(objects: ClusterObjects, wallMs: number): Migration[] {
   });
 }
 
-/** Clears Guest.status.migrationUid once that Migration has ended or is deleted, so that it triggers no start. */
+/** Clears `Guest.status.migrationUid` once its Migration is over, because older agents take it as a start request. */
 export function spentStarts({ guests, migrations }: ClusterObjects): Write[] {
   const open = new Set(migrations.filter((migration) => !isEnded(migration)).map(uidOf));
   return guests.flatMap(({ metadata, status }) => {
@@ -144,7 +144,7 @@ const OWNED = [
   "downtimeMilliseconds",
 ] as const;
 
-/** The progress in the source node's Lease: of the running live migration if `isMoving`, else of the completed one. */
+/** The source agent's report of the guest's live migration: the running one if `isMoving`, else the completed one. */
 function sourceReport({ sourceNodeName }: MigrationStatus, { spec }: Migration, facts: ForceFacts, isMoving: boolean) {
   const record = named(facts.state.guests, spec.guestName);
   return reportsIn(facts.objects.leases)
@@ -165,7 +165,7 @@ function withMode(status: MigrationStatus, migration: Migration, facts: ForceFac
   return { ...status, mode: "Live", ...figures, ...shown };
 }
 
-/** Adds a live migration's downtime. Returns undefined to delay the final status briefly until that is reported. */
+/** Adds the downtime to a succeeded live Migration's status. Undefined while the source may still report it. */
 function withDowntime(status: MigrationStatus, migration: Migration, facts: ForceFacts): MigrationStatus | undefined {
   if (status.state !== "Succeeded" || status.mode !== "Live" || status.downtimeMilliseconds !== undefined)
     return status;
@@ -176,7 +176,7 @@ function withDowntime(status: MigrationStatus, migration: Migration, facts: Forc
   return report !== undefined && isRecent ? undefined : status;
 }
 
-/** The condition Live=False, which explains why a machine is restarted for its move. Computed once, then kept. */
+/** A Migration's condition Live=False: why the machine is stopped and restarted instead of migrating live. */
 function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { view, wallMs }: ForceFacts): Condition[] {
   if (!isMoving || status?.mode === "Relocate") return status?.conditions?.filter(({ type }) => type === "Live") ?? [];
   const { canMoveLive, migrationPolicy, running, owner = "", result } = named(view.guests, spec.guestName) ?? {};

@@ -53,15 +53,15 @@ const REPORT_MAX_AGE_MS = 6_000;
 const ABANDONED_MS = 180_000;
 
 /**
- * Observes one cluster's Leases on this process's monotonic clock. Every replica does so, so that a change of leader
- * does not restart a fence proof. A replica trusts only its own observations.
+ * Times the changes of one cluster's node Leases on this process's monotonic clock. Every controller replica keeps its
+ * own history, so that a new leader need not restart the wait before fencing a lost node.
  */
 export class LeaseObserver {
   readonly runTimes = new RunTimes();
   #parameters: GateParameters | undefined;
   #own: OwnTimings = new Map();
   #observations: FenceObservations = {};
-  /** The Lease history used for fencing. Cleared during `spec.quorumOverride`, when a cut-off host may not reset. */
+  /** The Lease history for fencing. Empty during `spec.quorumOverride`, which can keep a cut-off host running. */
   #gate: FenceObservations = {};
   /** Node -> when this controller replica last saw it as a corosync member. */
   readonly #lastMember = new Map<string, Milliseconds>();
@@ -92,7 +92,7 @@ export class LeaseObserver {
     this.#gate = {};
   }
 
-  /** Samples the cached Leases. Call it often, because a gap between samples restarts fence proofs. */
+  /** Records the cached Leases. Call it often: a long gap between calls restarts the wait before fencing a node. */
   observe(input: ObserverInput, now: Milliseconds): void {
     const parameters = this.#parameters;
     if (input.quorumOverride) this.#overriddenAt = now;
@@ -129,7 +129,7 @@ export class LeaseObserver {
     return parameters !== undefined && isProvenVacant(observations, node, now, parameters);
   }
 
-  /** Evidence of etcd restores. Each restore produces different strings. */
+  /** Messages that describe how etcd restores were detected. They differ for each restore, and so identify it. */
   get returns(): readonly string[] {
     return [...this.#wentDown.values(), ...this.#reportedReturns];
   }
@@ -160,8 +160,8 @@ export class LeaseObserver {
       if (before !== undefined && beat !== undefined && formatBeat(beat) !== formatBeat(before))
         this.#beatAt.set(node, now);
       const since = annotations[STORE_WENT_BACK_ANNOTATION];
-      // Ignore an agent's report of an etcd restore if its host has since died. Judge that by the uptime in its Lease,
-      // because the controllers also update the Lease of a dead host.
+      // Ignore an agent's report of an etcd restore if its host has since died. A host counts as alive while the uptime
+      // in its Lease advances; other changes of the Lease may come from the controllers.
       const isRecent =
         beat === undefined || now - (this.#beatAt.get(node) ?? Number.NEGATIVE_INFINITY) <= REPORT_MAX_AGE_MS;
       if (since !== undefined && isRecent && spokeAt.has(node))
@@ -170,7 +170,7 @@ export class LeaseObserver {
     this.#reportedReturns = reported.sort();
   }
 
-  /** A fingerprint of the last observed membership, for detecting changes. */
+  /** A fingerprint of the corosync membership that the Leases last showed, for detecting changes. */
   get verdict(): string {
     return this.#verdict;
   }
@@ -330,8 +330,8 @@ const UNSAFE: FenceVerdict = {
 };
 
 /**
- * A lower bound on the cluster's total votes, of which a fence needs a majority. It includes QDevice votes that agents
- * report before the Cluster's status does, capped so that one faulty agent cannot put a majority out of reach.
+ * A lower bound on the total corosync votes, of which fencing needs a majority. It includes QDevice votes that only
+ * agents report so far. These are capped, so that a faulty agent cannot inflate the total and block all fencing.
  */
 function leastTotal({ byNode, leastTotal: known, qdeviceAtMost }: VotesInForce, seen: FenceObservations): number {
   const reported = Math.max(0, ...Object.values(seen).map(({ report }) => report?.qdeviceVotes ?? 0));

@@ -1,10 +1,10 @@
-/** Shows people why a lost node is not proven off yet, or what proved it. Pure. */
+/** Writes `ClusterNode.status.fence.proofReasons`: why a lost node is not proven off yet, or what proved it. Pure. */
 import { CLUSTER_NODES, type ClusterNode, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import type { CrmState, CrmView, Milliseconds, NodeState } from "./step/index.ts";
 
-/** Rate limit for writing `ClusterNode.status.fence.proofReasons`, whose millisecond counts change constantly. */
+/** The minimum interval between writes of `status.fence.proofReasons`, whose text has ever-changing durations. */
 const SHOWN_EVERY_MS = 2_000;
 const REASONS_LIMIT = 16;
 const REASON_LIMIT = 512;
@@ -32,13 +32,13 @@ export function proofWrite(
     .sort((a, b) => (tried(a) < tried(b) ? -1 : 1));
   if (due === undefined) return undefined;
   const reasons = proofReasons(due.metadata.name, state, view);
-  // Omit `fence` to clear the reasons: the API server refuses an empty object in place of a filled one.
+  // To clear `proofReasons`, omit `status.fence`: the API server refuses to apply `{}` over a filled object.
   const status = reasons.length === 0 ? {} : { fence: { proofReasons: [...reasons] } };
   const write = applyStatus(CLUSTER_NODES, { metadata: identityOf(due), status }, MANAGERS.haProof);
   return { node: due.metadata.name, write };
 }
 
-/** The fence progress to display. Empty for a member, or a node that need not be fenced. */
+/** Why the node is or is not proven off. Empty for a corosync member, or a node that need not be fenced. */
 function proofReasons(node: string, state: CrmState, view: CrmView): readonly string[] {
   const seen = named(view.nodes, node);
   const known = named(state.nodes, node)?.state;

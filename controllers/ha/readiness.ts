@@ -84,7 +84,7 @@ function mirrorEpochs({ inventories }: ClusterObjects): (guest: Guest) => number
       .reduce((most, { mirrorEpoch = 0 }) => Math.max(most, mirrorEpoch), 0);
 }
 
-/** The node is online with its agent, and is neither in maintenance nor leaving. */
+/** Whether the node is a corosync member with a live agent, and is neither in maintenance nor being removed. */
 export function takesGuests({ nodes }: CrmView, name: string): boolean {
   const node = named(nodes, name);
   return node?.member === true && node.agentAlive && !node.maintenance && node.leaving !== true;

@@ -16,7 +16,7 @@ import { answerOf, type GuestRecord, type Milliseconds, type NodeRecord, type No
 
 /**
  * Loads the CRM's state of a guest from HAResource.status. Undefined for a Queued or Ignored guest, which the CRM later
- * treats as new. `since` restarts at `now`, because timestamps from other clocks are not trusted.
+ * treats as new. The guest's time in its state counts from `now`, because a previous leader's clock is not trusted.
  */
 export function guestRecordOf(
   resource: AnyResource,
@@ -65,8 +65,8 @@ export function spentResults(resources: readonly HAResource[]): ReadonlyMap<stri
 }
 
 /**
- * Whether HAResource.status already has all consequences of a successful start. A new leader then skips the agent's
- * result, which would otherwise make it rewrite the HAResource of every running guest.
+ * Whether the CRM has already processed the agent's report of a successful start, judging by HAResource.status. Without
+ * this check, a new leader would process each report again, and rewrite the HAResource of every running guest.
  */
 function isTakenIn(status: HAResourceStatus): boolean {
   const { state, guarded, attempts, lastFailover, message } = status;
@@ -190,7 +190,7 @@ export function readyOf(resource: HAResource, record: GuestRecord, observed: Gue
   return readiness(resource, record, observed, describe(resource, record));
 }
 
-/** The reason and message of the condition Error, including the remedy. */
+/** The reason and message of an HAResource's condition Error, including the remedy. */
 function givenUp(
   { metadata, status }: HAResource,
   { triedNodes, node, crashed }: GuestRecord,
@@ -207,7 +207,7 @@ function givenUp(
     result?.outcome === "Ok" || result?.message === undefined ? "" : ` (${result.message.trim().slice(-500)})`;
   const patch = (state: string) =>
     `kubectl patch haresource ${name} -n ${namespace} --type=merge -p '{"spec":{"state":"${state}"}}'`;
-  // Only a Kubernetes cluster administrator may change a binding: see crds/admission/guest-binding.yaml.
+  // Only a Kubernetes cluster administrator may run this command: see crds/admission/guest-binding.yaml.
   const bindTo = (place: string) =>
     `kubectl patch guest ${name} -n ${namespace} --subresource=status --type=merge -p '{"status":{"nodeName":"${place}"}}'`;
   const out = `${patch("Disabled")}; wait for status.state Stopped; ${patch("Started")}`;
@@ -259,8 +259,8 @@ function isRecorded(
   const isSameFence =
     failover.fenceTime === notes?.fenceTime &&
     (notes?.fenceTime !== undefined || (nodeName === record.node && !isJustRecovered));
-  // `fenceTime` is converted from the monotonic clock, so it can differ between two writes for one failover. The stored
-  // failover is therefore also the current one if the status already shows the guest on a new node.
+  // Comparing `fenceTime` is not enough: it is converted from the monotonic clock, and can vary for one failover. So
+  // `lastFailover` also counts as current if the stored status already shows the guest on a new node.
   const showsNewNode = nodeName !== failover.sourceNodeName && state !== "Fence" && state !== "Recovery";
   return isSameFence || showsNewNode;
 }
@@ -275,7 +275,7 @@ function corrected(failover: Failover, { node, state, command }: GuestRecord): F
   return lossless && !hasNewest ? lossy : failover;
 }
 
-/** Adds `lastFailover.startTime`, which ends the failover, once the new node has reported the guest started. */
+/** Completes `lastFailover` with `startTime`, once the new node's agent has reported that the guest started. */
 function withStart(
   planned: Failover,
   record: GuestRecord,

@@ -2,7 +2,7 @@
 import { CLUSTER_NODES, type ClusterNode, HOST_OFF_ANNOTATION, MANAGERS } from "../../crds/index.ts";
 import { patch, type Write } from "../../lib/kube/index.ts";
 
-/** Removes manual power-off confirmations and stored fence proofs from all nodes. */
+/** The writes that remove `HOST_OFF_ANNOTATION` and `status.fence.lastFence.proof` from all ClusterNodes. */
 export function withdrawnConfirmations(nodes: readonly ClusterNode[]): Write[] {
   return nodes.flatMap(({ metadata, status }) => {
     const clearHostOff = { metadata: { annotations: { [HOST_OFF_ANNOTATION]: null } } };

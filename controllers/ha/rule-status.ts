@@ -145,7 +145,7 @@ function unknownNames(rule: ResolvedRule, objects: ClusterObjects): string[] {
   ];
 }
 
-/** Messages about missing nodes. `field` is the path of the object with `nodes` and `nodeSelectors`. */
+/** Messages for an HARule or HAGroup that refers to missing nodes. `field` is the path to cite, without `.nodes`. */
 function nodeProblems(nodes: readonly NodePriority[], field: string, objects: ClusterObjects): string[] {
   if (nodes.length === 0) return [`${field}.nodeSelectors match no ClusterNode in this namespace`];
   const missing = nodes.filter((node) => !isThere(node, objects)).map(({ name }) => name);
@@ -157,7 +157,7 @@ function isThere({ name }: NodePriority, { nodes }: ClusterObjects): boolean {
   return nodes.some(({ metadata }) => metadata.name === name);
 }
 
-/** The HARules that may conflict with this one: they share a guest with it, and are not enforced either. */
+/** The likely conflicts of a rejected HARule: the other rejected HARules that share a guest with it. */
 function conflicting(rule: ResolvedRule, objects: ClusterObjects, dropped: readonly DroppedRule[]): string[] {
   const gone = new Set(dropped.map((entry) => entry.rule));
   const resources = new Set(guestsOfRule(rule));

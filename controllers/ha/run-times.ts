@@ -1,5 +1,6 @@
 /**
- * Tracks until when a guest may have run on a lost node. A failover loses the writes between its copy and that time.
+ * Tracks until when a guest may have run on a lost node. A failover loses the writes between the guest's last
+ * replication and that time.
  */
 import { nodeOfLease } from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
@@ -24,7 +25,7 @@ export interface Seen {
   readonly observations: FenceObservations;
   readonly leases: readonly Lease[];
   readonly votes: Readonly<Record<string, number>>;
-  /** The total votes, including the QDevice's. */
+  /** The corosync votes of all nodes and the QDevice. */
   readonly totalVotes: number;
   readonly quorumOverride: boolean;
   readonly fenceDelay: Milliseconds;
@@ -36,7 +37,7 @@ export class RunTimes {
   record(seen: Seen, now: Milliseconds): void {
     const { members, alive, spokeAt } = seen.membership;
     const { hasQuorum, blocksQuorum } = reported(seen);
-    // A node that this replica has not seen yet may have run guests until now.
+    // Assume that a node that this controller replica has never observed ran its guests until now.
     const unseen = Object.keys(seen.votes).filter((node) => !this.#nodes.has(node));
     for (const node of [...members, ...unseen])
       this.#nodes.set(node, { until: now, hadOverride: seen.quorumOverride, guests: new Map() });
@@ -51,7 +52,7 @@ export class RunTimes {
         times.outSince ??= now;
         times.isDown ||= now - times.outSince >= seen.fenceDelay;
       } else if (!times.isDown) {
-        // The node may be in a quorate partition that cannot reach the API server.
+        // The unreachable node may still run guests, in a quorate corosync partition without access to the API server.
         times.outSince = undefined;
         times.until = now;
       }

@@ -3,7 +3,7 @@ import { CRM_HOLDER, GUESTS_ANNOTATION, nodeOfLease, parseRunningGuests, parseVa
 import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
 import { onceForEach } from "./once-for-each.ts";
 
-/** The guests listed in the Lease. Undefined if it has no list, or the CRM holds it and the list is stale. */
+/** The running guests that a node's Lease lists. Undefined without a list, or if the CRM has taken the Lease. */
 export function guestsIn(lease: Lease | undefined): ReadonlySet<string> | undefined {
   return lease === undefined || leaseHolder(lease) === CRM_HOLDER ? undefined : namesIn(lease);
 }
@@ -14,8 +14,8 @@ const namesIn = onceForEach(({ metadata }: Lease) => {
 });
 
 /**
- * The guests that a host's reboot has stopped, from `VACATED_ANNOTATION` of a Lease that no agent holds. An empty list
- * of running guests would not prove that: a fence writes one too, though guests may survive if no watchdog was armed.
+ * The guests that a host's reboot has stopped, from `VACATED_ANNOTATION` of a Lease that no agent holds. The Lease's
+ * list of running guests is no substitute: fencing can empty it while guests without an armed watchdog still run.
  */
 export function vacatedIn(lease: Lease | undefined): readonly string[] | undefined {
   const isFree = lease !== undefined && ["", CRM_HOLDER].includes(leaseHolder(lease));

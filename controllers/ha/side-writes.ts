@@ -15,7 +15,7 @@ import type { CrmStepResult } from "./step/index.ts";
 
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 
-/** The updates of the Cluster, HAResources and Guests that the CRM completes, in order, before it decides again. */
+/** The status updates and cleanups that the CRM must write, in order, before its next `crmStep` call. */
 export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known: StatusContext, now: Now): Write[] {
   const wall = rfc3339(now.wallMs);
   const haStatus = known.word(result.state.disarm);

@@ -11,7 +11,7 @@ import {
 import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import type { Milliseconds, StoreWentBackRecord } from "./step/index.ts";
 
-/** The etcd restore that the Cluster's condition shows as still being handled, if any. Its wait restarts at `now`. */
+/** The CRM's state for an etcd restore, if the condition StoreWentBack is True. The wait for nodes begins at `now`. */
 export function storeWentBackOf(cluster: Cluster, now: Milliseconds): StoreWentBackRecord | undefined {
   return findCondition(cluster, STORE_WENT_BACK)?.status === "True"
     ? { since: now, waitsFor: "all objects are being read again" }

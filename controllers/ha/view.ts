@@ -53,7 +53,7 @@ export interface NodeObservation {
   readonly spokeAt?: Milliseconds;
   /** If the node is absent from corosync for this long, its watchdog has reset it. Undefined if that is unknown. */
   readonly fenceTime?: Milliseconds;
-  /** Fence devices may power the host off. */
+  /** Whether the CRM is allowed to power the host off with its fence devices. */
   readonly maySwitchOff?: boolean;
   /** The node's guests do not fail over automatically, because of `spec.fencing.afterSuccess: None`. */
   readonly guestsWait?: boolean;
@@ -71,9 +71,9 @@ export interface ViewInput {
   /** Until when a guest may have run on a node, in milliseconds since the Unix epoch. */
   readonly ranUntil: DataPlaces["ranUntil"];
   readonly wallMs: number;
-  /** HAResource name -> the uid of a command result that was already stale when this leader began. It is ignored. */
+  /** HAResource name -> the UID of a `status.result` to ignore, because it was already stale when this leader began. */
   readonly spentResults?: ReadonlyMap<string, string>;
-  /** Includes HAResources with unmet prerequisites, such as a missing HAGroup. */
+  /** If set, the CRM's input also includes HAResources with unmet prerequisites, such as a missing HAGroup. */
   readonly withIncomplete?: true;
   /** Messages that describe the evidence of an etcd restore, if there is any. */
   readonly storeWentBack?: readonly string[];
@@ -157,8 +157,8 @@ function nodeView(name: string, input: ViewInput): NodeView {
 }
 
 /**
- * Whether a node without a Lease may have joined the cluster anyway, in a corosync.conf that an etcd restore erased.
- * The signs are members that run a later version than the Cluster shows, or missed versions noted in `overrideRisk`.
+ * Whether a node without a Lease may have joined corosync anyway, through a corosync.conf that an etcd restore erased.
+ * That is possible if a host runs a later config version than the Cluster shows, or `overrideRisk` notes missed ones.
  */
 function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: ClusterObjects): boolean {
   const { version = 0, overrideRisk } = cluster.status?.config ?? {};
@@ -166,7 +166,7 @@ function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: Cluste
   return node?.status?.votes !== undefined || isBehind || overrideRisk?.version !== 0;
 }
 
-/** Whether the node is being removed from a cluster that remains. False if the Cluster or all nodes are deleted. */
+/** Whether the node is being removed from the cluster. False if the Cluster or all its nodes are being deleted. */
 function leaves(node: ClusterNode, { cluster, nodes }: ClusterObjects): boolean {
   return isLeaving(node) && cluster.metadata.deletionTimestamp === undefined && !nobodyStays(nodes);
 }
@@ -235,7 +235,7 @@ function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> 
     : {};
 }
 
-/** The guest's run strategy and pending request. Without HA, it never starts from an older copy automatically. */
+/** The guest's run strategy and start/stop request. `oldestData` bars a guest without HA from using an older copy. */
 function lifecycleOf(resource: AnyResource, guest: Guest): Pick<GuestView, "withoutHa" | "oldestData" | "request"> {
   const strategy = withoutHa(resource);
   const request = parseRequest(guest) ?? restartForMove(guest);

@@ -56,7 +56,7 @@ interface Moment {
   readonly view: CrmView;
 }
 
-/** The most `crmStep` calls in one prediction. A failover and all the moves that follow it need fewer. */
+/** The limit on `crmStep` calls when simulating a node's loss or drain. A failover and its later moves need fewer. */
 const MOST_STEPS = 64;
 const STEP_MS = 10_000;
 
@@ -116,7 +116,7 @@ function applyHypothesis(view: CrmView, { lose, drain }: Hypothesis): CrmView {
     return drain.includes(name) || node.maintenance ? { ...node, maintenance: true, agentMode: "Maintenance" } : node;
   };
   const nodes = Object.entries(view.nodes).map(([name, node]) => [name, nodeOf(name, node)]);
-  // Disable rebalancing, which would add unrelated moves.
+  // Simulate without load balancing, whose moves would not be caused by the loss or drain of the nodes.
   const { autoRebalance: _, ...policy } = view.policy;
   return { ...view, policy, nodes: Object.fromEntries(nodes) };
 }

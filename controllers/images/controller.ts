@@ -34,7 +34,7 @@ function statusWrite(image: GuestImage, nodes: readonly string[], now: string): 
   return applyStatus(GUEST_IMAGES, { metadata, status }, MANAGERS.images);
 }
 
-/** @param nodes the cluster's current nodes. Status entries of removed nodes are ignored. */
+/** A GuestImage's pinned digest and its state on the cluster's `nodes`. Reports from removed nodes are ignored. */
 export function imageStatus(image: GuestImage, nodes: readonly string[], now: string): GuestImageStatus {
   const { metadata, spec, status } = image;
   const { generation = 0 } = metadata;

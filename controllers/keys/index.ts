@@ -1,2 +1,2 @@
-/** Stores cluster keys in Secrets of the release namespace, without overwriting concurrent changes. */
+/** Stores the clusters' corosync and TLS keys in Secrets, without overwriting concurrent changes. */
 export { isMoved, type Keys, readKeys, writeKeys } from "./keys.ts";

@@ -22,11 +22,11 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
-  // Merge in the guest's state file on this host, because after an etcd restore the status may name the old storage.
+  // After an etcd restore, the Guest's status may lack a volume move. Complete it from this host's state file.
   const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
-  // If the Guest was recreated, give its new uid to leftover disks on the target storages. Otherwise they would count
-  // as another guest's, and block the move.
+  // If the Guest was recreated, label its leftover disks on the moves' target storages with its new UID. Otherwise they
+  // would count as another guest's, and block the volume moves.
   for (const { name: volume, targetStorageName: storage } of moves)
     if (!storages.of(storage)?.shared) await adoptLeftover(parts, guest, { vmid, volume, storage });
   for (const { name: volume, storageName } of volumesOf(guest)) {
@@ -47,8 +47,8 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       // shared storage: disks there have no stamp, so the leftover may be newer than the disk in use.
       if (!driver.shared) await adoptLeftover(parts, guest, ref);
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
-      // Delete only a redundant copy; anything else becomes a recovery point. For a recreated Guest (`adoptedFrom`),
-      // run numbers can repeat, so they cannot prove a copy redundant.
+      // Delete a volume move's leftover only if it is a redundant copy; otherwise keep it as a recovery point. A
+      // recreated Guest (`adoptedFrom`) can repeat run numbers, so they cannot prove its copies redundant.
       if (!guest.status?.adoptedFrom?.length && stray.replicaOf !== undefined && addsNothing(stray, valid))
         await driver.replication?.remove(ref, stray.replicaOf);
       else await retire(parts, ref);
@@ -57,7 +57,7 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   }
 }
 
-/** The volume moves in a Guest's spec or status. A move reverted in the spec may complete while the status lists it. */
+/** The volume moves in a Guest's spec or status. A move that was removed from the spec may still complete. */
 function possibleMoves(guest: Guest): { name: string; targetStorageName: string }[] {
   const moves = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   return moves.map(({ name, targetStorageName }) => ({ name, targetStorageName }));

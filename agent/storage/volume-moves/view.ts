@@ -5,7 +5,7 @@ import type { MoveParts } from "./parts.ts";
 
 /**
  * Collects from the caches the objects that decide whether a guest's volumes may move. GuestMirrors are not cached, so
- * `isMirrored` is false here. `confirmedView` checks it before any data are copied.
+ * `isMirrored` is always false. `confirmedView` reads the GuestMirror before any data are copied.
  */
 export function viewOf({ node, caches }: MoveParts, guest: Guest): MoveView {
   const [{ name }, cluster] = [guest.metadata, caches.cluster()];

@@ -19,10 +19,10 @@ const MOVE = { operation: "VolumeMove" } as const;
 /** The backoff after a move fails while copying. It is long, as each try may block the guest's snapshots for hours. */
 const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
 const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
-/** Failure reasons with a short backoff: they occur before any copying, or have an external cause. */
+/** The failures after which a volume move is retried soon: they occur before any copying, or have an external cause. */
 const CHEAP = ["Waiting", "Aborted", "WrongNode", "NoSpace", "SnapshotsInTheWay", "Mirrored", "StorageMissing"];
 
-/** Schedules the storage moves of this node's guests, and the removal of what moves have left here. */
+/** Schedules the moves of guests' volumes between storages on this node, and removes the disks that they leave. */
 export class VolumeMoves {
   readonly #parts: MoveParts;
   readonly #journals: Journals;
@@ -42,8 +42,8 @@ export class VolumeMoves {
     this.#parts = { ...context, ...collaborators };
     this.#journals = new Journals(host, namespace);
     const onMoveEnd: typeof onEnd = (guest, task) => {
-      // Remove the finished task from the TaskRunner, so that the volume move can run again. It may be needed even
-      // without an error: the move is rolled back silently if QEMU exits right after switching disks.
+      // Remove the finished task from the TaskRunner, so that the volume move can run again. Even a move that ended
+      // without an error has been rolled back if QEMU exited right after switching disks.
       if (task.error === undefined) void this.#moves.cancel(guest);
       onEnd(guest, task);
     };
@@ -58,7 +58,7 @@ export class VolumeMoves {
     });
   }
 
-  /** Resumes machines that a previous agent left paused in a move. Call it first; it needs no API server. */
+  /** At the agent's start, resumes machines that an interrupted volume move left paused. It needs no API server. */
   begin(): Promise<void> {
     this.#begun ??= this.#journals.load().then(async () => {
       // Resolve each interrupted move to its old or new disks. Failures are ignored here, because `tick` retries them.
@@ -79,7 +79,8 @@ export class VolumeMoves {
     for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
     for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
     if (!isQuorate || !caches.isAdopted() || !caches.readable) {
-      // Cancel moves to shared storage: the guest may fail over to a node that creates a disk at the same path.
+      // This node may be cut off, so cancel volume moves to shared storage: the guest may fail over to a node that
+      // creates a disk at the same path.
       for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
       return;
     }
@@ -93,7 +94,7 @@ export class VolumeMoves {
     }
   }
 
-  /** Waits for all tasks to end. Call it after aborting the signal given to `tick`. */
+  /** Waits for all volume moves and their cleanups to end. Call it after aborting the signal given to `tick`. */
   async idle(): Promise<void> {
     await Promise.all([this.#moves.idle(), this.#settles.idle(), this.#sweeps.idle()]);
   }
@@ -115,7 +116,7 @@ export class VolumeMoves {
       isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await memory.complete(guest, isRunning)));
     if (!isKnown || this.#isBusy(name)) return;
     const fingerprint = JSON.stringify([moves, generation, isRunning]);
-    // Do not wait for synchronous replication to release the guest's lock: it does so only when the move requests it.
+    // Synchronous replication holds the guest's lock until the volume move requests it, so do not wait for that holder.
     const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
     const obstacle =
       obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
@@ -145,8 +146,8 @@ export class VolumeMoves {
       throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);
-      // Complete or roll back the volume move. `#settleLater` retries if that fails. It also removes an aborted move's
-      // new disks after the guest's lock is released, so that a guest start need not wait for the removal.
+      // Complete or roll back the volume move; `#settleLater` retries on failure. Removing an aborted move's new disks
+      // is left to `#settleLater` too, so that it does not hold the guest's lock and delay a start.
       const journal = await this.#decide(name).catch(() => undefined);
       if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
       moveReports.ended(name);
@@ -158,9 +159,9 @@ export class VolumeMoves {
     const journal = this.#journals.get(name);
     const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
     if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
-    // Lock the guest only to cancel the move's QEMU block mirrors, because a live migration uses the same names. After
-    // the phase `Copying`, the move's journal already blocks other operations, and a node that the guest has left would
-    // never get the lock.
+    // Lock the guest only to cancel the volume move's QEMU mirror jobs, whose names a live migration uses too. After
+    // the phase `Copying`, the move's journal already blocks other operations, and waiting for the lock would never end
+    // if the guest has left this node.
     const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
     const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
     if (needsLock && lock === undefined) return;
@@ -181,8 +182,8 @@ export class VolumeMoves {
   }
 
   /**
-   * Whether a move must block other operations on the guest: the switch to the new disks has begun, or another node has
-   * completed the move, so that a start here would use a half-copied disk.
+   * Whether a volume move must block other operations on the guest. It must once the switch to the new disks has begun,
+   * or if another node has completed the move: a start on this node would then use a half-copied disk.
    */
   #isUnfinished(guest: Guest): boolean {
     const { name } = guest.metadata;

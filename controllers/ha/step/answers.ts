@@ -28,7 +28,7 @@ export function guards({ outcome, armed }: CommandResult): boolean {
 /** Maps a command's outcome to a change of the guest, or to undefined for no change. */
 type Consequence = (outcome: CommandResult["outcome"], guest: Case, world: World) => Change | undefined;
 
-/** Builds a state machine rule that reacts to the agent's result for the current command, once if it is final. */
+/** Builds a state machine rule that handles the agent's result for the current command; a final result only once. */
 export function onAnswer(consequence: Consequence): Rule {
   return (guest, world) => {
     const { record, view } = guest;
@@ -36,7 +36,7 @@ export function onAnswer(consequence: Consequence): Rule {
     if (!answer) return undefined;
     const processed = `${answer.uid}/${answer.outcome}`;
     if (record.processed === processed) return undefined;
-    // These two outcomes are not final: the agent will answer the same command again.
+    // After `TryAgain` or `Locked`, the agent will write another result for the same command.
     const isFinal = answer.outcome !== "TryAgain" && answer.outcome !== "Locked";
     const taken: RecordFields = isFinal ? { processed, ...(guards(answer) ? { guarded: true } : {}) } : {};
     const change = consequence(answer.outcome, guest, world);

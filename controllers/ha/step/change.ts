@@ -22,7 +22,7 @@ interface ChangeOutput {
 
 /** What one rule of the guest state machine decides for a guest. */
 export interface Change extends ChangeOutput {
-  /** The state to enter or re-enter. This issues a new command, and discards queued requests and earlier results. */
+  /** The guest's next HA state. Even if it is the same, this issues a new command, and discards queued requests. */
   readonly to?: DecidedState;
   /** Fields to set in the CRM's state of the guest. `undefined` removes a field. */
   readonly record?: RecordFields;
@@ -81,7 +81,7 @@ export interface ClusterChange extends ChangeOutput {
 
 export type AnyChange = GuestChange | Adoption | Drop | NodeChange | ClusterChange | ChangeOutput;
 
-/** Leaves the guest unchanged and skips its remaining rules. */
+/** A state machine rule returns this to leave the guest unchanged, and to skip the rules after it. */
 export const WAIT: Change = {};
 
 /** Applies a change to the CRM's state of a guest. The caller must still issue the new command, if there is one. */

@@ -92,7 +92,10 @@ export function worldOf(state: CrmState, view: CrmView): World {
   return { ...draft, policy: draft.policy, owner: (id) => draft.owner(id) };
 }
 
-/** Restarts the wait for absent nodes after an etcd restore: time without quorum does not prove that they are off. */
+/**
+ * The CRM's next state while corosync has no quorum. After an etcd restore, the wait for absent nodes starts over,
+ * because only absence from a quorate cluster proves a node off.
+ */
 function withoutQuorum(state: CrmState, now: Milliseconds): CrmState {
   return state.storeWentBack === undefined
     ? state
@@ -114,7 +117,7 @@ function decide(draft: Draft): void {
   draft.take([{ effects: releaseLeases(draft) }]);
 }
 
-/** A decision that throws changes nothing and becomes an event. The other guests must still be recovered. */
+/** Runs one guest's decision. An exception becomes an event, so that it does not block other guests' failovers. */
 function decideOn(id: string, decision: () => readonly GuestChange[]): readonly GuestChange[] {
   try {
     return decision();

@@ -1,4 +1,4 @@
-/** Rules for a guest whose node is up but lacks the guest's data. */
+/** State machine rules for a guest whose node is up, but lacks usable, current disks of the guest. */
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
@@ -47,8 +47,8 @@ export function leaveFailedStorage({ id, record, view }: Case, world: World): Ch
 }
 
 /**
- * Rebinds a stopped guest to the node with its newest data, after it was recovered away from that node. Replication and
- * moves need that node as their source.
+ * Binds a guest that failed over while stopped back to the node that still has its newest disks. Replication and moves
+ * send from the bound node, so they need the newest disks there.
  */
 export function returnToData({ id, record }: Case, world: World): Change | undefined {
   if (hasNewest(id, record.node, world) || world.now - record.since < ARRIVAL_GRACE) return undefined;

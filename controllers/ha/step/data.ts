@@ -20,7 +20,9 @@ export function rankOn(id: string, node: string, world: World): number {
   return data !== undefined && "rank" in data ? data.rank : -1;
 }
 
-/** Identifies the node's older copy for a start command. Undefined if the node has the newest data, or none. */
+/**
+ * The `command.data` that starts the guest from the node's older copy. Undefined if it has the newest data, or none.
+ */
 export function chosenOn(id: string, node: string, world: World): ChosenData | undefined {
   const data = dataOn(id, node, world);
   return data?.is === "Older" ? data.chosen : undefined;

@@ -23,8 +23,8 @@ export function followDisarm(world: World): readonly AnyChange[] | undefined {
 
 function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   const isDisarming = disarm.phase === "Disarming";
-  // Once agents may close their watchdogs (`agreed`), they begin no commands. A pending start or move would never
-  // finish, so suspending HA must not wait for it.
+  // Once agents are allowed to close their watchdogs (`agreed`), they execute no new commands. A guest's pending start
+  // or move would never finish, so `spec.ha.disarm` must not wait for it.
   const waits = isDisarming && !(world.policy.disarmSuspendsAll && disarm.agreed);
   const busy = waits ? world.guests.ids.find((id) => isUnderWay(id, world)) : undefined;
   if (busy !== undefined) {
@@ -72,17 +72,15 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
   if (mode === "Freeze" && mayFreeze(record, world))
     return [{ guest: id, to: "Freeze", record: { guarded: false }, shown: { cause: "disarm" } }];
   const suspended = mode === "Ignore" && !agreed ? [haEvent("guest.suspended", id, { cause: "disarm" })] : [];
-  // Mark the guest as not covered by a watchdog, and reissue its command: an agent keeps the watchdog armed as long as
-  // a command that it has answered is current.
+  // Mark the guest as not covered by a watchdog. Reissue its command too, because the agent does not close its watchdog
+  // until the command that it last completed has been replaced.
   const counts = record.guarded !== false || isAnswered(id, record, world);
   if (world.policy.disarmHeedsAgents && counts && isReporting(record.node, world))
     return [{ guest: id, events: suspended, record: { guarded: false }, reissuesCommand: true }];
   return suspended.length === 0 ? [] : [{ guest: id, events: suspended }];
 }
 
-/**
- * Whether the guest may enter `Freeze`, where HA leaves it alone. Not on a lost node: it must still fail over later.
- */
+/** Whether `spec.ha.disarm` may put the guest into `Freeze`. A lost node's guest is exempt, to fail over later. */
 function mayFreeze({ state, node }: GuestRecord, world: World): boolean {
   if (state === "Freeze" || state === "Error" || UNDER_WAY.has(state)) return false;
   return !world.policy.disarmHeedsAgents || isReporting(node, world);

@@ -121,7 +121,7 @@ export class Draft implements World {
     this.armed = armed;
   }
 
-  /** The state to pass to the next `crmStep` call. The caller adds the omitted fields. */
+  /** The CRM's state for the next `crmStep` call. `resultOf` adds the omitted fields. */
   state(): Omit<CrmState, "idleRounds" | "lastRoundAt" | "goneSince"> {
     const { disarm, storeWentBack, settledReturns, settledAt, imbalancedRounds } = this.cluster;
     return {

@@ -14,9 +14,9 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
     ...bindings(draft),
     ...draft.effects.filter(({ type }) => type === "removeLock"),
     ...records(before, draft),
-    // `setDisarm` makes agents close their watchdogs, so the guests' statuses must already have `guarded: false`.
+    // `setDisarm` makes agents close their watchdogs, so first store that no watchdog covers the guests.
     ...(disarm === before.disarm ? [] : [{ type: "setDisarm", disarm } as const]),
-    // Agents start guests again once an etcd restore is marked as handled, so the guests' statuses must come first.
+    // Agents resume starting guests once StoreWentBack (an etcd restore) is cleared, so correct the guests first.
     ...(storeWentBack === before.storeWentBack ? [] : [{ type: "setStoreWentBack", record: storeWentBack } as const]),
     ...draft.effects.filter(({ type }) => type !== "removeLock"),
   ];
@@ -24,7 +24,8 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
 
 /** The status writes of changed guests. They carry the commands, so guests with a higher priority go first. */
 function records(before: CrmState, { guests, view }: Draft): CrmEffect[] {
-  // Skip `status.lifecycle` for a new, stopped guest without HA: it is implied, and an HAResource often follows.
+  // Write no `Guest.status.lifecycle` for a new, stopped guest without HA. A missing one already means Stopped, and the
+  // guest often gets an HAResource next.
   const isImplied = (id: string, { withoutHa, state, requestId }: GuestRecord): boolean =>
     withoutHa === true &&
     state === "Stopped" &&

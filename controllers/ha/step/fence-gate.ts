@@ -12,12 +12,12 @@ export interface GateInput {
   readonly node: string;
   /** Node -> its corosync votes, whether it is online or not. A node that has not joined has none. */
   readonly votes: Readonly<Record<string, number>>;
-  /** The QDevice's configured votes, or 0. Caps the QDevice votes that reports claim. */
+  /** The QDevice's configured corosync votes, or 0. If an agent reports more, only this many count. */
   readonly qdeviceVotes: number;
-  /** A lower bound on the vote total, including the QDevice, from which the majority is computed. */
+  /** A lower bound on the total corosync votes, including the QDevice's. Fencing needs a majority of the total. */
   readonly leastTotal?: number;
   readonly quorumOverride: boolean;
-  /** `Hardware`: only a fence device can prove that the node is off. `Both`: the first proof counts. */
+  /** What can prove the node off: its watchdog's timeout, a fence device (`Hardware`), or whichever comes first. */
   readonly fencing: "Watchdog" | "Hardware" | "Both";
   /** Set if fence devices or a user confirmed that the host is off, and its Lease has not changed since. */
   readonly hardwareConfirmed?: { readonly device: string };
@@ -25,7 +25,7 @@ export interface GateInput {
   readonly rebooted?: boolean;
 }
 
-/** Decides whether the Lease of `input.node` may be taken. The reasons give the proof, or what is missing. */
+/** Decides whether `input.node` is proven off, so that the CRM may take its Lease and fail its guests over. */
 export function fenceGate(input: GateInput, now: Milliseconds, parameters: GateParameters): FenceVerdict {
   if (input.hardwareConfirmed) {
     const { device } = input.hardwareConfirmed;
@@ -136,7 +136,8 @@ export function silentFor(
   for (const [reporter, { renewed, changedAt, begunAt, saidAfter, lacking, report }] of Object.entries(observations)) {
     if (reporter === node || !renewed || now - changedAt > reportFreshness || lacking[node] === undefined) continue;
     if (saidAfter === undefined || saidAfter < lost.changedAt + leaseDuration) continue;
-    // Count only silence since the CRM began watching: earlier, the lost host may have had other quorum settings.
+    // Count the time without packets from the lost host only since the CRM began watching the Leases. Before that, the
+    // host may have had other quorum settings.
     found.set(reporter, Math.min(report?.silences?.[node] ?? 0, saidAfter - begunAt));
   }
   return found;
@@ -160,12 +161,12 @@ function votesWithout(
     // The QDevice votes for a whole partition, and each host in it reports these votes. Count them only once.
     device = Math.max(device, Math.min(qdeviceVotes, observations[reporter]?.report?.qdeviceVotes ?? 0));
   }
-  // For the progress message only, also count agents whose last report predates the expiry of the lost node's Lease.
+  // `longest` only shows users the progress of fencing, so it includes reports from before the node's Lease expired.
   const durations = [...missingFor(input, now, { ...parameters, leaseDuration: 0 }).values()];
   return { votes: sum + device, longest: durations.length === 0 ? undefined : Math.max(...durations) };
 }
 
-/** For each other node with a current Lease: how long `node` was provably absent from its quorate membership. */
+/** Reporting node -> how long it was provably quorate without `node` as a corosync member. Omits stale Leases. */
 export function missingFor(
   { observations, node }: GateInput,
   now: Milliseconds,

@@ -30,7 +30,7 @@ export interface FenceNeed {
   readonly agents: readonly string[];
   /** The node whose agent is asked first to power the host off. Default: the first of `agents`. */
   readonly preferred?: string | undefined;
-  /** How often all fence devices have already failed to power off this boot of the host, from the stored status. */
+  /** How many rounds through all fence devices have failed to power the host off since it last booted. */
   readonly failures?: number;
 }
 
@@ -52,7 +52,7 @@ export function nextFenceOrder(
   const [first] = levels;
   const order = given?.order;
   const isForThisBoot = order?.boot === boot && order.renewTime === renewTime;
-  // A confirmed power-off stays valid even if no agent is available.
+  // Keep an order that has powered the host off, even if no agent is left that could execute a new one.
   if (isForThisBoot && outcome === "Off") return given;
   if (first === undefined || agents.length === 0) return undefined;
   const give = (level: number, nodeName: string, failures: number): GivenOrder => ({

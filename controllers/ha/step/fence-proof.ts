@@ -66,7 +66,7 @@ export function fenceProof(
     ...(lost === undefined ? {} : { unchangedMilliseconds: whole(now - lost.changedAt) }),
     ...(contact === undefined ? {} : { contactMilliseconds: whole(contact) }),
   };
-  // A confirmed power-off, a released Lease or a proven reboot needs no membership reports.
+  // Store no corosync memberships if the node is proven off by a confirmation, its released Lease or its reboot.
   if (input.hardwareConfirmed !== undefined || lost?.released === true || input.rebooted)
     return { decisionTime, lease };
   const evidence = isProvenSilent(input, now, question.parameters) ? "Silence" : "Membership";
@@ -141,7 +141,7 @@ function memberships(
   return [...found.values()];
 }
 
-/** How long one agent has reported a lost node absent from corosync or silent, and the duration needed to fence it. */
+/** One agent's evidence for a fence: how long it has had no contact with the lost node, and how long is needed. */
 export interface Attestation {
   readonly reporter: string;
   readonly proven: Milliseconds;
@@ -168,7 +168,7 @@ function facts({ holder, epoch, revision }: LeaseFacts = {}): LeaseFacts {
   };
 }
 
-/** Rounds down and clamps to the schema's range, so that a stored duration is not overstated. */
+/** Fits a duration to the CRD's integer range. It rounds down, so that a stored fence proof does not overstate it. */
 function whole(value: number): number {
   return Math.min(Math.max(0, Math.floor(value)), LONGEST_TIME);
 }

@@ -104,7 +104,7 @@ function cameBack({ member, agentAlive, lease }: NodeView, { policy }: World): b
   return policy.cancelsFences && member && agentAlive && lease === "agent";
 }
 
-/** Cancels a fence. `guests` can be empty if the previous leader wrote only the node's state. */
+/** Cancels the fencing of a node that is back. `guests` is empty if a previous leader set only the node to `Fence`. */
 function cancelFence(node: string, guests: readonly string[], world: World): AnyChange[] {
   const cancelled = { events: [haEvent("fence.cancelled", node, {})] };
   const changes: AnyChange[] = guests.map((guest) => resumeInPlace(guest, node, world));
@@ -115,7 +115,7 @@ function cancelFence(node: string, guests: readonly string[], world: World): Any
 function resumeInPlace(guest: string, on: string, world: World): GuestChange {
   const { requested, runsOn = [] } = named(world.view.guests, guest) ?? {};
   if (requested !== "Started") return { guest, to: "RequestStop" };
-  // If another node reports the guest running, `RequestStart` waits until that conflict is resolved.
+  // If the guest also runs on another node, use the state `RequestStart`, which waits until it has stopped there.
   return { guest, to: runsOn.every((node) => node === on) ? "Started" : "RequestStart" };
 }
 

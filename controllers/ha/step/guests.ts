@@ -146,7 +146,7 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
   return placeBeforeStart({ id, record, view }, world);
 }
 
-/** Chooses another node for a starting guest, if an HARule keeps it apart from a guest that runs on its node. */
+/** Chooses another node for a starting guest, if it has anti-affinity to a guest that runs on its current node. */
 function startApart(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
   if (!world.policy.apartBeforePreference || view.running || view.requested !== "Started") return undefined;
@@ -169,7 +169,7 @@ function isAgentMissing({ view }: World): boolean {
   return Object.values(view.nodes).some((node) => node.member && !node.agentAlive);
 }
 
-/** Ends `RequestStart`. If the start is no longer wanted, sends a stop, as a guest new to HA may already be running. */
+/** Starts a guest in `RequestStart`, or stops it if it should not run: a guest new to HA may already be running. */
 function start({ record, view }: Case): Change {
   return view.requested === "Started" ? { to: "Started", shown: { node: record.node } } : { to: "RequestStop" };
 }
@@ -211,15 +211,15 @@ function stayWhileDisarmed(_: Case, { cluster }: World): Change | undefined {
 
 function stopEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   if (outcome === "Ok") return { to: "Stopped" };
-  // A process blocked on a suspended pool cannot be killed. Retry the stop instead of entering Error, from which the
-  // guest would not fail over when its host is reset.
+  // A guest blocked on a suspended ZFS pool cannot be killed. Retry the stop instead of entering Error, because a guest
+  // in Error would not fail over when its host is reset.
   if (outcome === "Failed" && dataOn(guest.id, guest.record.node, world)?.is === "StorageFailed")
     return { reissuesCommand: true, stopTimeoutSeconds: 0 };
   if (outcome === "Failed") return fail(guest, { what: "stop", code: 1 });
   return outcome === "WrongNode" ? fail(guest, { what: "stop", reason: "wrong-node" }) : undefined;
 }
 
-/** Fails over a guest with `spec.state: Stopped` when its node is lost, unless that node is in maintenance. */
+/** Fails over a lost node's guest whose HAResource has `spec.state: Stopped`, unless the node is in maintenance. */
 function fenceWhatShallStop(guest: Case, world: World): Change | undefined {
   const { node } = guest.record;
   const state = world.nodes.get(node)?.state;
@@ -242,6 +242,6 @@ function leaveWithoutRunning(guest: Case, world: World): Change | undefined {
 /** A guest leaves Error only when a user acknowledges the error with `spec.state: Disabled` in its HAResource. */
 function leaveErrorWhenDisabled({ view }: Case): Change | undefined {
   if (view.requested !== "Disabled") return undefined;
-  // Clear `guarded`: the agent may have closed the watchdog during Error, even though the guest still runs.
+  // Mark the guest as not covered by a watchdog: the agent may have closed it while the guest ran on in state Error.
   return { to: "Stopped", record: { triedNodes: [], relocations: 0, crashed: undefined, guarded: false } };
 }

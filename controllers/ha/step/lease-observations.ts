@@ -24,11 +24,11 @@ export interface MembershipReport {
   /** Corosync's membership ID. No node can have joined or left between two reports with the same ID. */
   readonly ringId?: string;
   readonly quorate: boolean;
-  /** The members' node names, according to the reporter's corosync. */
+  /** The node names of the corosync members, as the reporting host sees them. */
   readonly members: readonly string[];
   /** Some members could not be mapped to a name. They could be any node, so this report proves no node absent. */
   readonly hasUnnamed?: boolean;
-  /** The time between querying corosync and writing this membership into the Lease. Default: 0. */
+  /** How long before writing its Lease the agent's host queried corosync for the membership. Default: 0. */
   readonly ageMilliseconds?: Milliseconds;
   /** The votes that the QDevice gives to the reporting host's corosync partition. */
   readonly qdeviceVotes?: number;
@@ -39,7 +39,7 @@ export interface MembershipReport {
   readonly contactMilliseconds?: Milliseconds;
   /** Other node -> how long this host's corosync had received no packet from it, on any network. */
   readonly silences?: Readonly<Record<string, Milliseconds>>;
-  /** Members whose keeper announces that no agent has been active since the host booted. */
+  /** The corosync members on which, according to their own keeper, no agent has been active since they booted. */
   readonly vacant?: readonly string[];
 }
 
@@ -55,7 +55,7 @@ interface Observation {
    * The corosync membership in the Lease was sampled no earlier than this. Absent until the Lease is seen to change.
    */
   readonly saidAfter?: Milliseconds;
-  /** The host's boot ID and uptime in its last Lease renewal, and an upper bound on its time on the CRM's clock. */
+  /** The host's boot ID and uptime at its last Lease renewal, and that renewal's latest time on the CRM's clock. */
   readonly written?: { readonly beat: LeaseBeat; readonly by: Milliseconds };
   /** The CRM saw the agent renew the Lease as its holder, so its content is not left over from a dead host. */
   readonly renewed: boolean;
@@ -84,16 +84,16 @@ export interface GateParameters {
   readonly fenceDelay: Milliseconds;
   /** How long a node's Lease must be unchanged before it may be fenced (L in timings.ts). */
   readonly leaseDuration: Milliseconds;
-  /** After a longer gap in an agent's Lease renewals, its earlier reports of absent nodes do not count for a fence. */
+  /** If an agent does not renew its Lease for longer than this, its earlier reports do not count for fencing. */
   readonly reportFreshness: Milliseconds;
   /**
    * Allows fencing a node from which hosts with a majority of the votes have received no corosync packets. If unset, a
    * node is fenced only for its absence from their corosync membership.
    */
   readonly silence?: {
-    /** How long these hosts must have received no corosync packet from the node before it may be fenced. */
+    /** How long hosts with a majority of the votes must have had no corosync packet from a node to fence it. */
     readonly delay: Milliseconds;
-    /** `delay` assumes that a host stops petting its watchdog once the other hosts' ping replies are this old. */
+    /** `delay` is safe only for a host that stops trusting its quorum once other hosts' ping replies are this old. */
     readonly contactAge: Milliseconds;
   };
 }
@@ -167,7 +167,7 @@ function writtenBy(beat: LeaseBeat, last: Observation["written"], now: Milliseco
   return Math.min(now, last.by + Math.ceil((beat.milliseconds - last.beat.milliseconds) * CLOCK_RATIO));
 }
 
-/** Trims the observations so that the absence and silence of `node` count only after `from`. */
+/** Trims the Lease history, so that only the time after `from` counts towards fencing `node`. */
 export function countedFrom(observations: FenceObservations, node: string, from: Milliseconds): FenceObservations {
   const cut = (seen: Observation): Observation => {
     const { since = from, until = from } = seen.lacking[node] ?? {};
@@ -182,7 +182,7 @@ export interface MembershipView {
   readonly quorate: boolean;
   /** The nodes that any quorate agent has recently reported as corosync members. */
   readonly members: ReadonlySet<string>;
-  /** Nodes whose agent renews its lease. */
+  /** The nodes whose agents are renewing their Leases. */
   readonly alive: ReadonlySet<string>;
   /** Node -> when its agent last updated its Lease, as holder or not. Only recent updates are included. */
   readonly spokeAt: ReadonlyMap<string, Milliseconds>;

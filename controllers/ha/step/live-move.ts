@@ -12,8 +12,8 @@ import type { World } from "./world.ts";
 
 /**
  * Rebinds each guest that a live migration has switched to its target, even if the migration was cancelled too late or
- * its source was lost. The CRM stores its own state first and the binding last, because agents stop reporting the
- * switch once the binding shows it.
+ * its source was lost. `Guest.status.nodeName` is written after the CRM's own state, because agents stop reporting the
+ * migration once that field names the target.
  */
 export function followArrivals(world: World): readonly GuestChange[] {
   const changes: GuestChange[] = [];
@@ -47,7 +47,8 @@ function arrived({ state, home }: GuestRecord, view: GuestView, arrival: Arrival
 }
 
 /**
- * Whether the cached Guest still names the source of a finished live migration, which would look like a manual edit.
+ * Whether the CRM has recorded a finished live migration that the cached `Guest.status.nodeName` does not show yet. The
+ * mismatch must not be taken for a manual edit.
  */
 export function awaitsBinding({ record, view }: Case): boolean {
   return view.arrival !== undefined && view.arrival.run === record.arrivedRun;
@@ -75,7 +76,7 @@ export function mustNotRestart({ record, view }: Pick<Case, "record" | "view">):
   return view.running || view.runsOn?.includes(record.node) === true;
 }
 
-/** Records why a live migration is blocked, and leaves the guest running. Each cause is reported once. */
+/** Records why a guest cannot migrate live, and leaves it running. Emits an event only when the cause changes. */
 export function blockMove({ id, record }: Case, target: string, why: string): Change {
   const moveBlockedBy = `it cannot migrate live to ${target}: ${why}`.slice(0, 1000);
   if (record.moveBlockedBy === moveBlockedBy) return WAIT;
@@ -101,8 +102,8 @@ export function relocateInstead({ id, record, view }: Case, world: World): Chang
 }
 
 /**
- * Whether a node that is proven off must be fenced because it was the source or target of a live migration. Its Lease
- * still lists the guest, which belongs to another node, and that entry keeps the guest from starting anywhere.
+ * Whether the CRM must take the Lease of a node that died as the source or target of a live migration. The Lease still
+ * lists the guest as running, which keeps it from starting on the node that it is assigned to.
  */
 export function holdsUpGuest(node: string, world: World): boolean {
   const { member, fence, lease, leftByMoves } = named(world.view.nodes, node) ?? {};

@@ -77,8 +77,8 @@ export function unblockMove({ id, record, view }: Case, world: World): Change | 
 export function waitUntilItLeft({ id, record, view }: Case, world: World): Change | undefined {
   const { target } = record;
   if (target === undefined) return WAIT;
-  // Keep the guest on the source while that node's stale Lease lists it, which blocks a start elsewhere. Only a fence
-  // clears the list, and a node that has no guests left would never be fenced.
+  // While the source's stale Lease lists the guest as running, the target cannot start it. Keep the guest assigned to
+  // the source: only fencing clears the Lease's list, and the CRM would not fence a node without guests.
   if (named(world.view.nodes, record.node)?.lastGuests?.has(id) === true) return WAIT;
   const arrives = view.requested === "Started" && answerOf(record, view.result)?.outcome === "Ok";
   if (!arrives || !world.policy.heedsWhatRuns) return undefined;
@@ -107,8 +107,8 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
           home: target === home ? undefined : home,
           moveBackoff: undefined,
           failover: undefined,
-          // After a live move the guest already runs, perhaps without an armed watchdog. After other moves the agent
-          // arms its watchdog before it starts the guest.
+          // After a live migration, the guest runs on the target, whose watchdog may not be armed yet. After other
+          // moves, the target's agent arms its watchdog before it starts the guest.
           guarded: record.state !== "Migrate",
         },
         shown: { node: target },
@@ -130,7 +130,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
   }
 }
 
-/** Records that the agent refused an automatic live migration. A requested one is reported in its Migration. */
+/** Records why the agent refused a live migration that the CRM began itself, since no Migration object can show it. */
 function blockedByAgent(guest: Case): Change {
   const { target, command } = guest.record;
   const why = refusalOfLive(guest.view.result);
@@ -139,8 +139,8 @@ function blockedByAgent(guest: Case): Change {
 }
 
 /**
- * Chooses the data from which the guest starts after a move. A source without the newest data sends nothing, so after
- * an automatic move the guest uses the target's own copy.
+ * Chooses the disk data from which the guest starts after a move. A source node without the newest data transfers no
+ * disks. If no user requested the move, the guest may then start from the target's older copy.
  */
 function dataAfterMove({ id, record, view }: Case, target: string, world: World): Change["data"] {
   if (hasNewest(id, record.node, world))

@@ -1,4 +1,4 @@
-/** Rules for a guest whose node is lost, offline or about to restart. */
+/** State machine rules for a guest whose node is lost, offline or about to restart. */
 import { named } from "../../../lib/named.ts";
 import { answerOf, guards } from "./answers.ts";
 import { type Change, WAIT } from "./change.ts";
@@ -37,7 +37,7 @@ function isKnownGone({ id, record }: Case, world: World): boolean {
   return view?.fence.confirmedOff === true || view?.abandoned?.includes(id) === true;
 }
 
-/** Skips the remaining rules while the guest's node is offline. */
+/** Skips the guest's remaining state machine rules while its node is offline. */
 export function waitForNode({ record }: Case, world: World): Change | undefined {
   return isOnline(world, record.node) ? undefined : WAIT;
 }
@@ -47,14 +47,17 @@ export function whileOnline(rule: Rule): Rule {
   return (guest, world) => (isOnline(world, guest.record.node) ? rule(guest, world) : undefined);
 }
 
-/** During an announced restart of its agent or host, puts the guest into state `Freeze`, so it does not fail over. */
+/** Suspends HA for the guest (state `Freeze`) while its agent announces a restart of itself or of the host. */
 export function freezeForRestart({ record }: Case, world: World): Change | undefined {
   return named(world.view.nodes, record.node)?.agentMode === "Restart" ? { to: "Freeze" } : undefined;
 }
 
 const ABSENT_MODES: ReadonlySet<string | undefined> = new Set(["Restart", "Shutdown", "Disarmed", "Lost"]);
 
-/** Fails over a guest in state `Freeze` only if its host is confirmed off or rebooted: its watchdog may be closed. */
+/**
+ * Fails over a guest in state `Freeze` only if its host is confirmed off or has rebooted. A timeout proves nothing,
+ * because the host's watchdog may be closed in that state.
+ */
 export function fenceWhenKnownOff(guest: Case, world: World): Change | undefined {
   return isKnownGone(guest, world) && world.cluster.disarm === undefined ? fenceWithNode(guest, world) : undefined;
 }

@@ -1,4 +1,4 @@
-/** The node state machine, driven by the membership reports and the agents' modes. */
+/** The CRM's state machine for nodes, driven by the corosync membership and LRM mode in each agent's Lease. */
 import { named } from "../../../lib/named.ts";
 import type { NodeChange } from "./change.ts";
 import type { CrmView, Milliseconds, NodeState, NodeView } from "./types.ts";
@@ -58,7 +58,7 @@ export interface Forgetting {
   readonly goneSince: Readonly<Record<string, number>>;
 }
 
-/** Nodes that left the cluster are forgotten after a while, if no guest belongs to them. */
+/** Drops the CRM's state of nodes that were removed from the cluster `forgetNodeAfter` ago, and have no guests. */
 export function forgetNodes(world: World, before: Readonly<Record<string, number>>): Forgetting {
   const changes: NodeChange[] = [];
   const goneSince: Record<string, number> = {};

@@ -65,8 +65,8 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
   const { node: current, home, triedNodes } = record;
   const mayStay = purpose === "stay" && world.placeable.includes(current);
-  // The guest stays if neither an affinity rule nor the end of maintenance can move it. It also stays if it is about to
-  // start from an older copy: a move would not transfer that copy, so the guest would start from different data.
+  // A guest stays on its node if it has no affinity rule and no node to return to after maintenance. It also stays if
+  // it is about to start from an older copy there, because a move would not transfer that copy.
   if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
   const { newest, preferred } = shortlist(id, record, purpose, world);
   const [best] = newest;
@@ -80,7 +80,7 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
 }
 
 interface Shortlist {
-  /** The eligible nodes with the newest available data. */
+  /** Of the nodes that can run the guest, those with its newest disk data, grouped by priority. */
   readonly newest: readonly PriorityClass[];
   /** Of the eligible nodes with the newest data, those that the guest's HARules or HAGroup prefer most. */
   readonly preferred: readonly string[];
@@ -148,7 +148,7 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   if (purpose === "stay" && node === record.node) return undefined;
   if (!canGuard(world, node)) return "WatchdogUnavailable";
   const { unfitNodes, oldestData = 0, forcedTo } = named(world.view.guests, id) ?? {};
-  // The guest's own node may lack a prerequisite briefly after a boot, so only a failed start moves the guest away.
+  // Exempt the guest's own node from `unfitNodes`: just after a boot, it may briefly lack a bridge or the like.
   if (node !== record.node && unfitNodes?.includes(node) === true) return "CannotStart";
   // Do not move a guest back to a preferred node on which it has recently crashed.
   const avoidsCrashes = record.crashed === true && (purpose === "stay" || purpose === "start");

@@ -3,45 +3,45 @@
  * `QUORATE_POLICY`, in which all are true.
  */
 export interface CrmPolicy {
-  /** A node counts as lost only when it is proven off or the CRM holds its Lease, not merely after a long absence. */
+  /** If true, a node counts as lost only when it is proven off or the CRM holds its Lease, not after mere absence. */
   readonly lostOnlyWithProof: boolean;
-  /** A timeout lets a guest fail over only if its host's watchdog is known to have been armed. */
+  /** If true, a guest fails over after a timeout only if its host's watchdog is known to have been armed. */
   readonly guardedGuestsOnly: boolean;
-  /** A node whose Lease the CRM holds comes online only after the CRM has released the Lease. */
+  /** If true, a fenced node comes online only after the CRM has released its Lease. */
   readonly takenLeaseKeepsNodeOut: boolean;
-  /** A fence is cancelled if the node rejoins corosync and renews its Lease before the CRM has taken that Lease. */
+  /** If true, fencing is cancelled when the node rejoins corosync and renews its Lease before the CRM takes it. */
   readonly cancelsFences: boolean;
-  /** A node stays in maintenance when its agent stops reporting. */
+  /** If true, a node stays in the state Maintenance when its agent goes down. */
   readonly lastReportStays: boolean;
-  /** Where agents see a guest running takes precedence over where the CRM believes it to be. */
+  /** If true, the node on which agents see a guest running takes precedence over the node in the CRM's state. */
   readonly heedsWhatRuns: boolean;
-  /** The CRM reacts when a user or a previous leader has changed `Guest.status.nodeName`, instead of ignoring it. */
+  /** If true, the CRM reacts when a user or a previous leader has changed `Guest.status.nodeName`. */
   readonly heedsBindings: boolean;
-  /** The CRM chooses live migration only for running guests, never for stopped ones. */
+  /** If true, the CRM chooses live migration only for running guests. */
   readonly movesLiveOnlyWhatRuns: boolean;
-  /** A lost node's guests move only after it is fenced, even if the node is in maintenance. */
+  /** If true, a lost node's guests move only after it is fenced, even if the node is in maintenance. */
   readonly fenceWaitsInMaintenance: boolean;
-  /** If anti-affinity rules exclude all of a guest's preferred nodes, a node of lower priority is used. */
+  /** If true, a guest uses a node of lower priority when anti-affinity excludes all of its preferred nodes. */
   readonly apartBeforePreference: boolean;
-  /** Choosing the least loaded node for a start waits briefly until all members' agents are up. */
+  /** If true, `rebalanceOnStart` waits up to `startGrace` for the agents of all corosync members. */
   readonly startWaitsForAgents: boolean;
-  /** Moves back off after a failed move, and rebalancing backs off after a failed start. */
+  /** If true, a guest's next move is delayed after a failed move, and its rebalancing after a failed start. */
   readonly pausesAfterFailure: boolean;
-  /** Rebalancing prefers live migration, waits for new load reports after a move, and has a cooldown per guest. */
+  /** If true, rebalancing prefers live migration, awaits new load reports after a move, and has a guest cooldown. */
   readonly balanceSettles: boolean;
-  /** A manual move cancels the guest's return to its original node after maintenance. */
+  /** If true, a manual move cancels the guest's return to its original node after maintenance. */
   readonly moveClearsHome: boolean;
-  /** A failed return to the original node after maintenance is retried. */
+  /** If true, a guest's move back to its original node after maintenance is retried when it fails. */
   readonly homeOutlastsFailedMove: boolean;
   /** If true, a node that rejoins corosync while it is being fenced still counts as lost. */
   readonly fenceCoversMembers: boolean;
-  /** If A must run with B, and B apart from C, then A avoids C too. Otherwise B might never be able to join A. */
+  /** If true, a guest inherits the anti-affinity of guests that it must run with, so that they can join it. */
   readonly apartHoldsForSets: boolean;
-  /** For anti-affinity, a moving guest occupies its target node as well as its source. */
+  /** If true, anti-affinity counts a moving guest on its target node as well as on its source. */
   readonly partnersOnTheWayBlock: boolean;
-  /** During `spec.ha.disarm`, the CRM leaves all HA guests alone, not only those in state `Freeze`. */
+  /** If true, `spec.ha.disarm` makes the CRM leave all HA guests alone, not only those in state `Freeze`. */
   readonly disarmSuspendsAll: boolean;
-  /** `spec.ha.disarm` waits for starting guests, and puts only guests on reachable nodes into state `Freeze`. */
+  /** If true, `spec.ha.disarm` waits for starting guests, and puts only guests on reachable nodes into `Freeze`. */
   readonly disarmHeedsAgents: boolean;
 }
 

@@ -32,7 +32,7 @@ const MEASURED_AFTER = 30_000;
 /** The cooldown of a rebalanced guest, so that fluctuating loads do not move it back and forth. */
 const REST_AFTER_BALANCE = 30 * 60_000;
 
-/** Requests at most one move that reduces the load imbalance. Called once per `roundLength` (10 s by default). */
+/** Requests at most one guest move that evens out the nodes' loads. Called once per `roundLength` (default 10 s). */
 export function rebalance(world: World): readonly AnyChange[] {
   const { autoRebalance, scheduler } = world.view.policy;
   if (!autoRebalance || scheduler === "basic" || world.cluster.disarm !== undefined) return [];

@@ -22,7 +22,7 @@ export class Records {
     this.#ids = sortedIds.get(before) ?? Object.keys(before).sort();
   }
 
-  /** The guest IDs, sorted lexicographically. */
+  /** The names of the guests that the CRM tracks, sorted. */
   get ids(): readonly string[] {
     if (this.#added.length > 0) {
       this.#ids = [...this.#ids, ...this.#added].sort();

@@ -26,8 +26,8 @@ export function leaveMaintainedNode(guest: Case, world: World): Change | undefin
 }
 
 /**
- * The guest locks that a failover removes, because the operation that held them died with the node. All other locks
- * mark an incomplete guest, and are kept.
+ * The values of `Guest.status.lock` that a failover removes, because the operation that set them died with the node.
+ * Any other value means that the guest is incomplete, and is kept.
  */
 const STALE_LOCKS = new Set([
   "backup",
@@ -86,7 +86,8 @@ export function recover(guest: Case, world: World): Change | undefined {
 }
 
 /**
- * The source node for `lastFailover`: the guest's node or, if it starts there from an older copy, where it last ran.
+ * The value of `lastFailover.sourceNodeName`: normally the guest's assigned node. If the guest stays on that node and
+ * starts from an older copy, it is the node on which the guest last ran.
  */
 function lostNode({ id, record, view }: Case, target: string, world: World): string {
   return target === record.node && !hasNewest(id, target, world) ? (view.ranOn ?? target) : record.node;

@@ -97,7 +97,7 @@ function blocks(partner: string, target: string, world: World): boolean {
   return places.includes(target) || (queued?.op === "move" && queued.target === target);
 }
 
-/** The refusal to report to the requester. Empty unless the request is a move with an ID. */
+/** The refusal to show in the Migration that requested a move. Empty for any other request. */
 function refusal(request: GuestRequest, reason: Refusal, because?: string): readonly RefusedRequest[] {
   if (request.op !== "move" || request.id === undefined) return [];
   return [{ id: request.id, refusal: reason, ...(because === undefined ? {} : { because }) }];
@@ -121,7 +121,7 @@ export function applyRequest(guest: Case, world: World): Change | undefined {
 function applyMove(guest: Case, request: MoveRequest, world: World): Change {
   const { id, record } = guest;
   const { id: asked, target } = request;
-  // Only the guest's own Migration can override `LiveOnly`. Moves for affinity or rebalancing (no `asked`) cannot.
+  // Only a Migration of this guest can override `migrationPolicy: LiveOnly`, not a move for affinity or rebalancing.
   const keepsRunning = mustNotRestart(guest) && (asked === undefined || request.mode === "live");
   const mode = keepsRunning ? "live" : request.mode;
   if (target === record.node || !world.placeable.includes(target)) {

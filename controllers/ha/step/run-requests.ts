@@ -1,4 +1,4 @@
-/** Requests to start, stop or restart a guest. Each runs once, because its ID is stored together with its command. */
+/** Executes requests to start, stop or restart a guest, each once: one write stores the request's ID and command. */
 import { isOnDemand, type RunRequest } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
@@ -34,7 +34,7 @@ function carryOut(action: RunRequest["action"], { record, view }: Case, world: W
   const wanted: Change = {
     record: { startBackoff: undefined, ...(onDemand && { desiredState: action === "Stop" ? "Stopped" : "Started" }) },
   };
-  // A user may have started a guest without HA before the CRM noticed, so execute requests in state `Stopped` too.
+  // A guest without HA may be running in state `Stopped` too, if a user started it and the CRM has not noticed yet.
   const isAtRest = state === "Started" || (onDemand && state === "Stopped");
   if (action === "Restart") {
     const isDisarmed = world.cluster.disarm !== undefined && view.withoutHa === undefined;

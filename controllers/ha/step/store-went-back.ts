@@ -19,8 +19,8 @@ const REPORT_GRACE = 10_000;
 export function handleStoreWentBack(world: World): readonly AnyChange[] | undefined {
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
-  // If an agent still reports an etcd restore that the CRM has handled, the agent has missed the end of the handling,
-  // and refuses to start guests. Repeat the handling to unblock that agent.
+  // An agent that still reports an etcd restore that the CRM has handled has missed the change of the condition
+  // StoreWentBack, and refuses to start guests. Handle the restore again to unblock that agent.
   const isRepeatDue = now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isRepeatDue || !settledReturns.includes(each));
   if (known === undefined) {
@@ -48,8 +48,8 @@ function withSigns(known: StoreWentBackRecord, seen: readonly string[], now: Mil
 }
 
 /**
- * After an etcd restore, releases the Leases that the CRM holds for corosync members, so that their agents can list
- * their guests. They start none until the restore is handled.
+ * After an etcd restore, releases the Leases that the CRM holds for corosync members, so that their agents can report
+ * which guests run. This is safe: agents start no guest while the condition StoreWentBack is True.
  */
 function leasesOfMembers({ view }: World): readonly CrmEffect[] {
   return Object.entries(view.nodes)
@@ -82,7 +82,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   }
   // The host was confirmed off after the etcd restore. During `spec.quorumOverride`, that is the only possible proof.
   if (node.fence.confirmedOff === true) return undefined;
-  // A Lease from the etcd backup may wrongly look released, so require a full fencing delay since the restore.
+  // A Lease restored from the etcd backup proves nothing, so the node must be absent for `fenceTime` after the restore.
   const { overriddenAt = since } = world.view;
   const away = world.now - Math.max(since, overriddenAt, world.nodes.get(name)?.lastOnline ?? since);
   const { fenceTime } = node;
@@ -92,7 +92,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet`;
   if (node.joined === "Never") return undefined;
   const guest = unaccountedWithoutHa(world);
-  // `confirm-off` needs the node's Lease. If the node has none, the user must delete its ClusterNode instead.
+  // `kubectl quorate confirm-off` works only for a node with a Lease. Otherwise the user must delete the ClusterNode.
   const remedy =
     node.joined === "Unknown" ? "delete its ClusterNode" : `confirm that: kubectl quorate confirm-off ${name}`;
   return (
@@ -161,7 +161,7 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   if (node === undefined) {
     const data = dataOn(guest, record.node, world);
     const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
-    // `RequestStart` checks for outdated data before it starts the guest.
+    // If the guest has since run on another node, go through `RequestStart`, which avoids starting from old disks.
     const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
     return hasRunElsewhere && wouldStart ? { ...asked, to: "RequestStart" } : asked;
   }

@@ -33,7 +33,8 @@ export interface Timings {
   /** How long a majority must continuously report a node absent from corosync to fence it (M in the file header). */
   readonly fenceDelay: Derived;
   /**
-   * The keeper trusts quorum only with ping replies this recent from hosts with enough votes (D in the file header).
+   * The keeper trusts corosync's quorum only if hosts with enough votes have answered its pings within this time (D in
+   * the file header).
    */
   readonly contactAge: Derived;
   /** A node may be fenced once hosts with a majority of the votes have had no packet from it for this long. */
@@ -64,9 +65,9 @@ export interface TimingSettings {
   readonly qdevice?: boolean;
   /** Some host's watchdog may fire only after twice its timeout, as Intel's iTCO can. */
   readonly watchdogCountsTwice?: boolean;
-  /** How much later than its time-out a watchdog in use may fire. Default: see `latenessOf`. */
+  /** How long after its timeout a host's watchdog may fire. Default: see `latenessOf`. */
   readonly watchdogGranularityMilliseconds?: number;
-  /** During a rollout, the token plus consensus timeout of the slowest corosync configuration still in use. */
+  /** While a new corosync.conf is rolled out: the longest token plus consensus timeout that any host still uses. */
   readonly slowestCorosyncMilliseconds?: number;
   /** How often agents renew their Leases. Default: 2000. */
   readonly leaseRenewalMilliseconds?: number;
@@ -104,17 +105,18 @@ const GUARD = 500;
  * old.
  */
 const ANSWER_AGE = 1000;
-/** The time until the CRM sees a membership change, which agents report immediately. */
+/** The time (ms) from a change of the corosync membership until the CRM sees it in an agent's Lease. */
 const REPORT_DELAY = 250;
-/** The time (ms) after the fencing delay for survivors to renew their Leases twice, confirming the node's absence. */
+/** The time (ms) for the two Lease renewals by which other hosts confirm a node's absence after the fencing delay. */
 const CLOSING_DELAY = 2 * CLOSING_RENEWAL_MS + 50;
 /** The time (ms) from proving a node off until another node's agent sees the command to start its guest. */
 const ACT_DELAY = 250;
 /**
- * The QDevice's timeouts; corosync's defaults are 10 s and 30 s. A host that loses the QDevice loses its vote within
- * 1.6 x `timeout`: corosync-qdevice sends a heartbeat after 0.8 x, and waits as long for the reply. After a membership
- * change, corosync keeps its quorum state until the QDevice votes, at most for `sync_timeout`. The server drops a lost
- * host after 1.2 x `timeout`, so the survivor has the vote before `sync_timeout` ends.
+ * The QDevice's `timeout` and `sync_timeout`; corosync's defaults are 10 s and 30 s. A host cut off from the QDevice
+ * loses that vote within 1.6 x `timeout`: corosync-qdevice sends a heartbeat after 0.8 x, and waits as long for the
+ * reply. After a membership change, corosync keeps its quorum state until the QDevice votes, at most for
+ * `sync_timeout`. corosync-qnetd drops a lost host after 1.2 x `timeout`, so the surviving host gets the vote before
+ * `sync_timeout` ends.
  */
 export const QDEVICE_TIMEOUT_MS = 3_000;
 export const QDEVICE_SYNC_TIMEOUT_MS = 4_000;
@@ -235,7 +237,7 @@ function recoveryBound(t: number, m: number, s: number, l: number): Derived {
   };
 }
 
-/** Checks that each delay outlasts the reset of a lost host. Returns undefined if the timings are safe. */
+/** Checks that a lost host's watchdog resets it before any fencing delay ends. Returns undefined if so. */
 export function checkTimings(timings: Timings): Extract<TimingsResult, { ok: false }> | undefined {
   const { membershipChange, contactAge, quorumProofAge, leaseAge, watchdog } = timings;
   const proof = quorumProofAge.milliseconds;

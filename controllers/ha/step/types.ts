@@ -11,7 +11,7 @@ import type { CrmPolicy } from "./policy.ts";
 import type { Refusal } from "./refusals.ts";
 import type { DecidedState, DisarmMode, MoveMode, NodeState, RequestedState } from "./states.ts";
 
-/** Milliseconds on the caller's monotonic clock, or a duration of it. */
+/** A time on the controller process's monotonic clock, or a duration. */
 export type Milliseconds = number;
 
 export type { DecidedState, DisarmMode, MoveMode, NodeState, RequestedState } from "./states.ts";
@@ -83,12 +83,12 @@ export interface GuestRecord {
   readonly node: string;
   /** The destination node of a move in progress. */
   readonly target?: string;
-  /** When `state` was entered. */
+  /** When the guest entered `state`. */
   readonly since: Milliseconds;
   readonly command: GuestCommand;
-  /** Nodes on which the start failed, in order; empty after a success. */
+  /** The nodes on which the guest failed to start, in order. Empty after a successful start. */
   readonly triedNodes: readonly string[];
-  /** Relocations after failed starts since the last success. */
+  /** How often the guest was moved because it failed to start, since its last successful start. */
   readonly relocations: number;
   /** The guest crashed after a successful start, so its failure count is reset only once it stays up for a while. */
   readonly crashed?: true;
@@ -101,7 +101,7 @@ export interface GuestRecord {
    * HA or has left `Error` or `Freeze`, until its agent reports a command result with the watchdog armed.
    */
   readonly guarded?: boolean;
-  /** Whether a guest without HA should run. For manually run guests, it overrides the cached Guest, which may lag. */
+  /** Whether a guest without HA should run. If users start and stop it manually, this overrides the cached Guest. */
   readonly desiredState?: "Started" | "Stopped";
   /** The ID of the last start, stop or restart request that was processed. */
   readonly requestId?: string;
@@ -150,15 +150,15 @@ export interface DisarmRecord {
 }
 
 /**
- * An etcd restore during which HA waits for the nodes to list their guests. Stored in the Cluster's condition
- * StoreWentBack. A new leader restarts the wait.
+ * The CRM's state after an etcd restore, while it waits for all nodes to report their running guests. Stored in the
+ * Cluster's condition StoreWentBack. A new leader restarts the wait.
  */
 export interface StoreWentBackRecord {
   /** When this leader began to wait for the nodes to list their guests after the etcd restore. */
   readonly since: Milliseconds;
-  /** Messages that describe how the etcd restore was detected. A new one restarts the wait. Not persisted. */
+  /** Messages that describe how the etcd restore was detected. A new message resets `since`. Not persisted. */
   readonly signs?: readonly string[];
-  /** A sentence for users that explains what HA is still waiting for. */
+  /** A sentence for users that explains why HA has not resumed after the etcd restore. */
   readonly waitsFor: string;
 }
 
@@ -212,12 +212,12 @@ export interface FenceVerdict {
 export interface NodeView {
   /** Whether any quorate agent has recently reported the node as a corosync member. */
   readonly member: boolean;
-  /** The node is listed only in Leases not yet seen to be renewed, which may be left over from dead hosts. */
+  /** Only Leases that the CRM has not yet seen renewed, perhaps of dead hosts, list the node as a corosync member. */
   readonly memberInDoubt?: boolean;
-  /** The agent renews its Lease, or released it cleanly. If only the agent of a member is down, no guest moves. */
+  /** The node's agent renews its Lease, or released it cleanly. A dead agent alone causes no failover. */
   readonly agentAlive: boolean;
   readonly agentMode: AgentMode;
-  /** The operator's maintenance flag (ClusterNode.spec.maintenance). In effect once the agent's mode is Maintenance. */
+  /** `ClusterNode.spec.maintenance`. It takes effect once the node's agent reports the mode Maintenance. */
   readonly maintenance: boolean;
   /** The host's Kubernetes Node is cordoned: its guests stay, and it receives other guests only as a last resort. */
   readonly cordoned?: boolean;
@@ -228,7 +228,7 @@ export interface NodeView {
   readonly fence: FenceVerdict;
   /** The guests with a process on the node, according to its Lease. Absent if the agent does not report them. */
   readonly guests?: ReadonlySet<string>;
-  /** The guests in the last renewal of an unresponsive agent that still holds its Lease. No other node starts them. */
+  /** The running guests in the Lease of an unresponsive agent that still holds it. No other node starts them. */
   readonly lastGuests?: ReadonlySet<string>;
   /**
    * Set if the host rebooted minutes ago and its agent has not started: the guests that the reboot is known to have
@@ -239,9 +239,9 @@ export interface NodeView {
   readonly spokeAt?: Milliseconds;
   /** The node's fence devices may power it off: it is not a corosync member, and its agent is unresponsive. */
   readonly hardwareFencing: boolean;
-  /** The node's guests are not recovered automatically. They wait for its return or a user's decision. */
+  /** The node's guests do not fail over automatically, because of `spec.fencing.afterSuccess: None`. */
   readonly guestsWait?: boolean;
-  /** The node's agent writes no DiskInventory, so the CRM cannot verify that the data it sends are the newest. */
+  /** The node's agent writes no DiskInventory, so the CRM cannot verify that a move from it sends the newest data. */
   readonly withoutInventory?: boolean;
   /** The node's agent is too old for live migration. */
   readonly withoutLiveMoves?: true;
@@ -264,11 +264,11 @@ export interface NodeView {
   readonly measured?: { readonly cpu: number; readonly memory: number };
 }
 
-/** A live migration has passed its point of no return. */
+/** A live migration that has irreversibly switched the guest to the target node. */
 export interface Arrival {
   readonly source: string;
   readonly target: string;
-  /** The guest's run number (its count of starts) on the target. */
+  /** The run number that the guest gets on the live migration's target. */
   readonly run: number;
   /** The watchdog of the live migration's target node is armed. */
   readonly armed: boolean;
@@ -304,7 +304,7 @@ export interface GuestView {
   readonly isStable?: boolean;
   /** Nodes that lack something the guest needs to start, such as firmware or a bridge. */
   readonly unfitNodes?: readonly string[];
-  /** Guests with a higher priority are evaluated first. Default: 0. */
+  /** The CRM places and starts guests with a higher priority first. Default: 0. */
   readonly priority?: number;
   /** Whether the guest's driver supports live migration. Otherwise a move stops and restarts the guest. */
   readonly canMoveLive: boolean;
@@ -326,7 +326,7 @@ export interface GuestView {
   readonly wroteUntil?: number;
   /** The node on which a guest with local disks last ran, if that is not its bound node. */
   readonly ranOn?: string;
-  /** The target of a forced recovery. The user has accepted the age of the data there. */
+  /** The target node of a Migration with `spec.force`. The user has accepted the age of that node's copy. */
   readonly forcedTo?: string;
   /** The guest's operation lock, such as `backup`. Recovery removes locks that a dead node cannot release. */
   readonly lock?: string;
@@ -383,19 +383,19 @@ export interface HaPolicy {
 
 export interface CrmView {
   /**
-   * The prefix of command uids, random for each leadership term. With a counter alone, an agent's old result could
-   * match a new command, because results outlive any object that could store the counter.
+   * The prefix of command UIDs, random for each leadership term. A counter alone would restart if the object that
+   * stores it were deleted, and an agent's old result could then match a new command.
    */
   readonly incarnation: string;
   /** At least one agent has recently reported that corosync has quorum. Otherwise the CRM decides nothing. */
   readonly quorate: boolean;
   /** `crmStep` already ran a moment ago, so this call skips move requests, load balancing and periodic counters. */
   readonly sameRound: boolean;
-  /** Evidence of etcd restores. Each restore produces different strings. */
+  /** Messages that describe how etcd restores were detected. They differ for each restore, and so identify it. */
   readonly storeWentBack?: readonly string[];
   /** Corosync members that have no ClusterNode. */
   readonly strangers?: readonly string[];
-  /** When the CRM last saw `spec.quorumOverride` active. Until then, a cut-off node may have been quorate alone. */
+  /** When the CRM last saw `spec.quorumOverride` active, which lets a cut-off node keep quorum and run guests. */
   readonly overriddenAt?: Milliseconds;
   readonly nodes: Readonly<Record<string, NodeView>>;
   readonly guests: Readonly<Record<string, GuestView>>;
@@ -421,7 +421,7 @@ export type CrmEffect =
   | {
       readonly type: "takeLease";
       readonly node: string;
-      /** The node's guests that this fence does not recover. */
+      /** The fenced node's guests that do not fail over. */
       readonly remaining: readonly string[];
     }
   /** Release a Lease that the CRM holds, so that the node's agent can reacquire it. */
@@ -439,7 +439,7 @@ export type CrmEffect =
       readonly from: string;
       /** The guest has no HA, and should start on the new node. */
       readonly starts?: true;
-      /** A forced move of a guest without HA from a host confirmed off. Void if that host's Lease has changed since. */
+      /** A forced Migration of a guest without HA. The write fails if the old node's Lease has changed meanwhile. */
       readonly forced?: true;
     }
   /** Bind the guest to the target of its live migration, and record its new run number. */
@@ -452,7 +452,7 @@ export type CrmEffect =
 export type EventClass = "decision" | "action" | "role" | "notice";
 export type EventLevel = "info" | "notice" | "warning" | "err";
 
-/** What happened: `kind` and `data` for machines, `reason` and `message` for people. */
+/** An event of the CRM. `kind` and `data` are for programs; `reason` and `message` are for users. */
 export type HaEvent = { readonly [K in EventKind]: HaEventOf<K> }[EventKind];
 
 export interface HaEventOf<K extends EventKind> {
@@ -475,11 +475,11 @@ export interface CrmParameters {
   readonly roundLength: Milliseconds;
   /** The CRM reports itself idle after this many periods of `roundLength` without any HA guest. */
   readonly idleRounds: number;
-  /** How long `rebalanceOnStart` delays a guest's start for missing agents, so that their nodes can be chosen too. */
+  /** How long `rebalanceOnStart` waits for agents that are not up yet, so that a guest can start on their nodes too. */
   readonly startGrace: Milliseconds;
   /**
-   * How long guests stay on a node that is being removed. Deleting a namespace deletes its nodes one by one, and that
-   * must not move any guest.
+   * How long guests stay on a node that is being removed. Deleting a namespace deletes its ClusterNodes one by one, and
+   * without this delay, guests would move to the nodes that are deleted last.
    */
   readonly leaveDelay: Milliseconds;
   /** How long the CRM keeps its state of a node that was removed from the cluster and has no guests. */

@@ -42,7 +42,7 @@ export class Usage implements NodeLoads {
   readonly nodes = new Map<string, NodeLoad>();
   readonly #view: CrmView;
 
-  /** @param online the nodes that may be chosen. The load of others is not counted. */
+  /** @param online the nodes that may receive guests. Only their load is tracked. */
   constructor(view: CrmView, online: readonly string[]) {
     this.#view = view;
     const dynamic = view.policy.scheduler === "dynamic";
@@ -54,7 +54,7 @@ export class Usage implements NodeLoads {
     }
   }
 
-  /** Adds (`sign` 1) or subtracts (-1) the guest's load on the nodes in `record`. */
+  /** Adds (`sign` 1) or subtracts (-1) the guest's load on its node and, during a move, on its target. */
   count(guest: string, record: GuestRecord, sign: 1 | -1): void {
     if (PLACED.has(record.state)) this.#add(guest, record.node, sign);
     else for (const name of countedNodes(record)) this.#add(guest, name, sign);

@@ -27,8 +27,8 @@ function isReturning(node: string, world: World): boolean {
 }
 
 /**
- * Blocks a `Started` guest that runs only on other nodes than its own. If it runs on its own node too, this only emits
- * an event, because the agents stop the duplicate.
+ * Applies `waitWhileElsewhere` to a `Started` guest that runs, but not on its assigned node. If it runs both there and
+ * elsewhere, this only emits an event, because the agents stop the duplicate.
  */
 export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;

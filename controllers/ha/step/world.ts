@@ -23,7 +23,7 @@ export interface World {
   /** True once per `roundLength` (10 s by default). It paces load balancing, and warnings that would repeat. */
   readonly newRound: boolean;
   readonly guests: {
-    /** The guest IDs, sorted lexicographically. */
+    /** The names of the guests that the CRM tracks, sorted. */
     readonly ids: readonly string[];
     get(id: string): GuestRecord | undefined;
   };
@@ -53,13 +53,13 @@ export interface ClusterRecords {
   readonly imbalancedRounds: number;
 }
 
-/** Whether the node is a member in the state Online or Maintenance. */
+/** Whether the node is a corosync member, and in the state Online or Maintenance. */
 export function isOnline(world: World, node: string): boolean {
   const state = world.nodes.get(node)?.state;
   return named(world.view.nodes, node)?.member === true && (state === "Online" || state === "Maintenance");
 }
 
-/** The node's watchdog can be armed, so guests can start there. */
+/** Whether the node's watchdog can be armed, which its agent requires to start guests. */
 export function canGuard(world: World, node: string): boolean {
   return named(world.view.nodes, node)?.watchdogProblem === undefined;
 }
