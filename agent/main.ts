@@ -36,7 +36,7 @@ const HOST_ENDS_WITHIN_MS = 80_000;
 /** How often an unassigned host checks whether it has been assigned to a cluster. */
 const ASSIGNED_WITHIN_MS = 2_000;
 const STILL_ASSIGNED_EVERY_MS = 1_000;
-/** Excludes other agents on this host, such as a force-deleted pod that still runs, or a systemd unit. */
+/** The lock that allows one agent per host. A second could be a force-deleted pod that still runs, or a service. */
 const LOCK_PATH = PATHS.agentLock;
 const LOCK_EVERY_MS = 1_000;
 const SIGN_IN_EVERY_MS = 5_000;
@@ -71,7 +71,7 @@ export async function main(args: string[]): Promise<void> {
   if (lock !== undefined) await agents.run(stop.signal);
 }
 
-/** @returns undefined after printing the usage, for `--help` or invalid arguments */
+/** Parses the agent's command line. For `--help` or invalid arguments, prints the usage and returns undefined. */
 function settingsOf(args: string[]): Settings | undefined {
   const { values } = parseArgs({
     args,
@@ -182,7 +182,7 @@ class AgentProcess {
     log.info("agent ended; guests, corosync and the keeper run on");
   }
 
-  /** Resumes guests left paused by a snapshot while there is no NodeAgent, which needs the API server. */
+  /** Resumes guests that a snapshot left paused. Acts only while no NodeAgent runs, as when the API server is down. */
   #resumeWithoutAgent(signal: AbortSignal): Promise<void> {
     const guests = new Guests({ host: this.#host, storage: () => undefined });
     const resume = async () => {
@@ -193,8 +193,8 @@ class AgentProcess {
   }
 
   /**
-   * Resolves interrupted live migrations, which may have left a guest paused. Their marker files name the cluster, so
-   * its agent can be created without the API server.
+   * Resolves interrupted live migrations, which may have left a guest paused. It needs no API server, because each
+   * migration records the cluster's namespace in a file on the host.
    */
   async #settleMoves(client: KubeClient): Promise<void> {
     const namespace = await namespaceWithMoves(this.#host);
@@ -210,7 +210,7 @@ class AgentProcess {
     return new NodeAgent({ node, namespace, mode, client, clock: clusterClock, log, ...ofHost });
   }
 
-  /** Serves the cluster of this ClusterNode until the host leaves it. */
+  /** Runs a NodeAgent for this ClusterNode until the host leaves the cluster. */
   async #serve(
     self: ClusterNode,
     client: KubeClient,
@@ -235,7 +235,7 @@ class AgentProcess {
       else void assignment.tell(namespace);
     }, STILL_ASSIGNED_EVERY_MS);
     try {
-      // Let the startup loop finish resuming guests, or it could undo a pause that the new agent makes for a snapshot.
+      // Wait for `#resumeWithoutAgent`, or it could resume a guest that the new agent has paused for a snapshot.
       await this.#resuming?.catch(() => {});
       await agent.run(AbortSignal.any([stop, ended.signal]));
     } finally {
@@ -291,7 +291,7 @@ async function theOnlyAgent(host: Host, mode: string, log: Logger, signal: Abort
   return undefined;
 }
 
-/** `/etc/quorate/agent.json` of the host: {"qemu": {"accelerator": "Auto" | "KVM" | "TCG"}}. */
+/** Reads QEMU's accelerator from `qemu.accelerator` in the host's `/etc/quorate/agent.json`. Default: `Auto`. */
 async function accelerator(host: Host): Promise<"Auto" | "KVM" | "TCG"> {
   const text = await host.readFile(PATHS.agentConfig);
   if (text === undefined) return "Auto";

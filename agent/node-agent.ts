@@ -19,7 +19,7 @@ const SYNC_MS = 250;
 const STATUS_MS = 2_000;
 const LOAD_MS = 10_000;
 const TRANSFER_MS = 5_000;
-/** How often a host with no guests polls for guest processes. Below `FRESH_MS`, after which a poll is stale. */
+/** How often a host without guests lists guest processes. Must be below `FRESH_MS`, the list's maximum age. */
 const EMPTY_MS = 3_000;
 
 /**
@@ -135,7 +135,7 @@ export class NodeAgent {
     await caches.stop();
   }
 
-  /** Starts all periodic tasks but the LRM. They abort `withdrawn` if a shutdown of the host is cancelled. */
+  /** Starts all periodic tasks but the LRM. @param withdrawn is aborted if a shutdown of the host is cancelled */
   #startLoops(bootId: string, withdrawn: AbortController, signal: AbortSignal): Promise<void>[] {
     const { caches, clock, log } = this.#context;
     const { corosync, keeper, ledger, qdevice, shutdown } = this.#parts.host;

@@ -5,7 +5,7 @@ import { QuorateError } from "../../lib/errors.ts";
 
 /** An installed release of Quorate that can be copied to the host. */
 export interface Release {
-  /** The release's directory, as this process sees it. */
+  /** Where Quorate is installed, in this process's mount namespace. */
   readonly folder: string;
   /** The package version, followed by a digest of the program. */
   readonly version: string;

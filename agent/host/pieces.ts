@@ -8,8 +8,8 @@ import type { Host } from "./host.ts";
 import type { DiskReader, Piece, Placeholder } from "./piece-types.ts";
 
 /**
- * A worker script that creates the sparse files that stand in for parts of a disk in a backup. Its synchronous calls
- * are four times cheaper than asynchronous ones, and block only the worker.
+ * A worker script that creates sparse placeholder files for a disk's unchanged chunks, which restic does not reread. In
+ * a worker, it can use synchronous file calls, which are four times cheaper than asynchronous ones.
  */
 const PLACEHOLDERS = `
 const fs = process.getBuiltinModule("node:fs");
@@ -49,7 +49,7 @@ export class PieceReader implements DiskReader {
     return new PieceReader(await open(host.path(disk)).catch(failed(disk)), host.path(folder), pieceBytes);
   }
 
-  /** Copies a range of the disk to a file for a backup. Returns false if it skips all-zero data (see `evenZeros`). */
+  /** Copies a disk range to a file for a backup. Skips an all-zero range and returns false, unless `evenZeros`. */
   async copy({ name, offset, bytes }: Piece, mtimeSeconds: number, evenZeros: boolean): Promise<boolean> {
     for (let at = 0; at < bytes; ) {
       const { bytesRead } = await this.#disk.read(this.#buffer, at, bytes - at, offset + at).catch(failed(name));

@@ -2,8 +2,8 @@ import type { Host } from "./host.ts";
 import { PATH } from "./run-command.ts";
 
 /**
- * Changes when one of these programs is installed, updated or removed, so that its answers can be cached until then.
- * Empty if the host has none.
+ * A cache key for these programs' output. It changes when one of them is installed, updated or removed, and is empty if
+ * none is installed.
  * @param programs names, or absolute paths
  */
 export async function programsRevision({ folders }: Host, ...programs: readonly string[]): Promise<string> {

@@ -7,7 +7,7 @@ export type Prefix = readonly string[];
 export const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const TERMINATE_GRACE_MS = 2000;
 const KILL_GRACE_MS = 1000;
-/** Turns of the event loop that suffice to read a command's last output, the end of its pipes, and its exit. */
+/** How many event loop iterations a timeout is deferred, so that Node can notice a command that has already exited. */
 const LAST_TURNS = 5;
 const TAIL_CHARACTERS = 4096;
 
@@ -87,8 +87,8 @@ interface Outcome {
 }
 
 /**
- * Adds what the child prints to `output`. Execa would do this, but it doubles the processor time of a command and
- * leaves the agent some 20 MB larger.
+ * Collects a child's stdout and stderr in `output`. The execa library is avoided: it doubles a command's CPU time, and
+ * adds about 20 MB to the agent.
  */
 function outcomeOf(
   child: ChildProcess,
@@ -153,7 +153,7 @@ function endAfter(pid: number | undefined, options: RunOptions) {
     timers.push(setTimeout(giveUp, TERMINATE_GRACE_MS + KILL_GRACE_MS));
   };
   const onAbort = () => end("abort");
-  // Delay a timeout by a few event loop turns: after the agent stalls, timers fire before a timely exit is seen.
+  // Defer the timeout: after an event loop stall, its timer fires before Node notices that the command exited in time.
   let poll: NodeJS.Immediate | undefined;
   const timeOut = (turns: number) => {
     if (turns === 0) end("timeout");

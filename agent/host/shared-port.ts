@@ -72,7 +72,7 @@ export function openSharedPort({ local, remote, port }: PortEnds): SharedPort {
   const header = udpHeader(port);
   return {
     get mostBytes() {
-      // Reconnect to repeat the route lookup, because the interface may have changed.
+      // Reconnect the socket, so that the kernel reports the MTU of the current route.
       connect();
       const mtu = int32(0);
       check("getsockopt", call.getsockopt(fd, ip.level, ip.mtu, mtu, int32(mtu.length)));
@@ -113,7 +113,7 @@ export function openEcho(ends: Omit<PortEnds, "port">): Echo {
       // An ICMP echo request has a type, code and checksum, then four bytes of id and sequence that the reply repeats.
       const id = randomBytes(4);
       const packet = Buffer.concat([Buffer.of(ip.echo, 0, 0, 0), id]);
-      // With IPv6, the kernel replaces the checksum.
+      // Compute the ICMP checksum for IPv4. With IPv6, the kernel overwrites it.
       const sum = (ip.echo << 8) + id.readUInt16BE(0) + id.readUInt16BE(2);
       packet.writeUInt16BE(0xffff - (sum % 0xffff || 0xffff), 2);
       last = { id, sentAt: performance.now() };
@@ -159,7 +159,7 @@ function* arrivals(fd: number, ip: typeof IPV4): Generator<Arrival> {
     // Skip errors other than EAGAIN: they concern a packet that was sent earlier, and are reported only once.
     if (length < 0) continue;
     const ageMs = ageOfLast(fd);
-    // With IPv4 the header of the packet comes first. Its length is counted in words of four bytes.
+    // Strip the IP header, which a raw socket delivers only for IPv4. Its IHL field counts words of four bytes.
     const packet = buffer.subarray(ip === IPV4 ? (buffer.readUInt8() & 15) * 4 : 0, length);
     yield { data: Buffer.from(packet), ageMs };
   }

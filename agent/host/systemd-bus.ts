@@ -64,7 +64,7 @@ export class SystemdBus {
           if (unit.endsWith(".service")) return new Map([...known, ...(await countersOf(connection, path, counters))]);
         }
         const fresh = propertiesOf(connection, unit, [...properties, ...counters, "ActiveState", "SubState"]);
-        // Cache the promise now. A result cached later would survive a change signal that arrived during the read.
+        // Cache the promise rather than its result, so that a unit change signalled during the read invalidates it.
         unchanged.set(properties, fresh);
         return fresh;
       };
@@ -218,7 +218,7 @@ class Connection {
     this.#waiting.set(this.#serial, answer);
     const timer = setTimeout(() => this.close(new Error("systemd does not answer")), this.#timeoutMs);
     this.#socket.ref();
-    // Batch the calls of one tick into a single write.
+    // Batch the D-Bus calls of one event loop tick into a single write.
     this.#socket.cork();
     process.nextTick(() => this.#socket.uncork());
     try {
@@ -253,7 +253,7 @@ class Connection {
     if (!line.startsWith("OK ")) throw new Error(`systemd refused the connection: ${line.slice(0, 100)}`);
     this.#bytes = this.#bytes.subarray(end + 2);
     this.#isGreeted = true;
-    // From now on, an idle connection does not keep the process alive.
+    // Once authenticated, an idle D-Bus connection must not keep the process alive.
     this.#socket.unref();
     this.#greeted.resolve();
     return true;
@@ -271,7 +271,7 @@ class Connection {
   }
 }
 
-/** The object path of a unit. */
+/** The D-Bus object path of a systemd unit. */
 function pathOf(unit: string): string {
   const bytes = Buffer.from(unit).toString("latin1");
   return `${ROOT}/unit/${bytes.replace(/^[0-9]|[^A-Za-z0-9]/g, (one) => `_${one.charCodeAt(0).toString(16).padStart(2, "0")}`)}`;

@@ -20,12 +20,12 @@ export async function installUnit(host: Host, name: string, content: string): Pr
   return installUnitFile(host, `${UNITS}/${unitName(name)}`, content);
 }
 
-/** Installs a unit in /run, until the next boot. One in /etc overrides it. Returns whether the file changed. */
+/** Installs a unit file in /run, where it lasts until a reboot. Returns whether the file changed. */
 export async function installRuntimeUnit(host: Host, name: string, content: string): Promise<boolean> {
   return installUnitFile(host, `/run/systemd/system/${unitName(name)}`, content);
 }
 
-/** Adds settings to a unit of the distribution without touching its file: `<unit>.d/<dropIn>.conf`. */
+/** Writes the systemd drop-in `<unit>.d/<dropIn>.conf`. Returns whether the file changed. */
 export async function installDropIn(host: Host, unit: string, dropIn: string, content: string): Promise<boolean> {
   return installUnitFile(host, dropInPath(unit, dropIn), content);
 }

@@ -2,7 +2,7 @@ import { open } from "node:fs/promises";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "./host.ts";
 
-/** The record size of a disk on ZFS. */
+/** The unit in which disks are compared and rewritten. It equals the ZFS record size of a guest's disk. */
 const BLOCK_BYTES = 16 * 1024;
 const READ_BYTES = 1024 * 1024;
 

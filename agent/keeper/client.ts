@@ -19,7 +19,7 @@ const QUESTIONS: readonly Operation[] = ["hello", "status", "quorum", "cmap", "c
 /** In-process transport to a keeper, for simulations. Rejects with a message on timeout. */
 export type KeeperTransport = (request: Request, timeoutMs: number) => Promise<Reply>;
 
-/** The agent's client of the keeper. Requests such as `arm` use a new connection, and are never retried. */
+/** The agent's client of the keeper. It retries only idempotent requests, never commands such as `arm`. */
 export class KeeperClient {
   readonly #transport: string | KeeperTransport;
   readonly #timeoutMs: number;
@@ -53,7 +53,7 @@ export class KeeperClient {
     return (await this.#ask("arm")) as KeeperStatus;
   }
 
-  /** Disarms the watchdog, and verifies that it stopped. No HA guest may run on this host. @throws QuorateError */
+  /** Disarms the watchdog, and verifies that it stopped. Call it only while no HA guest runs on this host. */
   async disarm(): Promise<KeeperStatus> {
     return (await this.#ask("disarm")) as KeeperStatus;
   }
@@ -167,7 +167,7 @@ class Connection {
     return !this.#socket.destroyed;
   }
 
-  /** @throws NoReply on timeout, or a string that describes why the connection closed */
+  /** Sends one request to the keeper. @throws NoReply on timeout, or a string with the cause of a disconnect */
   async ask(request: string, timeoutMs: number): Promise<string> {
     const asked = Promise.withResolvers<string>();
     this.#asked = asked;

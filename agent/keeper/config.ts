@@ -15,9 +15,9 @@ export interface KeeperConfig {
   corosyncTimeoutMilliseconds: number;
   /** A pet also needs ping replies this recent from a majority of the votes. If absent, quorum alone suffices. */
   contactMaxAgeMilliseconds?: number;
-  /** Without quorum, the keeper still pets this long after a successful Lease renewal was sent. Absent: never. */
+  /** How long a Lease renewal, from when it was sent, permits pets without quorum. If absent, pets need quorum. */
   leaseMaxAgeMilliseconds?: number;
-  /** Corosync's token timeout (default 3000). After stalling for longer, it may report quorum that it has lost. */
+  /** Corosync's token timeout (default 3000). A corosync that stalled for longer may report outdated quorum. */
   tokenMilliseconds: number;
   /**
    * How long corosync must respond again after a stall before its quorum is trusted: the consensus timeout plus a
@@ -37,7 +37,7 @@ export interface KeeperConfig {
 /** Interval between corosync queries. */
 export const POLL_MS = 500;
 
-/** Timeout of a corosync query. Two slow answers must fit in the token timeout, or they would look like a stall. */
+/** Timeout of a corosync query. Two queries must fit in the token timeout, or a slow corosync would seem stalled. */
 export function questionLimitMs(proofMaxAgeMilliseconds: number, tokenMilliseconds: number): number {
   return Math.max(proofMaxAgeMilliseconds, Math.floor((tokenMilliseconds - 200) / 2));
 }

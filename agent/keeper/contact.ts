@@ -58,7 +58,7 @@ export function hasQuorumContact(contacts: Contacts | undefined, quorum: QuorumS
     ({ nodeId }) => nodeId === quorum.nodeId || (contacts?.peers.get(nodeId)?.reachedAtMs ?? Number.NaN) >= sinceMs,
   );
   const votes = inContact.reduce((sum, member) => sum + member.votes, quorum.qdeviceVotes ?? 0);
-  // Some corosync options grant quorum with fewer votes than `needed`. Contact with all members then suffices.
+  // Corosync may be quorate with fewer than `votes.needed`. Ping replies from all its current members then suffice.
   return votes >= Math.min(quorum.votes.needed, quorum.votes.total);
 }
 

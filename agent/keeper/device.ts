@@ -36,8 +36,9 @@ export interface OpenWatchdog {
   /** Restarts the watchdog's timer. @throws Error */
   pet(): void;
   /**
-   * Disarms the device: writes V, calls `drop` to close systemd's copy, and closes it. Returns false if sysfs still
-   * shows it active after two seconds. @throws Error if closing fails; the device is then still open and armed
+   * Disarms the watchdog: writes "V", then closes systemd's descriptor (through `drop`) and this one.
+   * @returns false if sysfs still shows the watchdog as active after two seconds
+   * @throws Error if closing fails; the device is then still open and armed
    */
   magicClose(drop: () => void): Promise<boolean>;
   /** Closes the watchdog device without disarming it. The kernel treats that close as one more pet. */
@@ -103,7 +104,7 @@ function openWatchdog(fd: number, control: Control, sysfs: () => WatchdogFacts):
   };
 }
 
-/** Reads the identity and options with WDIOC_GETSUPPORT. They take precedence over sysfs. */
+/** Reads the watchdog's identity and magic close support with WDIOC_GETSUPPORT, which takes precedence over sysfs. */
 function supported(fd: number, control: Control): WatchdogFacts {
   const info = Buffer.alloc(40);
   if (!control(fd, GETSUPPORT, info)) return {};

@@ -100,7 +100,7 @@ export class Keeper {
     log.warn({ since: this.#state.since, expiring: this.#state.expiring }, "armed by an earlier keeper: resuming");
   }
 
-  /** Assumes the armed state when the device is open or active but the state file is missing or unreadable. */
+  /** Treats the watchdog as armed. Used if it is open or active, but the state file is missing or unreadable. */
   #assumeArmed(why: string, last: Proof | undefined): void {
     this.#state = { ...this.#state, armed: true, expiring: last?.expiring === true };
     this.#parts.log.error(`the keeper's state ${why}, and the watchdog is open: it counts as armed`);
@@ -182,7 +182,7 @@ export class Keeper {
     }
   }
 
-  /** The only method that pets the watchdog. @throws Error, also without a recent proof of quorum or Lease renewal */
+  /** The only method that pets the watchdog. @throws Error unless quorum was proven or the Lease renewed recently */
   #pet(): void {
     this.#requireFreshEvidence();
     this.#watchdog.pet(this.#parts.nowMs());
@@ -247,7 +247,7 @@ export class Keeper {
     // Fail before disarming if the state file is not writable, because the disarming could not be recorded.
     this.#save({});
     try {
-      // Disarming writes "V" to the watchdog device. If a previous keeper armed it, it may not be open in this process.
+      // Disarming writes "V" to the watchdog device, which a restarted keeper may not have opened yet.
       this.#watchdog.open();
     } catch (error) {
       throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${messageOf(error)}`);
@@ -256,7 +256,7 @@ export class Keeper {
     this.#parts.log.warn({ device }, "disarmed");
   }
 
-  /** Closes the watchdog. It is reported as disarmed even if saving that fails: nothing resets the host any more. */
+  /** Closes the watchdog, and reports it as disarmed even if the state file cannot be written. */
   async #release(): Promise<void> {
     const closed = () => {
       this.#state = { ...this.#state, armed: false };
@@ -314,7 +314,7 @@ export class Keeper {
       throw new Error("the proof of quorum was too old when it came");
   }
 
-  /** Whether the last Lease renewal is so recent that nobody can take the Lease over before this host resets. */
+  /** Whether the node's Lease was renewed so recently that the CRM cannot take it before the watchdog would fire. */
   #isLeaseFresh(): boolean {
     const { leaseMaxAgeMilliseconds: maxAgeMs } = this.#parts.config;
     return maxAgeMs !== undefined && this.#renewedAtMs !== undefined && this.#ageMs(this.#renewedAtMs) <= maxAgeMs;

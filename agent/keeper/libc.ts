@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync } from "node:fs";
 import koffi, { type LibraryHandle } from "koffi";
 
-/** The few calls of the C library and of libsystemd that Node does not have. */
+/** The C library, loaded through FFI for the system calls that Node lacks. */
 const libc = koffi.load("libc.so.6");
 const ioctlCall = libc.func("int ioctl(int fd, unsigned long request, void *argument)");
 const setschedulerCall = libc.func("int sched_setscheduler(int thread, int policy, void *parameters)");
 const madviseCall = libc.func("int madvise(uintptr_t address, size_t length, int advice)");
 const mlockCall = libc.func("int mlock2(uintptr_t address, size_t length, unsigned int flags)");
 
-/** @throws Error with an errno `code`, as Node's own calls do: ENOTTY if the file is not a watchdog */
+/** Calls ioctl(2). @throws Error with the errno as `code`, such as ENOTTY if the file is not a watchdog */
 export function ioctl(fd: number, request: number, argument: Buffer): void {
   if (ioctlCall(fd, request, argument) !== 0) throw systemError("ioctl");
 }

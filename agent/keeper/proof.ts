@@ -26,7 +26,7 @@ export interface Answer {
 /** What is remembered between corosync's answers, to detect that it stalled and may report outdated quorum. */
 export interface History {
   askedAtMs: number;
-  /** The ring id in corosync's previous answer. A different id shows a new membership, unless this is undefined. */
+  /** The ring id in corosync's previous answer, if known. The id changes when corosync forms a new membership. */
   ringId: string | undefined;
   /** When corosync first answered after a stall. Set for as long as the quorum that it reports may be outdated. */
   doubtedSinceMs?: number;

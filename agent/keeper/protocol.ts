@@ -37,7 +37,7 @@ export interface OverrideLimit {
   expirationTime: string;
   /** When the Cluster's `spec.quorumOverride` expires, on the keeper's monotonic clock. */
   endsAtMs: number;
-  /** The normal majority, which a pet requires again once the Cluster's `spec.quorumOverride` has expired. */
+  /** The corosync votes that a pet requires once the Cluster's `spec.quorumOverride` has expired. */
   neededVotes: number;
 }
 
@@ -65,7 +65,7 @@ export interface KeeperStatus {
   timeoutSeconds?: number;
   /** The watchdog timeout that this keeper is configured to set. Older keepers do not report it. */
   askedSeconds?: number;
-  /** A watchdog that cannot be closed again before the next boot. */
+  /** Whether the watchdog driver has `nowayout` set, so that it cannot be disarmed until the next boot. */
   nowayout?: boolean;
   /** The keeper has a proof of quorum that is recent enough for a pet. */
   quorate: boolean;
@@ -80,7 +80,7 @@ export interface KeeperStatus {
    * requires quorum, as it does in older keepers.
    */
   leaseMaxAgeMs?: number;
-  /** Without quorum, the watchdog is petted because the node's Lease is renewed. */
+  /** Set while the keeper has no proof of quorum, and pets only because the node's Lease was recently renewed. */
   livesByLease?: true;
   /** When the Cluster's `spec.quorumOverride`, which grants a minority quorum, expires, as the keeper knows it. */
   overrideExpirationTime?: string;
@@ -91,15 +91,15 @@ export interface KeeperStatus {
 
 export interface QuorumReply {
   ok: true;
-  /** Corosync's state. Unresponsive (timeout) implies nothing about quorum. Unknown: the keeper cannot query. */
+  /** Corosync's state. `Unresponsive`: a query timed out, so quorum is unknown. `Unknown`: it cannot be queried. */
   state: "Running" | "Stopped" | "Unresponsive" | "Unknown";
   /** Time since the start of the corosync query behind this reply. */
   ageMs?: number;
   message?: string;
   quorum?: QuorumState;
-  /** Ids of the members whose keeper announces that no agent has run since they booted. */
+  /** The corosync node ids of the hosts that announce that no agent has run on them since boot. */
   vacant?: number[];
-  /** The state of corosync's pings. Present if a pet requires recent replies from a majority, besides quorum. */
+  /** The state of corosync's pings. Present if a pet also needs replies from hosts with a majority of the votes. */
   contact?: {
     /** How recently a member must have answered a corosync ping to count as reachable. */
     maxAgeMs: number;

@@ -40,7 +40,7 @@ function converse(socket: Socket, handle: (request: Request) => Promise<Reply>):
   let turn = Promise.resolve();
   socket.setEncoding("utf8");
   socket.setTimeout(IDLE_MS, () => socket.destroy());
-  // The keeper does not care if a client goes away.
+  // An error on a client's connection must not crash the keeper.
   socket.on("error", () => socket.destroy());
   socket.on("data", (chunk: string) => {
     pending += chunk;

@@ -7,7 +7,7 @@ import type { OverrideLimit } from "./protocol.ts";
 export interface StoredState {
   armed: boolean;
   expiring: boolean;
-  /** The host survived a due reset (it was suspended, or its watchdog failed), so the keeper has stopped petting. */
+  /** The keeper has stopped petting, because the host was not reset when its watchdog should have fired. */
   outlived?: true;
   override?: OverrideLimit | undefined;
   /** Wall-clock time of arming, for display only. */
@@ -17,9 +17,9 @@ export interface StoredState {
 }
 
 export interface StateFile {
-  /** Returns undefined if the file does not exist. @throws Error if it is unreadable */
+  /** Reads the keeper's state file. Undefined if it is missing. @throws Error if it is unreadable */
   load(): StoredState | undefined;
-  /** Writes the state atomically and durably. @throws Error */
+  /** Writes the keeper's state file atomically and durably. @throws Error */
   save(state: StoredState): void;
 }
 
@@ -67,7 +67,7 @@ export function readBootId(): string {
 }
 
 export interface Proof {
-  /** When corosync was asked for its last proof of quorum. */
+  /** Start time of the last corosync query that proved quorum. */
   askedAtMs: number;
   /** Time of the latest proof of quorum or Lease renewal that permitted a pet. Defaults to `askedAtMs`. */
   aliveAtMs?: number;

@@ -1,6 +1,6 @@
 export const UNIT_NAME = "quorate-keeper.service";
 export const CONFIG_PATH = "/etc/quorate/keeper.json";
-/** Must match the default of `--state` in main.ts. */
+/** The keeper's state file. Must match the default of `--state` in main.ts. */
 export const STATE_PATH = "/var/lib/quorate/keeper-state.json";
 export const SOCKET_PATH = "/run/quorate/keeper.sock";
 

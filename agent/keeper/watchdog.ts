@@ -5,8 +5,8 @@ import type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "./device.ts";
 import { Refused } from "./protocol.ts";
 
 /**
- * Operates the device, with systemd as the second owner of its descriptor. The Keeper decides when to call it: `open`,
- * `setTimeout`, `pet` and `abandon` each keep the host alive for one more time-out.
+ * Operates the watchdog device for the Keeper, and has systemd hold a copy of its descriptor. `open`, `setTimeout`,
+ * `pet` and `abandon` all restart the watchdog's timer.
  */
 export class Watchdog {
   readonly #device: WatchdogDevice;
@@ -74,7 +74,7 @@ export class Watchdog {
     this.#isHeld = true;
   }
 
-  /** Sets the timeout, reads it back, and checks that the device is fit for fencing. */
+  /** Sets the watchdog's timeout, reads it back, and checks that the device can be trusted to reset the host. */
   setTimeout(): void {
     const granted = this.#opened().setTimeout(this.#config.timeoutSeconds);
     // The IB700 watchdog counts in steps of two seconds, but reports the unrounded timeout.
@@ -91,8 +91,8 @@ export class Watchdog {
 
   /**
    * Disarms the watchdog and verifies that it stopped.
-   * @param closed called before the device can be opened again
-   * @throws Refused if it is still active
+   * @param closed called on success, before the device can be opened again
+   * @throws Refused if the watchdog is still active
    */
   async close(closed: () => void): Promise<void> {
     const notClosed = (why: string) =>

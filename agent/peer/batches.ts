@@ -5,8 +5,8 @@ import type { Readable, Writable } from "node:stream";
 const FULL_BYTES = 512 * 1024;
 
 /**
- * Reads a stream into two alternating buffers. Node.js allocates a buffer for every 64 KiB or less. Left to the garbage
- * collector, these cause a full collection every 50 MB, which costs more than the transfer itself.
+ * Reads a stream into two alternating buffers, so that Node's own chunks (64 KiB or less) can be freed at once. They
+ * would otherwise cause a full garbage collection every 50 MB, which costs more than the transfer itself.
  */
 export class Batches {
   readonly #stream: Readable;

@@ -13,7 +13,7 @@ import { refusal, resultIn, SILENCE_MS } from "./messages.ts";
 import { followInvitation, type PlainStreams } from "./plain-streams.ts";
 import type { Limit } from "./rate-limit.ts";
 
-/** The read timeout of tunnelled sockets, which may idle forever. Their control channel's heartbeat detects a loss. */
+/** Tunnelled sockets may idle forever. The heartbeat on the migration's control connection detects a lost peer. */
 const NO_TIMEOUT_MS = 2 ** 30;
 
 const request = record({ migration: text, stream: optional(text), bare: optional(only(true)) });
@@ -21,11 +21,11 @@ const request = record({ migration: text, stream: optional(text), bare: optional
 export interface ChannelRequest {
   /** The Migration's uid, or a fixed name if the channel serves synchronous replication. */
   readonly migration: string;
-  /** The name of the socket to tunnel. Absent for a control channel. */
+  /** The name of the socket to tunnel between the agents. Absent if the connection carries control messages. */
   readonly stream?: string;
 }
 
-/** Accepts a channel by returning the function that serves it, or throws to refuse. The channel closes afterwards. */
+/** Returns the function that serves another agent's connection, which is closed afterwards. Throws to refuse it. */
 export type ChannelHandler = (peer: string, request: ChannelRequest) => Promise<(channel: Channel) => Promise<void>>;
 
 export class Channel {
@@ -105,7 +105,7 @@ export async function openChannel(
     const answer = await nextAnswer(connection);
     if (!bare) return new Channel(connection, undefined, limit);
     const plain = await followInvitation(connection, answer);
-    // Wait until the server has accepted the unencrypted connection, or it would read data along with the access token.
+    // Send no data until the server confirms the unencrypted connection: it would read them with the one-time token.
     await nextAnswer(connection).catch((error: unknown) => {
       plain.destroy();
       throw error;

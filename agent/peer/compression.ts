@@ -1,5 +1,5 @@
 /**
- * Compresses a stream in independent blocks, in Node's thread pool, so that the sender can decide per block.
+ * Compresses a volume's stream in Node's thread pool. Blocks are independent, so any of them can be sent uncompressed.
  *
  * The sender offers compression in its request. A receiver that supports it then reports whether it is waiting for
  * data. An older receiver sends no reports, and gets the stream uncompressed.
@@ -11,7 +11,7 @@ import { QuorateError } from "../../lib/errors.ts";
 
 export type Compression = "Auto" | "None" | "Zstd";
 
-/** The maximum size of a block, compressed or not. */
+/** The maximum size of one block of a volume's stream, compressed or not. */
 export const BLOCK_BYTES = 1024 * 1024;
 /** A compressed block begins with its uncompressed length. */
 const LENGTH_BYTES = 4;
@@ -31,7 +31,7 @@ export const stopwatch: Stopwatch = { elapsedMs: () => performance.now() };
 
 /** Compresses a sender's blocks. `Auto` does so only while both sides wait for the network and the data shrinks. */
 export class Compressor {
-  /** Whether the receiver last reported waiting for data. This distinguishes a slow link from a slow disk there. */
+  /** Whether the receiver last reported waiting for data, which means that its own disk is not the bottleneck. */
   receiverWaits: boolean | undefined;
   readonly #mode: Compression;
   readonly #clock: Stopwatch;
@@ -112,7 +112,7 @@ export async function decompress(small: Buffer): Promise<Buffer> {
   }
 }
 
-/** zlib options that process a block in one step. By default, it returns to the event loop every 16 KiB. */
+/** Options that make zlib process `bytes` in one step, instead of returning to the event loop every 16 KiB. */
 function inOneStep(bytes: number): { chunkSize: number } {
   return { chunkSize: bytes + 1024 };
 }

@@ -3,7 +3,7 @@ import { written } from "./batches.ts";
 import { aliveFrame, connectionLost, FrameReader, FrameType, header, messageFrame } from "./frames.ts";
 import { ALIVE_EVERY_MS } from "./messages.ts";
 
-/** One end of a connection, for messages and for a stream of data. */
+/** One end of a connection between two agents. It carries messages and bulk data in frames. */
 export class Connection {
   readonly reader: FrameReader;
   readonly #socket: Socket;

@@ -105,7 +105,7 @@ export class FrameReader {
   }
 
   async #more(silenceMs: number): Promise<void> {
-    // Copy a partial header, because the next read overwrites its buffer.
+    // Copy the bytes of an incomplete frame header, because the next read overwrites their buffer.
     if (this.#pending.length > 0) this.#pending = Buffer.from(this.#pending);
     const batch = await this.#batches
       .next(silenceMs)

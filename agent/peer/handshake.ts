@@ -1,7 +1,7 @@
 /**
- * Negotiates the protocol version, because agents are upgraded one at a time. The client asks which versions the server
- * speaks, and uses the highest common one. The question is always a `ping` of version 1. An agent that speaks only
- * version 1 answers "pong" and closes the connection.
+ * Negotiates the highest protocol version that two agents share, because they are upgraded one at a time. The client
+ * requests the server's versions with a version 1 `ping`. A server that supports only version 1 answers "pong" and
+ * closes the connection.
  */
 import { QuorateError } from "../../lib/errors.ts";
 import { list, number, record } from "../runtime/index.ts";

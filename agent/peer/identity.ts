@@ -24,7 +24,7 @@ export function peerNode(socket: TLSSocket): string {
   return node;
 }
 
-/** The common name, if there is exactly one. */
+/** The certificate's common name (CN), if it has exactly one. */
 export function commonName(certificate: PeerCertificate): string | undefined {
   const name: unknown = certificate.subject?.CN;
   return typeof name === "string" && name !== "" ? name : undefined;

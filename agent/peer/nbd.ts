@@ -92,7 +92,7 @@ class NbdRequest {
     this.#name = name;
   }
 
-  /** Concurrent calls share one request. @returns the size of the export */
+  /** Sends the NBD request, or joins the one in progress. @returns the size of the exported disk */
   send(): Promise<number> {
     this.#pending ??= this.#send().finally(() => {
       this.#pending = undefined;

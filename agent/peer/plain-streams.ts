@@ -28,9 +28,7 @@ export class PlainStreams {
     this.#listeners = new Listeners(port, (socket) => this.#accept(socket));
   }
 
-  /**
-   * Sends a port and a one-time token, and awaits an unencrypted connection. @throws QuorateError NetworkUnreachable
-   */
+  /** Has the sender open an unencrypted connection, and returns its reader. @throws QuorateError NetworkUnreachable */
   async invite(connection: Connection): Promise<SocketReader> {
     return new SocketReader(await this.inviteSocket(connection));
   }

@@ -20,8 +20,8 @@ const label = (what: string) => textThat((value) => checkedLabel(what, value) ==
 const node = textThat((value) => value === ANY_NODE || /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/.test(value));
 
 /**
- * How agents name a volume to each other: by the uid of its Guest object and its name in the guest's spec. Each storage
- * chooses its own names on the disk. Only version 1 uses `vmid`, because it does not always know the uid.
+ * Identifies a volume between agents, by its Guest's uid and its name in the Guest's spec. `vmid` serves protocol
+ * version 1, whose requests may lack the uid.
  */
 const volume = record({
   guest: optional(uid),
@@ -71,7 +71,7 @@ const REQUESTS = {
     /** The sender supports flow control: it pauses at the byte count that the receiver reports in `upTo`. */
     paced: optional(only(true)),
   }),
-  /** Updates the stamp of a copy's newest snapshot if the disk is unchanged. Not sent to agents without stamps. */
+  /** Refreshes the stamp of a copy's newest snapshot when the guest has written nothing. Older agents lack it. */
   confirm: record({ job: text, volume, snapshot: snapshotRef, stamp }),
   discard: record({ job: text, volume, versions: list(snapshotRef) }),
   "roll-back": record({ job: text, volume, to: snapshotRef }),
@@ -119,7 +119,7 @@ const RESULTS = {
   remove: record({}),
 };
 
-/** Feedback from the receiver during a stream. */
+/** The message that an agent sends back to the sender while it receives a volume's stream. */
 const report = record({
   /** Whether the receiver is waiting for the network, so that compression would help: see `compression.ts`. */
   waits: optional(boolean),

@@ -32,7 +32,7 @@ export class SocketReader implements Disposable {
   }
 
   /**
-   * The next bytes, or undefined at the end. **The next call overwrites them.** One call at a time.
+   * The socket's next bytes, or undefined at its end. **The next call overwrites them.** Calls must not overlap.
    * @throws the error of the socket
    */
   async next(): Promise<Buffer | undefined> {

@@ -8,7 +8,7 @@ import type { Logger } from "../../lib/log.ts";
  */
 export const UNPROVEN_LIMIT = 100;
 
-/** Closes further connections of an address that has `UNPROVEN_LIMIT` connections without a certificate. */
+/** Rejects new connections from an IP address that already has `UNPROVEN_LIMIT` unauthenticated ones. */
 export function limitUnproven(
   server: Server,
   log: Logger,

@@ -84,7 +84,7 @@ function readRequest(message: unknown): unknown {
 function writeRequest(request: Request): object {
   const named = ({ vmid, volume, storage }: WireVolume) => ({ vmid, volume, storage });
   const refOf = ({ name, id }: { name: string; id: string }) => ({ name, guid: id });
-  // Version 1 requires a job id for a listing, but any id with the guest's vmid will do.
+  // Protocol version 1 requires a job id in `list-snapshots`, but accepts any id with the guest's vmid.
   if (request.op === "describe")
     return { op: "list-snapshots", job: `${request.volumes[0]?.vmid ?? 1}-0`, volumes: request.volumes.map(named) };
   const common = { job: request.job, volume: named(request.volume) };

@@ -2,8 +2,8 @@ import type { WireVolume } from "./protocol.ts";
 import type { WireFormat } from "./wire-format.ts";
 
 /**
- * Version 2 uses the messages of `protocol.ts` as they are. Volumes are named by their guest's uid. Each node looks up
- * the vmid itself.
+ * Version 2 of the protocol between agents sends the messages of `protocol.ts` untranslated. It identifies volumes by
+ * Guest uid, and the receiver looks up the vmid.
  */
 export const VERSION_2: WireFormat = {
   version: 2,

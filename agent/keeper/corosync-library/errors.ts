@@ -1,5 +1,5 @@
 /** Corosync is unreachable, or its answer is incomplete. */
 export class CorosyncError extends Error {}
 
-/** The host does not have corosync's libraries in the version this program knows. */
+/** Thrown if the host lacks a supported version of corosync's shared libraries. */
 export class LibraryMissing extends Error {}

@@ -9,10 +9,10 @@ import { CorosyncError } from "./errors.ts";
 export type ProcessGroup = (isMember: boolean) => Promise<number[]>;
 
 const OK = 1;
-/** CPG_MAX_NAME_LENGTH and CPG_MEMBERS_MAX. */
+/** The limits of a corosync process group: CPG_MAX_NAME_LENGTH and CPG_MEMBERS_MAX. */
 const NAME_BYTES = 128;
 const MAX_MEMBERS = 128;
-/** struct cpg_address: node id, pid and reason. */
+/** The size of corosync's `struct cpg_address`: node id, pid and reason. */
 const ADDRESS_BYTES = 12;
 
 function bind() {

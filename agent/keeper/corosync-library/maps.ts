@@ -120,12 +120,12 @@ export class Maps {
     return valuesOf(this.#library, this.#config, keys);
   }
 
-  /** Reads keys from the statistics map. Missing keys are omitted. */
+  /** Reads keys from corosync's `stats` cmap. Missing keys are omitted. */
   statistics(keys: readonly string[]): Promise<Entries> {
     return valuesOf(this.#library, this.#statistics, keys);
   }
 
-  /** All nodes of the configuration with their addresses. */
+  /** Reads corosync's `nodelist.node.*` keys: the configured nodes and their addresses. */
   async nodelist(): Promise<Entries> {
     const [[, version] = []] = await this.config([VERSION]);
     // The node list's keys change only with the configuration version, so they are cached.
@@ -169,7 +169,7 @@ async function keysBelow(library: Bindings, map: bigint, prefix: string): Promis
   }
 }
 
-/** Reads the keys that exist, and formats their values as corosync-cmapctl does. */
+/** Reads cmap keys, omitting missing ones, and formats their values as corosync-cmapctl does. */
 async function valuesOf(library: Bindings, map: bigint, keys: readonly string[]): Promise<Entries> {
   const entries: Entries = [];
   const [value, length, type] = [Buffer.alloc(VALUE_BYTES), Buffer.alloc(8), Buffer.alloc(4)];

@@ -34,7 +34,7 @@ const DISPATCH_ALL = 2;
 const MODEL_V1 = 1;
 /** Buffer size for struct votequorum_info (nine numbers and a 255-byte name), rounded up. */
 const INFO_BYTES = 512;
-/** The members' votes are reread after this many queries, or when the quorum state changes. */
+/** Each corosync member's votes are cached for this many quorum queries, or until the quorum state changes. */
 const MEMBERS_EVERY = 10;
 
 const FLAGS: readonly (readonly [number, string])[] = [
@@ -75,9 +75,9 @@ interface Bindings {
   votequorumInitialize: Call;
   votequorumGetinfo: Call;
   votequorumFinalize: Call;
-  /** Runs the pending callbacks synchronously, without blocking. */
+  /** libquorum's `quorum_dispatch`: delivers pending notifications synchronously, without waiting for new ones. */
   quorumDispatch: (handle: bigint, what: number) => number;
-  /** The last notification that quorumDispatch delivered. */
+  /** Corosync's latest quorum notification, as delivered by `quorumDispatch`. */
   handedOver: { last: Notification | undefined };
   callbacks: { model: number; notify: unknown; nodelist: null };
 }

@@ -20,8 +20,8 @@ export interface LinkTraffic {
 }
 
 /**
- * The lowest `knet_ping_precision` at which the keeper trusts a link's count of ping replies. Corosync stops counting
- * at that setting, and takes years to reach this value.
+ * The lowest `knet_ping_precision` that the keeper treats as unlimited. The setting caps a corosync link's count of
+ * ping replies, and the count takes years to get this high.
  */
 const UNLIMITED_SAMPLES = 1_000_000_000;
 

@@ -27,10 +27,10 @@ function selfResetMs(timeoutSeconds: number): number {
   return timeoutSeconds * 1020 + 260;
 }
 
-/** Resets the host if the watchdog is overdue. Runs until the process exits. */
+/** Resets the host if the watchdog should have fired but has not. Runs until the process exits. */
 export async function resetWhenOverdue({ keeper, sleep, reset, log }: SelfResetParts): Promise<never> {
   for (;;) {
-    // The status lacks these fields while the watchdog is closed, and until a restarted keeper's first pet.
+    // `petAgeMs` is absent while the watchdog is closed, and until a restarted keeper's first pet.
     const { petAgeMs, timeoutSeconds } = (await keeper.handle({ op: "status" })) as KeeperStatus;
     const isCounting = petAgeMs !== undefined && timeoutSeconds !== undefined;
     const leftMs = isCounting ? selfResetMs(timeoutSeconds) - petAgeMs : IDLE_MS;

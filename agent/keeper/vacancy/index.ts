@@ -86,7 +86,7 @@ export class Vacancy {
 
 /**
  * Creates the component that announces to other hosts that no agent has run on this host since it booted.
- * @param marker a tmpfs file, created once an agent has run. If that fails, an armed watchdog is evidence enough.
+ * @param marker a tmpfs file that records that an agent has run. Best effort, as an armed watchdog shows that too.
  */
 export function hostVacancy(marker: string, nowMs: () => number): Vacancy {
   const occupied = { load: () => existsSync(marker), save: () => attempt(() => writeFileSync(marker, "")) };

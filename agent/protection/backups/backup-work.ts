@@ -1,4 +1,4 @@
-/** The two phases of a Backup: a snapshot on the guest's node, then its upload from there or from a copy's node. */
+/** Runs a Backup's two phases: the guest's node takes a snapshot, then that node or one with a copy uploads it. */
 import {
   API_VERSION,
   BACKUP_IN_USE_LABEL,
@@ -231,7 +231,7 @@ async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
   return { disks, confirm };
 }
 
-/** Whether the guest has neither started nor had its disks replaced since `before`. Both raise its run number. */
+/** Whether the guest was neither started nor given other disks between these two reads of the Guest. */
 export function isSameRun(now: Guest, before: Guest): boolean {
   const fingerprintOf = ({ metadata, status }: Guest) => [metadata.uid, status?.startTime, status?.run?.number].join();
   return fingerprintOf(now) === fingerprintOf(before);

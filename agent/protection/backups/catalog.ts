@@ -70,7 +70,7 @@ export async function syncBackups(parts: BackupParts, store: BackupStore, reposi
     const isUnderWay = namesake !== undefined && namesake.spec.id === undefined && !hasEnded(namesake);
     if (isUnderWay) continue;
     const metadata = { namespace, name: namesake === undefined ? name : `${name}-${id.slice(0, 8)}` };
-    // Omit the policy of another namespace's backup, or a policy of that name here would expire it.
+    // Omit `policyName` for another namespace's backup: a local BackupPolicy of the same name would expire it.
     const policyName = policy === undefined || found.namespace !== namespace ? {} : { policyName: policy };
     const spec = { guestName, storeName, id, state: "Kept" as const, ...policyName };
     const object = known ?? (await client.create(BACKUPS, { metadata, spec }, { fieldManager: agentManager(node) }));

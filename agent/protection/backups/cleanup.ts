@@ -46,7 +46,7 @@ export async function cleanUp(
   const isPruneDue = !isPaused && (isDayOver || hasDiscards);
   if (!isDayOver && findCondition(store, "Pruned")?.reason === "RemovalRefused") return;
   if ((ids.length === 0 && !isPruneDue) || (await isInUse(parts, store, objects))) return;
-  // Check the repository before removing old backups: all newer ones may depend on data that has been lost.
+  // Run `restic check` before removing old backups: in a damaged repository, they may be the only intact ones.
   const damage = isPaused ? undefined : await repository.check("none");
   if (damage !== undefined) return reportDamage(parts, store, damage);
   try {

@@ -1,4 +1,4 @@
-/** Which snapshots of a repository are removed. Pure. */
+/** Selects the expired, discarded and abandoned backups to remove from a restic repository. Pure. */
 import { type Backup, type BackupPolicy, hasEnded, retained } from "../../../crds/index.ts";
 import type { ObjectMeta } from "../../../lib/kube/index.ts";
 import { FILES_FORMAT, FORMAT, type StoredBackup } from "./format.ts";
@@ -12,9 +12,9 @@ export interface StoreContent {
   readonly stored: readonly StoredBackup[];
   readonly objects: readonly Backup[];
   readonly policies: readonly BackupPolicy[];
-  /** The uids of existing Guests. Other guests' backups never expire, as they may be all that is left of them. */
+  /** The uids of existing Guests. A deleted guest's backups never expire, as they may be its only remaining data. */
   readonly guests: ReadonlySet<string | undefined>;
-  /** No backup expires, as a damaged store's last good one is unknown. `spec.state: Discarded` still removes one. */
+  /** Suspends retention, as for a damaged store. Backups with `spec.state: Discarded` are still removed. */
   readonly isPaused: boolean;
   readonly wallMs: number;
 }
@@ -38,8 +38,8 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>
     !isComplete && (ended.has(name) || wallMs - timeMs > ABANDONED_MS);
   const unwanted = known.filter(({ id }) => discarded.has(id));
-  // While store damage pauses retention, remove partial uploads only together with a backup that a user discards. They
-  // may refer to the same lost data as that backup, so the store would keep failing verification.
+  // In a damaged store, remove partial uploads only when a user discards a backup. If they shared that backup's lost
+  // data, keeping them would make every later verification fail.
   return [...old, ...unwanted, ...(isPaused && unwanted.length === 0 ? [] : untouched.filter(isLeftOver))];
 }
 

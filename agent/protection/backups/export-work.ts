@@ -23,8 +23,8 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
   const cluster = clusterUidOf(parts);
   const runs = (await policiesOf(parts, store)).flatMap(({ status }) => status?.lastScheduleTime ?? []);
   const lastRun = runs.toSorted().at(-1);
-  // A Cluster that is being recovered from an export may still lack objects. So export nothing until the published
-  // corosync configuration belongs to it.
+  // A cluster that is being recovered from an export may still lack objects. So make no new export until the corosync
+  // configuration has been published for this Cluster object.
   if (cluster === undefined || !caches.isAdopted()) return;
   if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;
   try {

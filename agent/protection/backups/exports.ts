@@ -6,7 +6,7 @@ import { type BackupPolicy, retained } from "../../../crds/index.ts";
 import type { ResticSnapshot } from "./format.ts";
 import type { Restic } from "./restic.ts";
 
-/** The restic tag of exports. It differs from `quorate`, by which all releases list guests' backups. */
+/** The restic tag of exported cluster objects. Not `quorate`, or they would be listed as guests' backups. */
 const TAG = "quorate-export";
 const FORMAT = "format=1";
 export const EXPORT_FILE = "export.yaml";
@@ -17,7 +17,7 @@ export interface StoredExport {
   readonly timeMs: number;
   /** The exported Cluster's original uid, which it keeps as its identity after a recovery from an export. */
   readonly cluster: string;
-  /** The Cluster's `metadata.uid`, which distinguishes clusters that were applied from the same export. */
+  /** The Cluster's `metadata.uid`, which distinguishes clusters that were recovered from the same export. */
   readonly instance?: string | undefined;
 }
 

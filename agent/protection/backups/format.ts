@@ -4,7 +4,7 @@
  */
 import { QuorateError } from "../../../lib/errors.ts";
 
-/** The format number of a machine's backup, which stores each disk as fixed-size files called pieces. */
+/** The format number of a virtual machine's backup, which stores each disk as fixed-size files called pieces. */
 export const FORMAT = 1;
 /** The format number of a container's backup. It is not `FORMAT`, so that older releases do not read it as disks. */
 export const FILES_FORMAT = 2;
@@ -22,16 +22,16 @@ export interface BackupIndex {
   /** A counter above the parent backup's. Changed disk chunks get it as their mtime, so that restic rereads them. */
   readonly generation: number;
   readonly volumes: readonly VolumeIndex[];
-  /** A container's volumes. Its backup lists them here, and leaves `volumes` empty. */
+  /** The backed-up volumes of a container. `volumes` is then empty. */
   readonly fileSystems?: readonly FileSystemIndex[];
 }
 
 export interface FileSystemIndex {
   readonly name: string;
-  /** The file system's quota. */
+  /** The quota of the backed-up container volume. */
   readonly sizeBytes: number;
   readonly usedBytes: number;
-  /** The number of regular files, counting each hard link. */
+  /** The number of regular files in the backed-up volume, counting each hard link. */
   readonly files: number;
 }
 
@@ -58,7 +58,7 @@ export interface Label {
   /** The Cluster's `metadata.uid`. It distinguishes clusters recovered from one export, which share `cluster`. */
   readonly instance?: string | undefined;
   readonly guest: string;
-  /** The Guest's original uid, kept after a recovery from an export. A later guest of the same name has another. */
+  /** The Guest's original uid, which survives a recovery from an export. It distinguishes guests of the same name. */
   readonly uid: string;
   /** The name of the Backup object. */
   readonly name: string;
@@ -152,7 +152,7 @@ export function parseIndex(text: string, id: string): BackupIndex {
     )
       return index;
   } catch {
-    // Malformed JSON is reported below, like any other invalid index.
+    // Malformed JSON is reported below as `StoreDamaged`, like any other invalid `backup.json`.
   }
   const backup = `backup ${id.slice(0, 8)}`;
   if ((index?.format ?? 0) > FILES_FORMAT)

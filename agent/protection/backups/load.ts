@@ -27,11 +27,11 @@ export interface WantedBackup {
   readonly id?: string | undefined;
   readonly guest: string;
   readonly namespace: string;
-  /** Filters the guest's backups when no id is given. */
+  /** Without `id`, the guest's newest backup that passes this filter is used. */
   readonly accepts?: (backup: StoredBackup) => boolean;
 }
 
-/** Finds a complete backup in the repository, and reads its index. @throws QuorateError BackupNotFound */
+/** Finds a complete backup in the repository, and reads its `backup.json`. @throws QuorateError BackupNotFound */
 export async function openBackup(restic: Restic, wanted: WantedBackup): Promise<OpenBackup> {
   const { id, guest, accepts = () => true } = wanted;
   const found = (await restic.list(id === undefined ? wanted : undefined)).findLast(

@@ -23,14 +23,15 @@ function short(text: string): string {
 }
 
 /**
- * Removes an exclusive lock left by an earlier boot of this node or by a fenced node, which restic would honour for 30
- * minutes. Only the node that maintains the store calls this and takes exclusive locks, and no other lock can coexist.
+ * Removes an exclusive restic lock left by an earlier boot of this node or by a fenced node. It would block the store
+ * for 30 minutes. `unlock --remove-all` is safe: no other lock can coexist with an exclusive one, and only the calling
+ * node, which maintains the store, takes exclusive locks.
  * @param fences when each node was last fenced, in Unix milliseconds
  */
 export async function removeDeadLock(restic: Restic, self: Boot, fences: ReadonlyMap<string, number>): Promise<void> {
   const [id, ...others] = (await restic.run(["list", "locks", "--no-lock"])).match(/[0-9a-f]{64}/g) ?? [];
   if (id === undefined || others.length > 0) return;
-  // The lock may have been released meanwhile.
+  // Ignore errors: the restic lock may have been released since it was listed.
   const text = await restic.run(["cat", "lock", id, "--no-lock"]).catch(() => "{}");
   const lock: { exclusive?: boolean; hostname?: string; time?: string } = JSON.parse(text);
   const isOf = (node: string) => lock.hostname?.startsWith(prefixOf(self.cluster, node));

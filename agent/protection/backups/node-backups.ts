@@ -53,7 +53,7 @@ const TRANSIENT = new Set([
 const TRIES = 13;
 
 export class NodeBackups {
-  /** Counts finished in-place restores, each of which may have created recovery points. */
+  /** Counts finished in-place Restores from backups, each of which may have created recovery points. */
   restores = 0;
   readonly #parts: BackupParts;
   readonly #stores: WatchCache<BackupStore>;

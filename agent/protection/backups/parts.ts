@@ -87,7 +87,7 @@ async function awaitRelease({ clock, host, node, restic }: BackupParts, signal: 
   }
 }
 
-/** Throws unless the restic repository has the id that the BackupStore recorded. A missing mount can expose another. */
+/** Throws if the store's location holds a restic repository with another id than the BackupStore recorded. */
 export async function requireSameRepository(store: BackupStore, repository: Repository): Promise<void> {
   if ((await repository.id()) === repositoryIdOf(store)) return;
   const remedy = `bring the first one back. To use this one, recreate the BackupStore without the annotation ${REPOSITORY_ID_ANNOTATION}`;

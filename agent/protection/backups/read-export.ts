@@ -32,7 +32,7 @@ export async function main(args: string[]): Promise<void> {
     return;
   }
   const host = podHost();
-  // Use a temporary copy of restic: Quorate installs it on a host only after that has joined a cluster.
+  // Copy restic to a temporary folder on the host: it is installed only on hosts that have joined a cluster.
   const folder = `${STATE}/restic-${randomUUID()}`;
   try {
     const request = JSON.parse(await text(process.stdin)) as ExportRequest;

@@ -1,4 +1,4 @@
-/** Every operation of the agent on a repository, and its implementation with restic. */
+/** The agent's interface to a backup repository, and its implementation with restic. */
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { type ExportOrder, listExports, type StoredExport, saveExport } from "./exports.ts";
 import { type FilesOrder, saveFiles } from "./files.ts";
@@ -8,7 +8,7 @@ import { type Boot, removeDeadLock } from "./locks.ts";
 import { Restic } from "./restic.ts";
 import { type Saved, type SaveOrder, save } from "./save.ts";
 
-/** Which data a check reads: none, all, or the nth of `of` parts, which together cover all. */
+/** How much backup data `restic check` reads: none, all, or `--read-data-subset=<part>/<of>`. */
 export type DataSubset = "none" | "all" | { readonly part: number; readonly of: number };
 
 export interface Repository {
@@ -23,7 +23,7 @@ export interface Repository {
   read(id: string, file: string): Promise<string>;
   save(order: SaveOrder): Promise<Saved>;
   saveFiles(order: FilesOrder): Promise<Saved>;
-  /** Finds a complete backup, and reads its index. @throws QuorateError BackupNotFound */
+  /** Finds a complete backup, and reads its `backup.json`. @throws QuorateError BackupNotFound */
   open(wanted: WantedBackup): Promise<OpenBackup>;
   load(
     backup: OpenBackup,
@@ -31,12 +31,12 @@ export interface Repository {
     onProgress?: (bytes: number, total: number) => void,
   ): Promise<void>;
   saveExport(order: ExportOrder): Promise<void>;
-  /** Lists a namespace's exports, oldest first. */
+  /** Lists the saved exports of a namespace's Kubernetes objects, oldest first. */
   exports(namespace: string): Promise<StoredExport[]>;
   /** Runs `restic forget` on these snapshot ids. Restic may report success even if the store refused the deletion. */
   forget(ids: readonly string[]): Promise<void>;
   prune(): Promise<void>;
-  /** @returns the damage found, if any @throws QuorateError `StoreLocked` while another process prunes */
+  /** Runs `restic check`. @returns any damage found @throws QuorateError `StoreLocked` during a concurrent prune */
   check(subset: DataSubset): Promise<QuorateError | undefined>;
   /**
    * Removes lost data from restic's index, so that new backups upload it again. Keeps all snapshots and readable data.
@@ -48,7 +48,7 @@ export interface Repository {
 }
 
 const IDS_PER_FORGET = 1000;
-/** More damaged pack files than this suggest failing hardware, which a repair's writes could make worse. */
+/** A repair gives up if more restic pack files than this are damaged, because the hardware is probably failing. */
 const MAX_REPAIRED_PACKS = 32;
 
 export class ResticRepository extends Restic implements Repository {
@@ -94,8 +94,8 @@ export class ResticRepository extends Restic implements Repository {
   }
 
   /**
-   * Checks without a lock, so that backups continue. A concurrent prune can therefore resemble damage, so damage is
-   * reported only if a second check confirms it.
+   * Runs `restic check` without a lock, so that backups continue. A concurrent prune can then resemble damage, so
+   * damage is reported only if a second check confirms it.
    */
   async check(subset: DataSubset): Promise<QuorateError | undefined> {
     if ((await this.#check(subset)).damage === undefined) return undefined;

@@ -90,7 +90,7 @@ export class Restic {
     this.isAppendOnly = options.isAppendOnly;
   }
 
-  /** The snapshots that Quorate made, of one guest or of all in any namespace, oldest first. */
+  /** Lists the backups of one guest, or of all guests in all namespaces, oldest first. */
   async list(of?: Pick<Label, "guest" | "namespace">): Promise<StoredBackup[]> {
     return (await this.listing(of)).stored;
   }

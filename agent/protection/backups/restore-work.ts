@@ -117,7 +117,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const { uid = "", name } = restore.metadata;
   const done = await host.readFile(`${RESTORED}/${uid}`);
   const bound = await client.get(GUESTS, key);
-  // Fail the Restore now if the guest is bound to another node. Acquiring its lock here would be retried forever.
+  // Fail the Restore now if the guest is bound to another node, or locking the guest here would be retried forever.
   if (done === undefined && bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   if (done !== undefined) {
     await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
@@ -127,7 +127,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
   using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
-  // Release the lock as soon as a guest start aborts the restore, so that the start need not wait for the download.
+  // Starting the guest aborts the Restore. Release the guest's lock then, without waiting for the download to end.
   download.signal.addEventListener("abort", download.release);
   const guest = await stopped();
   const { volumes } = guestDefinition(guest, namespace);
@@ -173,7 +173,7 @@ async function finishEarlier(
   const { host } = parts;
   const left = await readJournal(host, vmid);
   if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
-  // Replicate the restored disks if the guest is still here: the interrupted attempt may not have done so.
+  // An interrupted Restore may not have replicated the restored disks, so do that if the guest is still on this node.
   const isHere = bound?.status?.nodeName === parts.node && bound.status.lastNodeName === parts.node;
   if (bound !== undefined && !hasOwnDisks(parts, bound)) {
     const message = `Guest "${name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;
@@ -226,7 +226,7 @@ async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloade
 
 /**
  * Downloads the guest's volumes from a backup to scratch space, runs `work` on them, and removes the download.
- * @param order with `fill`, only the data for that one new volume is downloaded
+ * @param order.fill limits the download to the data for one new volume
  */
 async function withDisks(
   parts: BackupParts,
@@ -292,8 +292,8 @@ async function withDisks(
 }
 
 /**
- * Selects the backup to restore. When restoring from another Guest that still exists, this excludes other clusters'
- * backups of a guest with the same name. A FailoverTest's clone accepts only backups with the tested Guest's uid.
+ * Selects the backup to restore. If the source names another existing Guest, only this cluster's backups qualify. For a
+ * FailoverTest's clone, only backups with the tested Guest's uid do.
  */
 function wantedBackup(
   parts: BackupParts,

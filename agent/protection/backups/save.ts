@@ -48,8 +48,8 @@ export interface SaveOrder {
   /** How much disk data to copy to the staging folder per upload. Default: 1/4 of the free space, at most 16 GiB. */
   readonly batchBytes?: number;
   /**
-   * Set if the store is damaged. Backups from before this time are not used as parents, and a backup without a parent
-   * is read back before it is tagged complete.
+   * Set if the store is damaged. Backups from before this time are not used as incremental bases, and a full backup is
+   * verified by downloading it before it is tagged complete.
    */
   readonly trustedSinceMs?: number | undefined;
   /** Called before each upload. Throws if the disks may have changed during the read, or the store was replaced. */
@@ -107,7 +107,7 @@ async function remembered({ host }: Restic, { memory, trustedSinceMs }: SaveOrde
   return id === undefined || text === undefined ? undefined : { id, index: parseIndex(text, id) };
 }
 
-/** The base for an incremental backup: the guest's newest, or else that of an earlier guest with the same name. */
+/** The base of an incremental backup: the guest's newest backup, or else that of an earlier guest of its name. */
 export async function findParent(
   restic: Restic,
   { label, trustedSinceMs = 0 }: Pick<SaveOrder, "label" | "trustedSinceMs">,
@@ -155,7 +155,7 @@ function piecesToRead({ sizeBytes, pieceBytes }: Shape, base: VolumeIndex | unde
   return { generations, pending };
 }
 
-/** Uploads in batches, each a restic snapshot with the previous one as its parent. Only the last is tagged complete. */
+/** Uploads disks in batches, each a restic snapshot based on the previous one. Only the last is tagged complete. */
 async function saveOn(restic: Restic, order: SaveOrder, volumes: Volume[], first: Parent | undefined): Promise<Saved> {
   const { host } = restic;
   const { folder, onProgress } = order;
@@ -245,7 +245,7 @@ export async function writeFiles(
 }
 
 interface Content {
-  /** Further options for `restic backup`, followed by the data folder. */
+  /** Extra arguments of `restic backup`. The last one is the folder with the guest's data. */
   readonly args: readonly string[];
   readonly tags: readonly string[];
   readonly isWhole: (summary: Summary) => boolean;
@@ -275,7 +275,7 @@ export async function snapshot(
     if (snapshot_id !== undefined && isWhole(summary)) return { ...summary, snapshot_id };
     throw new QuorateError("BackupIncomplete", `BackupStore "${restic.store}": restic stored other files than planned`);
   } catch (error) {
-    // Forget the faulty snapshot. Quorate would ignore it, but a user of plain restic might trust its `complete` tag.
+    // Run `restic forget` on the failed backup, or a user of plain restic might trust its `complete` tag.
     if (summary.snapshot_id !== undefined && !restic.isAppendOnly)
       await restic.run(["forget", summary.snapshot_id]).catch(() => {});
     throw error;

@@ -12,7 +12,7 @@ import { inheritPause, repairIfDue, verifyIfDue } from "./verification.ts";
 /** The maintenance steps, in order. Cleanup may find damage, so verification, repair and export repeat after it. */
 const MAINTENANCE = [exportIfDue, verifyIfDue, repairIfDue, cleanUp, verifyIfDue, repairIfDue, exportIfDue];
 
-/** Opens the store and runs its maintenance. Throws on failures that should be retried. */
+/** Opens a BackupStore, syncs its Backup objects, and runs `MAINTENANCE`. Throws on failures that need a retry. */
 export async function serveStore(parts: BackupParts, store: BackupStore, signal: AbortSignal): Promise<void> {
   const answered = { servedRequest: store.status?.request };
   try {
@@ -26,7 +26,7 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
       await patchStatus(parts, BACKUP_STORES, store, { ...answered, backups });
       try {
         for (const step of MAINTENANCE) {
-          // Reread the store, because each step depends on the status that the previous one wrote.
+          // Reread the BackupStore: each maintenance step depends on the status that the previous one wrote.
           const current = await parts.client.get(BACKUP_STORES, store.metadata);
           if (current === undefined || current.metadata.uid !== store.metadata.uid) return;
           await step(parts, current, repository, stored);
@@ -46,7 +46,7 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
   }
 }
 
-/** Opens the repository, or creates it on first use. A missing one is never recreated: it may only be unmounted. */
+/** Opens the restic repository. Creates it only on first use: if it is missing later, it may just be unmounted. */
 async function open(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   // If the BackupStore was recovered from an export that recorded damage, set `Verified=False` first. Backups begin
   // once `status.repositoryId` is written, and must not be incremental to a damaged one.

@@ -25,7 +25,7 @@ export async function verifyIfDue(parts: BackupParts, store: BackupStore, reposi
   const { nextVerificationTime: next = "", lastVerificationAttemptTime: last = "" } = store.status ?? {};
   if (!isUnverified(store) && !(Date.parse(next) <= parts.clock.wallMs() && last < next)) return;
   const subset = subsetOf(store);
-  // Try the quick structural check first: it usually finds known damage without reading all data.
+  // Before reading all backup data, run the quick `restic check` of the structure, which usually finds known damage.
   const damage = (subset === "all" ? await repository.check("none") : undefined) ?? (await repository.check(subset));
   if (damage !== undefined) return reportDamage(parts, store, damage);
   const data = typeof subset === "string" ? subset : `part ${subset.part} of ${subset.of}`;

@@ -17,8 +17,8 @@ import { runReconciler, writeStatusByUid } from "../../runtime/index.ts";
 const POLL_MS = 500;
 
 /**
- * Sets a condition on a FailoverTest's clone once its console shows the expected text. Clone names are unique, so the
- * log of an earlier test cannot match.
+ * Sets `CONSOLE_PRINTED` on a FailoverTest's cloned Guest once its console log has the text that the test expects.
+ * Clone names are unique, so the log of an earlier test cannot match.
  */
 export function watchDrills(
   context: NodeContext,

@@ -18,9 +18,9 @@ export interface SetOrder {
   readonly inspect: () => Promise<VolumeState[]>;
   readonly quiesce: (level: "Freeze" | "Pause") => Promise<ReleaseHold>;
   readonly stamp?: Stamp | undefined;
-  /** The replication target to list in `Snapshot.newestOn`. A driver may set it at creation, to save a command. */
+  /** The node whose incremental base the snapshot will be. A storage driver may record it while snapshotting. */
   readonly newestOn?: string | undefined;
-  /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
+  /** If true, the guest's file systems are not frozen when all its volumes can be snapshotted atomically. */
   readonly skipsFreeze?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -33,8 +33,8 @@ export interface Taken {
 
 /**
  * Quiesces the guest, snapshots its volumes and resumes it. The caller holds the guest's snapshot mutex.
- * @throws QuorateError `Locked` during a restore, `SnapshotsTooSlow` (a retry gets more time), `CannotPause`, and
- * storage errors
+ * @throws QuorateError `Locked` while the disks are being restored, `SnapshotsTooSlow` (a retry may quiesce the guest
+ * for longer), `CannotPause`, and storage errors
  */
 export async function takeSet(order: SetOrder): Promise<Taken> {
   const { host, owner, name, volumes, signal } = order;

@@ -41,8 +41,8 @@ interface Pass {
 }
 
 /**
- * Takes, restores and destroys the GuestSnapshots of this node's guests, and destroys deleted ones on its copies. The
- * storages are the source of truth for which snapshots exist.
+ * Takes, restores and destroys the GuestSnapshots of this node's guests. Also removes deleted ones from this node's
+ * copies of other guests. The storages are the source of truth for which snapshots exist.
  */
 export class GuestSnapshots {
   readonly #parts: SnapshotParts;
@@ -126,7 +126,7 @@ export class GuestSnapshots {
     const volumes = storages.localVolumes(guest).filter(({ storage }) => storages.of(storage)?.snapshots !== undefined);
     const isOwner = guest.status.nodeName === node;
     const pass: Pass = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
-    // Ignore the Guest uid stored on the disks if a recreated Guest has adopted them: they briefly keep the old uid.
+    // Disks that a recreated Guest has adopted briefly keep the old Guest's uid, so list snapshots regardless of uid.
     if (isOwner) pass.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
     // List the GuestSnapshots uncached, so that none is taken, restored or recreated because of stale objects.
     if (isOwner && (pass.objects.length > 0 || pass.sets.some((set) => vmidOfSet(set.name) !== undefined)))
@@ -166,7 +166,7 @@ export class GuestSnapshots {
       pass.sets = pass.sets.filter(({ name }) => name !== set);
     } else {
       if (pass.objects.some(({ status }) => status?.snapshotName === set)) return;
-      // Ignore the Guest uid stored on the disks: after a Guest is recreated, they briefly keep the old uid.
+      // List snapshots regardless of Guest uid: a recreated Guest's disks briefly keep the old one.
       const here = await sets.list(pass.volumes.map(ofAnyGuest));
       if (pass.volumes.length === 0 || here.some(({ name }) => name === set)) return;
     }
@@ -250,7 +250,7 @@ export class GuestSnapshots {
       throw new QuorateError("NotSupported", `a snapshot needs volumes, all on ZFS or Btrfs; see Guest "${name}"`);
     if (!volumes.every(({ volume }) => isNewestOn(node, guest, volume)))
       throw new QuorateError("DataMissing", `Guest "${name}" has not run on ${node} yet; start it once`);
-    // If the guest stays locked, the GuestSnapshot's condition names the blocking operation, and it is retried.
+    // Limit the wait for the guest's lock, so that the GuestSnapshot's condition can name the blocking operation.
     const request = { operation: "Snapshot", name: object.metadata.name, timeoutMs: LOCK_WITHIN_MS } as const;
     const { release } = await locks.acquire(name, request, signal);
     const quiesce = (level: "Freeze" | "Pause") => drivers.quiesce(guestDefinition(guest, namespace), level);
@@ -314,7 +314,7 @@ export class GuestSnapshots {
   }
 }
 
-/** Whether the snapshot is neither incomplete nor deleted, as far as this host knows. */
+/** False if this host has recorded the GuestSnapshot as incomplete or deleted. */
 function isKept(record: SnapshotRecord | undefined): boolean {
   return record === undefined || (record.facts !== undefined && record.isUnwanted !== true);
 }

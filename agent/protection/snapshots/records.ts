@@ -24,7 +24,7 @@ export interface SnapshotRecord {
   readonly policy?: string;
   /** The snapshot's time, volumes and Guest spec. Absent while it is being taken, or if that was interrupted. */
   readonly facts?: SnapshotMetadata;
-  /** The result of the highest `restoreRequest` so far, so that reapplying a manifest does not restore again. */
+  /** The result of the GuestSnapshot's highest `spec.restoreRequest`, so that a reapplied one is not run again. */
   readonly restore?: SnapshotRestore;
   /** The GuestSnapshot was deleted, and this host must destroy its data. */
   readonly isUnwanted?: true;

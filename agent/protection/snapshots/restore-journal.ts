@@ -1,6 +1,6 @@
 /**
- * A restore changes one volume after another. While its journal exists on the host, the disks may be partly restored,
- * and must be neither started nor copied.
+ * The host file (journal) that marks an unfinished restore from a snapshot or backup. Volumes are restored one by one,
+ * so while the file exists, the guest must not be started, nor its disks copied.
  */
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
@@ -57,7 +57,7 @@ export async function writeJournal(host: Host, journal: AnyJournal): Promise<voi
   await JOURNAL.write(host, journalFile(journal.vmid), journal);
 }
 
-/** @throws QuorateError Locked if a restore of the guest's disks has begun on this host and not finished */
+/** @throws QuorateError Locked if the guest's disks on this host are partly restored from a snapshot or backup */
 export async function requireNoRestore(host: Host, vmid: number): Promise<void> {
   const journal = await readJournal(host, vmid);
   if (journal === undefined) return;

@@ -46,7 +46,7 @@ export async function restoreAsAsked(
   const left = await readJournal(host, vmidOf(guest));
   const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
   if (left?.set !== undefined && !isAbandoned) {
-    // Reread the unfinished restore's journal under the guest's lock: a promotion may have removed it meanwhile.
+    // Reread the snapshot restore's journal file under the guest's lock: a mirror's promotion may have removed it.
     const resume = async () => (await readJournal(host, left.vmid)) && complete(left);
     await whileStopped(left.set, true, resume);
   }
@@ -99,8 +99,8 @@ async function confirm(
 }
 
 /**
- * Abandons an unfinished restore if the guest has since run on another node, and returns whether it has. The journal
- * file, which blocks the half-restored disks from use, stays until replication has replaced them.
+ * Abandons an unfinished snapshot or backup restore, and returns true, if the guest has since run on another node. The
+ * journal file, which blocks the half-restored disks from use, stays until replication has replaced them.
  */
 async function abandon(parts: SnapshotParts, guest: Guest, left: AnyJournal): Promise<boolean> {
   const { host, node, storages } = parts;
@@ -116,7 +116,7 @@ async function abandon(parts: SnapshotParts, guest: Guest, left: AnyJournal): Pr
   return true;
 }
 
-/** Checks that the snapshot can be restored here, and returns the plan to store. @throws QuorateError NotRestored */
+/** Checks that the snapshot can be restored here, and builds the restore's journal. @throws QuorateError NotRestored */
 async function journalFor(parts: SnapshotParts, known: Guest, object: GuestSnapshot): Promise<RestoreJournal> {
   const { client, clock, node, sets, storages } = parts;
   const { metadata, spec, status = {} } = object;

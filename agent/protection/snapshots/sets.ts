@@ -1,6 +1,7 @@
 /**
  * Manages the storage snapshots of GuestSnapshots, Backups and mirrors. Replication sends them to every copy, and
- * destroys them there once the guest's own disks lack them; a GuestSnapshot's only after that object was deleted.
+ * destroys them there once the guest's own disks lack them. For a GuestSnapshot, the object must also have been
+ * deleted.
  */
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
@@ -87,11 +88,11 @@ export class ConsistentSets {
     const name = snapshotName(owner, clock.wallMs(), taken);
     await named?.(name);
     try {
-      // Stamp the snapshot: if replication is cut off after sending it, a failover judges that copy's age by it.
+      // Stamp the snapshot: it may end up as a copy's newest, from whose stamp a failover judges the copy's age.
       const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
-      // Place holds (as in `zfs hold`) only once all volumes have the snapshot. Replication ignores it until it is
-      // held, and so never sends an incomplete set.
+      // Place holds (as in `zfs hold`) only once all volumes have the snapshot. Replication skips snapshots without a
+      // hold, and so never sends one that some volumes lack.
       for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);
       const set = setsOf(refs, await inspect()).find((each) => each.name === name);
       if (set?.volumes.length !== refs.length) throw new QuorateError("SnapshotGone", `${name} was removed at once`);
@@ -139,9 +140,9 @@ export class ConsistentSets {
   }
 
   /**
-   * Opens a snapshot's disks for reading, also on a copy. They stay readable until `close`, whatever replication
-   * removes, and across restarts of the agent.
-   * @param user a DNS label unique to the caller, which can have one snapshot of each volume open
+   * Opens a snapshot of a guest's disks or copies for reading. It stays readable until `close`, even if replication
+   * prunes it or the agent restarts.
+   * @param user a DNS label unique to the caller. Each caller can have one snapshot of each volume open
    * @returns the path of each disk (a file or block device), by volume name
    */
   async open({ name, volumes }: Pick<ConsistentSet, "name"> & { volumes: readonly VolumeRef[] }, user: string) {
@@ -150,7 +151,7 @@ export class ConsistentSets {
     return paths;
   }
 
-  /** Ends the read access to these volumes' snapshots, if any. @param user the caller's id, as passed to `open` */
+  /** Closes any snapshots of these volumes that `open` has opened for `user`. */
   async close(volumes: readonly VolumeRef[], user: string): Promise<void> {
     for (const ref of volumes) await this.#driver(ref).snapshots.close(ref, user);
   }
@@ -210,14 +211,14 @@ function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[])
   }));
 }
 
-/** A snapshot's time in Unix seconds, by this site's clock. A mirrored one's `createdAt` is by the peer's clock. */
+/** A snapshot's time in Unix seconds. Uses the stamp of a mirrored one, whose `createdAt` is by the peer's clock. */
 function timeOf({ stamp, createdAt }: Snapshot): number {
   return stamp?.sourceDataTime === undefined ? createdAt : Date.parse(stamp.dataTime) / 1000;
 }
 
 /**
- * Whether destroying the snapshot could leave incremental replication without a common base: on a copy, it is the
- * newest; on the guest's disk, it is the oldest recorded as a base for some target.
+ * Whether destroying the snapshot could leave incremental replication without a common base. True for a copy's newest
+ * snapshot, and for the oldest snapshot of the guest's disk that is recorded as a base for some target node.
  */
 function isOnlyBase(snapshot: Snapshot, { versions, replicaOf }: VolumeState): boolean {
   if (replicaOf !== undefined) return versions.at(-1) === snapshot;

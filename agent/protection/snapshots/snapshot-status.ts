@@ -13,7 +13,7 @@ import { writeStatus, writeStatusByUid } from "../../runtime/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import type { ConsistentSet } from "./sets.ts";
 
-/** Updates these status fields and conditions, and keeps the others. @returns the updated object */
+/** Merges fields and conditions into a GuestSnapshot's status. @returns the updated GuestSnapshot */
 export async function updateStatus(
   { client, clock, node }: SnapshotParts,
   object: GuestSnapshot,
@@ -26,8 +26,8 @@ export async function updateStatus(
   const found = findings.map((finding) => conditionOf(finding, before, generation, rfc3339(clock.wallMs())));
   const conditions = [...new Map([...before, ...found].map((one) => [one.type, one])).values()];
   const status = { ...own, ...fields, observedGeneration: generation, conditions };
-  // Write "Ready" or a failed restore only if the GuestSnapshot is unchanged. After a concurrent failover, either could
-  // be wrong for the guest's new node.
+  // Require an unchanged resourceVersion to write `Ready=True` or a Failed `status.restore`. If the guest has failed
+  // over meanwhile, either could be wrong on its new node.
   const isReady = found.some((each) => each.type === "Ready" && each.status === "True");
   const mayBeStale = isReady || fields.restore?.state === "Failed";
   const { resourceVersion } = object.metadata;
@@ -36,7 +36,7 @@ export async function updateStatus(
   return writeStatus({ client, node }, GUEST_SNAPSHOTS, object, status, { current, resourceVersion });
 }
 
-/** Updates the storage of each snapshot volume after a storage move. A removed volume keeps its last storage. */
+/** A GuestSnapshot's volumes, each with the storage that has its snapshot now, or else the last recorded one. */
 export function placedAs(set: ConsistentSet, volumes: readonly SnapshotVolume[]): SnapshotVolume[] {
   return volumes.map(({ name, storageName }) => ({
     name,
@@ -45,7 +45,7 @@ export function placedAs(set: ConsistentSet, volumes: readonly SnapshotVolume[])
 }
 
 /**
- * Which replication targets have the snapshot, and which lack it. A copy with a later snapshot normally has it too.
+ * Which replication target nodes have the snapshot `set` and which lack it, according to the jobs' `status.copies`.
  * @param sets the snapshots on this node, oldest first
  */
 export function reachOf(
@@ -58,8 +58,8 @@ export function reachOf(
   const known = new Set(sets.map(({ name }) => name));
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const skipped = copies.flatMap((copy) => (copy.missingSnapshotNames?.includes(set.name) ? copy.nodeName : []));
-  // A copy has the snapshot if its newest one is the same or later. Use this node's snapshot order to decide that, or
-  // creation times if the copy's newest snapshot was pruned here.
+  // A copy has the snapshot `set` if the copy's newest snapshot is `set` or a later one. Compare by this node's
+  // snapshot order, or by creation time if the copy's newest snapshot was pruned here.
   const has = copies
     .filter(({ nodeName }) => !skipped.includes(nodeName))
     .filter(({ snapshotName = "", creationTime }) =>

@@ -1,4 +1,4 @@
-/** Creates the initial disks of a Guest with `spec.source` once it has a node. It cannot start until all exist. */
+/** Creates a Guest's initial disks from `spec.source` on its node. The guest cannot start until all disks exist. */
 import {
   DRILL_LABEL,
   GUEST_MIRRORS,
@@ -32,9 +32,7 @@ export const ZVOL_BLOCK_BYTES = 16_384;
 
 /** Ensures that all disks of a guest come from the same backup, even across retries. */
 export interface BackupChoice {
-  /**
-   * The id of the backup that an earlier attempt to create the disks used. Applies if `spec.source.backup` has none.
-   */
+  /** The backup that an earlier attempt to create the disks used. Reused if `spec.source.backup.id` is unset. */
   readonly id: string | undefined;
   /** Writes the backup's id to the Guest's `status.sourceBackupId`. Called before the first disk is created. */
   readonly record: (id: string) => Promise<unknown>;
@@ -63,7 +61,7 @@ interface Fill {
   readonly volumes: readonly VolumeRef[];
   /** The names of the volumes that get their data from the Guest's `spec.source`. */
   readonly filled: readonly string[];
-  /** The volumes being cloned. Their snapshots are opened for reading, and must be closed even after a crash. */
+  /** The volumes that the guest is cloned from. Recorded so that their open snapshots can be closed after a crash. */
   readonly from: readonly VolumeRef[];
   readonly isDone: boolean;
   /** The guest is a FailoverTest's clone, whose disks are destroyed with the Guest. */
@@ -154,8 +152,8 @@ export class GuestSources {
   }
 
   /**
-   * Records in the Guest's status that its disks were created from `spec.source`. That makes it an ordinary stopped
-   * guest, whose disks count as its newest data and are replicated and moved.
+   * Records in the Guest's status that its disks were created from `spec.source`. From then on, they are replicated and
+   * migrated like the disks of any stopped guest.
    */
   async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
     const guest = await this.#updateStatus(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
@@ -171,7 +169,7 @@ export class GuestSources {
     const { host, namespace, sets, fromBackup } = this.#options;
     const { name, uid = "", labels } = guest.metadata;
     const { volumes } = guestDefinition(guest, namespace);
-    // Imported disks existed before the Guest. Record no `volumes` for them, so that no cleanup ever destroys them.
+    // Imported disks existed before the Guest. Leave them out of `volumes`, which lists what a cleanup may destroy.
     if (guest.spec.source?.importedFrom !== undefined) {
       const filled = await importDisks(guest, this.#options);
       return this.#keep({ name, uid, volumes: [], filled, from: [], isDone: true, isTemporary: false });
@@ -222,8 +220,8 @@ export class GuestSources {
 
   /**
    * Lists the volumes whose disk must still be created from `spec.source`. An existing disk is never replaced: it may
-   * hold the guest's writes. One that another node created on shared storage is kept, if all disks are certain to come
-   * from the same snapshot or backup.
+   * hold the guest's writes. A disk that another node created for this Guest on shared storage is reused, if all disks
+   * are certain to come from the same snapshot or backup.
    * @throws QuorateError `NameTaken` for any other existing disk
    */
   async #missing({ metadata, spec: { source }, status }: Guest, volumes: readonly VolumeRef[]): Promise<VolumeRef[]> {
@@ -295,8 +293,8 @@ export class GuestSources {
   }
 
   /**
-   * Destroys the disks left by an interrupted creation from `spec.source`. Those on shared storage are destroyed only
-   * if the guest is still bound here and never had disks, because another node may be using them.
+   * Destroys the disks left by an interrupted creation from `spec.source`. Another node may be using disks on shared
+   * storage, so they are kept unless the guest is still bound here and has no disks on record.
    */
   async #undoUnfinished(fill: Fill): Promise<void> {
     const { client, namespace, node } = this.#options;
@@ -341,7 +339,7 @@ export class GuestSources {
   }
 }
 
-/** Whether the guest still awaits disks from `spec.source`. An imported machine may have none, and boot from a CD. */
+/** Whether the guest's disks have yet to be created from `spec.source`. False for an imported VM without volumes. */
 export function lacksDisks(guest: Guest): boolean {
   const { source, volumes = [] } = guest.spec;
   return source !== undefined && !hadDisks(guest) && (source.importedFrom === undefined || volumes.length > 0);

@@ -95,7 +95,7 @@ export class VolumeSources {
     const cached = caches.guests().find(({ metadata }) => metadata.uid === uid);
     const isHere = (guest?: Guest): guest is Guest =>
       guest?.metadata.uid === uid && guest.status?.nodeName === node && guest.status.vmid !== undefined;
-    // Read the Guest uncached: the cache may lack the last status write, or a start that put a volume to use.
+    // Read the Guest uncached: a stale status could show a volume as unfilled or unused when the guest already uses it.
     const guest = isHere(cached) ? await client.get(GUESTS, { namespace, name: cached.metadata.name }) : undefined;
     const failures: unknown[] = [];
     const attempt = (work: Promise<void>) => work.catch((error: unknown) => void failures.push(error));
@@ -157,8 +157,8 @@ export class VolumeSources {
    * guest has never written to it, so the copy still equals the volume's `source`.
    */
   async #takeOver(guest: Guest, fill: VolumeFill, { versions }: VolumeState): Promise<void> {
-    // Do not turn the copy into a disk before the guest has started on this node. The start would replace that disk,
-    // because its run number would differ from that of the guest's other volumes.
+    // Wait until the guest has started on this node. If the new volume's copy became a disk earlier, the start would
+    // replace it for having another run number than the guest's other volumes.
     if (!isNewestOn(this.#options.node, guest, fill.ref.volume))
       throw new QuorateError("Locked", "its copy is used once the guest has started on this node");
     using _lock = await this.#lock(fill);
@@ -208,15 +208,15 @@ export class VolumeSources {
   }
 
   /**
-   * Removes the leftovers of copying a volume's `source` to a new disk. The disk itself is destroyed only if nobody
-   * needs it, as after a cancelled copy: see `isKept`.
+   * Removes the leftovers of copying a volume's `source` to a new disk. Also destroys that disk if the guest will not
+   * use it, as when the copying was cancelled.
    */
   async #tidy(fill: VolumeFill): Promise<void> {
     const { caches, client, host, namespace, node, sets } = this.#options;
     const { ref, uid } = fill;
     const cached = caches.guest(fill.guest);
     if (fill.isDone && this.#isWanted(fill, cached)) return;
-    // Lock the guest before destroying the disk: a start in progress may have read a spec that still had the volume.
+    // Lock the guest before destroying a removed volume's disk: a guest start may still be using the older spec.
     using _lock = cached?.status?.nodeName === node ? await this.#lock(fill) : undefined;
     const found = await client.get(GUESTS, { namespace, name: fill.guest });
     const guest = found?.metadata.uid === uid ? found : undefined;
@@ -231,7 +231,7 @@ export class VolumeSources {
     const storage = storageHere(this.#options, ref.storage);
     const [{ versions = [], stamp = undefined, replicaOf = undefined } = {}] = await storage.inspect([ref]);
     const isUntouched = versions.length === 0 && stamp === undefined && replicaOf === undefined;
-    // If `status.volumeSources` names another node's disk, the local duplicate would block replication from that node.
+    // If `status.volumeSources` shows that another node created the volume, a local disk blocks its replication here.
     const isSuperseded = !storage.shared && (isFilledOn ?? node) !== node;
     // An unfinished disk of a never-used volume may be destroyed, even if the Guest's status already lists the volume.
     const isHalfMade = !fill.isDone && guest !== undefined && wasNeverUsed(guest, ref.volume);

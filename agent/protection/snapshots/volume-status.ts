@@ -39,7 +39,7 @@ export class SourcesStatus {
       const entry = statusOf(guest, name);
       if (!wasNeverUsed(guest, name))
         return [entry?.state === "Filled" ? entry : { name, nodeName: options.node, ...NOT_FILLED }];
-      // On shared storage, keep another node's `Filled` entry: the disk that it created from the source is usable here.
+      // Keep another node's `Filled` entry in `status.volumeSources` if its disk is on shared storage, so usable here.
       const isShared = entry?.state === "Filled" && options.storages.of(storageName)?.shared === true;
       return [
         entry?.nodeName === options.node || isShared ? entry : { name, nodeName: options.node, state: "Filling" },

@@ -1,14 +1,14 @@
 /**
- * A guest may fail over to a copy that predates the last snapshots of a recently added volume. Other nodes then have a
- * common snapshot for every volume but that one. Their data for it is from the history that the failover abandoned, so
- * it becomes a recovery point, and the volume is sent in full.
+ * Detects copies of a recently added volume that a failover has made obsolete. If the guest fails over to data that
+ * predates the volume's snapshots, other nodes share a snapshot with it for every volume but that one. Their copy of
+ * that volume becomes a recovery point, and the volume is sent in full.
  */
 import type { VolumeState } from "../../storage/drivers/index.ts";
 import { planVolume } from "./planner.ts";
 
 /**
- * Whether a copy lacks a common snapshot only because its volume was added after the incremental base of the guest's
- * other volumes, or was recreated by a failover.
+ * Whether a copy shares no snapshot with the guest's disk only because the volume was added after the incremental base
+ * of the guest's other volumes, or was recreated by a failover.
  */
 export function isAddedAfterBase(
   copy: VolumeState,
@@ -23,8 +23,8 @@ export function isAddedAfterBase(
     const base = plan?.kind === "incremental" ? other.versions.find(({ id }) => id === plan.base.id) : undefined;
     if (base === undefined) return false;
     const lacksBase = ({ versions }: VolumeState) => !versions.some(({ name }) => name === base.name);
-    // Detect a failover to this node that used the other volume's copy. It recreated any hot-plugged volume whose first
-    // copy had not arrived yet, so that volume shares no snapshot with other nodes.
+    // Detect that the guest failed over to this node. A failover recreates any hot-plugged volume that has no copy here
+    // yet, so that volume shares no snapshot with other nodes.
     const isTakenOver = plan?.kind === "incremental" && (disks[i]?.tookOverAt ?? -1) >= plan.base.order;
     return lacksBase(copy) || (isTakenOver && own !== undefined && own.tookOverAt === undefined && lacksBase(own));
   });

@@ -17,7 +17,7 @@ export class Bandwidth {
     this.#clock = clock;
   }
 
-  /** The combined host and link limit for a stream sent to another node's address. */
+  /** The rate limit for sending to `address`: both `hostBandwidth` and the limit of the address's corosync link. */
   sendingTo(address: string): Limit | undefined {
     const host = this.#limit("host", this.#known.cluster()?.spec.replication.hostBandwidth);
     const link = this.#ofLink("out", address);

@@ -39,8 +39,8 @@ export class ChangeCheck {
       if (disk === undefined) return undefined;
       disks.push(disk);
     }
-    // The volumes' newest snapshots differ if another job took one between the queries of two storages. Discard the
-    // result then, or this job's copy could be stamped as more recent than that newer snapshot.
+    // Discard the check for writes if the volumes' newest snapshots differ: another job took one between the queries of
+    // two storages. Otherwise this job's copy could get a later stamp than that snapshot, which has newer data.
     const newest = new Set(disks.map(({ state }) => state.versions.at(-1)?.name));
     return newest.size === 1 ? { wallMs: this.#wallMs, disks } : undefined;
   }

@@ -46,7 +46,7 @@ export function leftovers(
     .map(ref);
 }
 
-/** Whether this node received the snapshot while the disk was still a copy, rather than taking it as the source. */
+/** Whether the snapshot dates from when the volume was still a copy, before the guest moved to this node. */
 function isTakenOver({ order }: Snapshot, { tookOverAt }: VolumeState): boolean {
   return tookOverAt !== undefined && order <= tookOverAt;
 }
@@ -82,7 +82,7 @@ export function planCleanup(
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);
-  // Keep other nodes' incremental bases on the target too. Use the source's `newestOn`, as the target's may be stale.
+  // Keep other nodes' incremental bases on the target too. Identify them on the source, whose record is current.
   const bases = new Set(neededBy(source, others).map(({ id }) => id));
   const removed = (volume: VolumeState, ...old: readonly Snapshot[][]) =>
     old
@@ -90,8 +90,8 @@ export function planCleanup(
       .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
       .map(ref);
   const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
-  // After a job reverses its direction, the new target has fewer snapshots than `retention.target`. The source makes up
-  // the shortfall with snapshots that it received earlier. This number includes the incremental base.
+  // How many snapshots the source keeps on the target's behalf, counting the incremental base. After a job reverses its
+  // direction, the new target has fewer than `retention.target`, and the old target still has the older ones.
   const stillNeeded = retention.target - olderOnTarget.filter(own).length;
   const onlyHere = takenOver.filter(({ id }) => !target.versions.some((there) => there.id === id));
   const recoveryPoints = new Set(onlyHere.slice(beyond(onlyHere, stillNeeded).length));
@@ -110,8 +110,8 @@ export function planCleanup(
 }
 
 /**
- * Lists the snapshots to prune after a mirror run. Only the mirror's own snapshots can be a base between the sites. So
- * both sites keep the newest such snapshot of each other node, to continue incrementally after a failover to it.
+ * Lists the snapshots to prune after a mirror run. For each other node with a copy, both sites keep the newest mirror
+ * snapshot that the node has, so that the mirror can continue incrementally after a failover to that node.
  * @param target the standby copy; its `newestOn` fields name the other nodes of the standby site
  */
 export function planMirrorCleanup(
@@ -132,9 +132,9 @@ export function planMirrorCleanup(
 }
 
 /**
- * The snapshots that retention grids such as `7x1d` keep on source and target. When a job reverses its direction, the
- * nodes swap grids, but old snapshots cannot be sent after newer ones. So each grid also keeps the snapshots that it
- * needs on the other node.
+ * The snapshots that retention grids such as `7x1d` (7 daily) keep on source and target. Each grid is also applied to
+ * both nodes' snapshots together: after a job reverses its direction, the old snapshots that a grid needs are on the
+ * other node, and cannot be sent after newer ones.
  */
 function keptByGrids(
   job: JobId,

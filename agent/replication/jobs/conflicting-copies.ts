@@ -17,16 +17,17 @@ export function hasConsent({ settings, target }: ReplicationRequest): boolean {
 }
 
 /**
- * For each copy that must become a recovery point and be resent in full, why it cannot be updated incrementally. That
- * applies to obsolete copies, and to conflicting ones on the node in `spec.setAsideOnNodeName`.
+ * Selects the copies to turn into recovery points and resend in full: obsolete ones, and conflicting ones on the node
+ * in the job's `spec.setAsideOnNodeName`.
+ * @returns for each copy, its conflict with the guest's disk, or undefined if it is not selected
  */
 export function conflictsToSetAside(
   request: ReplicationRequest,
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
 ): (ConflictReason | undefined)[] {
-  // A mirror's standby copy may be left on a node that was down until after its site's promotion. It is obsolete if it
-  // shares no snapshot with the guest's disks.
+  // A node that was down while its site was promoted may still have the mirror's standby copy. That copy is obsolete if
+  // it shares no snapshot with the guest's disks.
   const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isRetainedId(replicaOf);
   return copies.map((copy, i) => {
     const plan = disks[i] && planVolume(disks[i], copy);

@@ -1,6 +1,6 @@
 /**
- * Sends the initial full copy of a volume that awaits hot-plug. That may take hours, so the job's regular replication
- * runs continue without the volume. It is not attached yet, so no writes accumulate for them to catch up on.
+ * Sends the initial full copy of a new volume in the background, before it is hot-plugged into the guest. That may take
+ * hours, so the job's regular replication runs continue without the volume.
  */
 import { type Guest, pendingVolumes, type ReplicationJob } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -59,7 +59,7 @@ export class FirstCopies {
     return this.#due.has(job.metadata.uid);
   }
 
-  /** Selects the volumes for a regular replication run, omitting new ones not yet copied. `notes` lists failures. */
+  /** The volumes for a regular replication run, without new ones still being copied. `notes` has their errors. */
   begins(sender: Sender, isFinalSync: boolean): { volumes: GuestVolume[]; notes: string[] } {
     const { job } = sender;
     this.#due.delete(job.metadata.uid);
@@ -97,8 +97,8 @@ export class FirstCopies {
       const result = await this.#send(sender, AbortSignal.any([lock.signal, stop])).finally(lock.release);
       if (stop.aborted) return;
       const isOver = result.outcome === "Succeeded" || FOR_THE_JOB.includes(result.reason);
-      // Make the job due when the new volume's transfer is over, or first fails: its run puts the error in
-      // `status.log`.
+      // Trigger a regular replication run when the new volume's transfer ends. Do so after its first failure too, so
+      // that the error appears in the job's `status.log`.
       if (isOver || !this.#results.has(key)) this.#due.add(metadata.uid);
       this.#results.set(key, result);
       if (result.outcome === "Succeeded") return;

@@ -21,9 +21,8 @@ import { VolumeRun } from "./volume-run.ts";
 type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes">;
 
 /**
- * Forwards this node's standby copy to another node, without taking a snapshot. The target ends up with the same
- * snapshots of the job as this node. Its data after the common snapshot becomes a recovery point. A target with newer
- * data is left alone.
+ * Replicates a mirror's standby copy to another node of this site, without taking a snapshot. The target node gets the
+ * same mirror snapshots, and keeps any diverged data as a recovery point. A target with a newer copy is skipped.
  * @returns the bytes sent
  * @throws QuorateError the conflicts of `planVolume`, and the errors of the target
  */
@@ -64,7 +63,7 @@ export function forward(
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
-        // Also forward GuestSnapshots from this site's time as the primary: they cannot arrive after a newer snapshot.
+        // Include GuestSnapshots from when this site was the primary: they cannot be sent once a newer snapshot was.
         const isCarried = (snapshot: Snapshot) =>
           snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
         const earlier = disk.versions.filter((snapshot) => isCarried(snapshot) && snapshot.order < newest.order);
@@ -109,7 +108,7 @@ function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
   return order > 0 && Date.parse(theirs.dataTime) > Date.parse(ours.dataTime);
 }
 
-/** Drops a plan's intermediate snapshots (`via`) unless all precede `newest`. A resumed stream's snapshot may not. */
+/** Drops a plan's intermediate snapshots (`via`) unless all precede `newest`, the last snapshot to send. */
 function upTo(newest: Snapshot, plan: VolumeRun["plan"]): VolumeRun["plan"] {
   const { resumes: _, via, ...rest } = plan;
   return via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };

@@ -39,7 +39,7 @@ export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallM
   );
 }
 
-/** The longest time for which a retention grid such as `24x1h|7x1d` keeps a snapshot from a peer. */
+/** How long a retention such as `24x1h|7x1d` (24 hourly, 7 daily) can keep a snapshot received from a peer site. */
 export function gridSpanMs(grid: string): number {
   return Math.max(0, ...partsOf(grid).map(({ count, seconds }) => (count + 1) * seconds * 1000));
 }

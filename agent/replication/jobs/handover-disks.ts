@@ -8,7 +8,7 @@ import type { Storages, VolumeRef } from "../../storage/drivers/index.ts";
 export interface HandoverRecord {
   /** The guest's run number on the migration's target. */
   readonly run: number;
-  /** For each volume: the id of the snapshot that it was rolled back to, and the recovery point with later writes. */
+  /** For each volume: the id of the live migration's snapshot, and the recovery point with the writes after it. */
   readonly volumes: readonly { readonly ref: VolumeRef; readonly version: string; readonly branch: string }[];
   /** When the guest migrated away from this node. Absent in files written by earlier releases. */
   readonly dataTime?: string;
@@ -40,11 +40,11 @@ export function forgetHandover(host: Host, vmid: number): Promise<void> {
 }
 
 /**
- * Restores the disks to their state at the end of a live migration from this node. They were rolled back to the
- * migration's snapshot to serve as copies, so this is needed if the guest fails over to this node before its new node
- * has replicated here. Resumable.
+ * Undoes the rollback that turned a guest's disks into copies after it migrated live from this node. Needed if the
+ * guest fails over to this node before its new node has replicated here. Resumable.
  * @param beforeReplace awaited before the first disk is replaced
- * @returns `Lost` if the disks stay at the snapshot, although the CRM may have chosen this node for the later data
+ * @returns `Lost` if the writes after the migration's snapshot cannot be recovered, although the CRM may have chosen
+ * this node because of them
  */
 export async function recoverHandover(
   parts: Parts,
@@ -81,8 +81,7 @@ export async function recoverHandover(
           "NotRestored",
           `${why}. To start with disks of different moments, remove ${pathOf(vmid)}`,
         );
-      // The first disk failed, so all disks are still at the live migration's snapshot, and the guest can start from
-      // it.
+      // No disk was replaced yet, so the guest can still start consistently from the live migration's snapshot.
       return giveUp(why);
     }
   }
@@ -91,7 +90,7 @@ export async function recoverHandover(
   return undefined;
 }
 
-/** Stamps the recovered disks with the time when the guest migrated away. Failovers judge their age by that stamp. */
+/** Stamps the disks with the time of the guest's live migration from this node, so that a failover knows their age. */
 async function stampAsFinal({ storages }: Parts, { volumes, dataTime }: HandoverRecord): Promise<void> {
   for (const { ref, version } of volumes) {
     const storage = storages.of(ref.storage);

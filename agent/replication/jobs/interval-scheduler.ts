@@ -27,7 +27,7 @@ interface Last {
  * check all their disks for writes. A round is one such interval.
  */
 interface Round {
-  /** When the round's replication jobs became due, on the monotonic clock. */
+  /** When the idle replication jobs of this interval became due together, on the monotonic clock. */
   readonly beganAt: number;
   readonly survey?: ChangeCheck;
 }
@@ -36,7 +36,7 @@ export class IntervalScheduler {
   readonly #clock: Clock;
   /** The last replication run of each job, by job uid. */
   readonly #last = new Map<string | undefined, Last>();
-  /** By `intervalSeconds`: when the jobs with nothing to send last became due, and their shared check for writes. */
+  /** The latest batch of idle replication jobs, which share one check for disk writes, by `intervalSeconds`. */
   readonly #rounds = new Map<number, Round>();
 
   constructor(clock: Clock) {
@@ -58,9 +58,7 @@ export class IntervalScheduler {
     return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
   }
 
-  /**
-   * When the job became due, in Unix milliseconds. With `intervalSeconds`, `status.nextSyncTime` is too stale for that.
-   */
+  /** When the job became due, in Unix milliseconds. Computed locally for `intervalSeconds`, as the status lags. */
   dueSince({ metadata, spec, status }: ReplicationJob): number {
     const last = this.#last.get(metadata.uid);
     if (last === undefined || spec.intervalSeconds === undefined) return Date.parse(status?.nextSyncTime ?? "") || 0;
@@ -68,8 +66,8 @@ export class IntervalScheduler {
   }
 
   /**
-   * Notes the start of a replication run.
-   * @returns `isQuiet` if a success needs no status write, and the check for disk writes that idle jobs share
+   * Records the start of a replication run.
+   * @returns `isQuiet`: a success needs no status write. `survey`: the check for disk writes that idle jobs share
    */
   begins(
     { metadata, spec }: ReplicationJob,
@@ -115,13 +113,13 @@ export class IntervalScheduler {
     if (last !== undefined) this.#last.set(uid, { ...last, hasFailed: true, idle: undefined });
   }
 
-  /** The period in which the jobs with this interval and nothing to send run together, unless it is over by `at`. */
+  /** The latest batch of idle replication jobs with this interval, unless the interval has elapsed by `at`. */
   #roundAt(intervalSeconds: number, at: number): Round | undefined {
     const round = this.#rounds.get(intervalSeconds);
     return round !== undefined && at - round.beganAt < intervalSeconds * 1000 - EARLY_MS ? round : undefined;
   }
 
-  /** The current period in which the jobs with this interval and nothing to send run together. Starts one if needed. */
+  /** The current batch of idle replication jobs with this interval. Starts a new one once the interval has elapsed. */
   #round(intervalSeconds: number): Round {
     const now = this.#clock.elapsedMs();
     const current = this.#roundAt(intervalSeconds, now);

@@ -72,7 +72,7 @@ const queued = gauge(
 );
 
 interface RunMode {
-  /** The replication run sends the last writes of a guest that has just stopped on this node. */
+  /** Whether the replication run sends the last writes of a guest that has just stopped on this node. */
   readonly isFinalSync: boolean;
   readonly skipsUnchanged: boolean;
   readonly onRecorded: (() => void) | undefined;
@@ -91,8 +91,8 @@ export class JobRunner {
   /** Allows each job one task at a time: a replication run, or the removal of its copies. */
   readonly #tasks: TaskRunner;
   /**
-   * Each job's last finished replication run, by job uid. While the cached status lacks that run, the job may wrongly
-   * appear due, so it is not started before `until`.
+   * Each job's last finished replication run, by job uid. The job does not start again until the watch cache shows that
+   * run or `until` has passed, because its stale status could make it appear due.
    */
   readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
   /** The `nextSyncTime` that each job had when its last run started on this node, by job name. */
@@ -109,10 +109,10 @@ export class JobRunner {
       name: "replication",
       clock: options.clock,
       onEnd: (job, { error }) => {
-        // Drop the finished task and its backoff, because the job's status decides when it runs again.
+        // Cancel the TaskRunner's own retries: the ReplicationJob's status decides when it runs again.
         void this.#tasks.cancel(job);
         if (error === undefined) return;
-        // The status write failed, so the job still looks due. Wait for the next tick, or it would rerun in a loop.
+        // A job whose status write failed still looks due. Start no job before the next `tick`, to avoid a busy loop.
         this.#waiting = undefined;
         options.log.error({ job, err: error }, "the status of a replication job was not written");
       },
@@ -235,8 +235,8 @@ export class JobRunner {
   }
 
   /**
-   * Performs one unscheduled replication run, as for a migration, without writing the job's status. It applies the
-   * job's retention. If no job has the requested id, it removes no snapshots of other jobs.
+   * Performs one unscheduled replication run, as for a migration, without writing a job's status. It applies the
+   * retention of the job with the id `request.job`. If there is no such job, it prunes no snapshots of other jobs.
    */
   async runNow(
     request: Omit<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs" | "retention">,
@@ -247,7 +247,7 @@ export class JobRunner {
     const [job, ...twins] = this.#options
       .jobs()
       .filter(({ spec, status }) => spec.guestName === guest.metadata.name && status?.jobId === request.job);
-    // If two jobs have the same id, the owner of the copies is unknown.
+    // Copies name their job by `status.jobId`, so a duplicate id makes their owner ambiguous.
     if (twins.length > 0) throw new QuorateError("JobIdNotUnique", sharedId(request.job));
     if (job !== undefined) await this.#firstCopies.cancelFor(job, request.volumes);
     const { jobs, ...scope } = this.#retentionScope(guest);
@@ -319,7 +319,7 @@ export class JobRunner {
     if (spec.intervalSeconds !== undefined && !status.failCount) return status.lastAttemptTime === undefined;
     const next = Date.parse(status.nextSyncTime);
     if (next > this.#options.clock.wallMs()) return false;
-    // `lastAttemptTime` is unusable if it was recorded by a clock that was ahead.
+    // Ignore a `status.lastAttemptTime` from a clock that was ahead: it would block the job until that time.
     if (findCondition(job, "Ready")?.reason === CLOCK_AHEAD)
       return this.#usedTimes.get(job.metadata.name) !== status.nextSyncTime;
     // If the last attempt began at or after `nextSyncTime`, the job has already run for that time.
@@ -401,7 +401,7 @@ export class JobRunner {
       outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
     }
     outcome = withLog(outcome, [...result.log, ...notes]);
-    // A success is already in the status. Write again only after a failure, or if pruning has added log lines.
+    // A successful run wrote the job's status before pruning. Write again only after a failure or new log lines.
     if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
   }
 
@@ -424,7 +424,7 @@ export class JobRunner {
   }
 
   async #correct(job: ReplicationJob): Promise<void> {
-    // Require this resourceVersion: the patch describes the current target's copy, and the target may change again.
+    // Patch only an unchanged job: if its target node has changed again, the patch describes the wrong copy.
     const { resourceVersion } = job.metadata;
     await patchStatus(this.#options, REPLICATION_JOBS, job, correction(job), { resourceVersion });
   }

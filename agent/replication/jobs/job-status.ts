@@ -2,7 +2,7 @@ import type { ReplicationJob, ReplicationJobStatus } from "../../../crds/index.t
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { ReplicationSuccess } from "./request.ts";
 
-/** The part of a job's status that the source's agent owns. Written whole at each change. */
+/** The ReplicationJob status fields that the source node's agent owns. Each write must include all of them. */
 export type AgentJobStatus = Pick<
   ReplicationJobStatus,
   | "state"
@@ -79,8 +79,8 @@ export function describesOtherTarget(job: ReplicationJob): boolean {
 }
 
 /**
- * A merge patch that makes the status describe the current target's copy. Server-side apply would not remove the fields
- * that another node's agent owns.
+ * A merge patch for a job whose target node has changed, so that its status describes the new target's copy.
+ * Server-side apply would not remove the fields that another node's agent owns.
  */
 export function correction(job: ReplicationJob): Record<string, unknown> {
   const { lastSyncTime = null, snapshot } = aboutTarget(job);

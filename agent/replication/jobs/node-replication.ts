@@ -54,7 +54,7 @@ interface RunningSend {
 /** For this long after a live migration, replication avoids pausing the guest for snapshots. */
 const SPARED_MS = 30_000;
 
-/** After a guest stops, its last writes go only to targets that answer within this time (enough for two addresses). */
+/** A stopped guest's last writes go only to nodes that answer within this time, which allows trying two addresses. */
 const ANSWERS_WITHIN_MS = 3_000;
 /** Time limit for replicating a stopped guest's last writes. After it, the guest may start from an older copy. */
 const LAST_WITHIN_MS = 60_000;
@@ -66,7 +66,7 @@ export class NodeReplication {
   readonly #options: NodeReplicationOptions;
   readonly #transport: Transport;
   readonly #jobs: JobRunner;
-  /** Watched because a migration's target must listen in the network that the Migration names. */
+  /** Migrations are watched because their target node must listen in their `spec.network`. */
   readonly #migrations: WatchCache<Migration>;
   readonly #bandwidth: Bandwidth;
   readonly #reverseReplication: ReverseReplication;
@@ -204,9 +204,7 @@ export class NodeReplication {
     await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
   }
 
-  /**
-   * Replicates volumes that are moving to another storage to the job's target node. Does not write the job's status.
-   */
+  /** During a storage move, replicates the moving volumes to the job's target node, without writing its status. */
   async sendMoved(
     job: ReplicationJob,
     guest: Guest,
@@ -225,12 +223,12 @@ export class NodeReplication {
   }
 
   /**
-   * Prepares for reverse replication after the guest has migrated live from this node.
-   * @returns false if no job will send to this node; the caller must then handle the old disks
+   * Prepares to turn the disks of a guest that has migrated live from this node into copies.
+   * @returns false if no job will replicate to this node; the caller must then handle the old disks
    */
   prepareReverseRun(guest: Guest, behind: MigratedDisks): boolean {
     const { node, guests, storages } = this.#options;
-    // Look for an active job to the guest's new node or, if it has already reversed its direction, to this node.
+    // Require an unsuspended ReplicationJob between this node and the guest's new one, in either direction.
     if (![behind.target, node].some((end) => this.#jobTo(end, guest)?.spec.suspend === false)) return false;
     // Refresh the list of running guests: incoming replication is refused while the guest seems to run here.
     const left = () => behind.left().then(() => guests.observe());

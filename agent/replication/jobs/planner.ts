@@ -61,7 +61,7 @@ export type ConflictReason =
   | "Diverged"
   /** Only the target has snapshots after the common base, so the source is older. */
   | "TargetNewer"
-  /** The target's volume is not a copy, and was written to after the common base. */
+  /** The target's volume is not a replicated copy, and was modified after the newest common snapshot. */
   | "TargetModified";
 
 export type ExistingSnapshots = NonNullable<ReplicationJobSpec["existingSnapshots"]>;
@@ -95,8 +95,8 @@ export function planVolume(
       "ExistingSnapshots",
       "it has snapshots that no job made; set spec.existingSnapshots to Send or Skip",
     );
-  // The initial transfer may span several replication runs, and sends older snapshots first. So it is complete only
-  // once the copy has a snapshot of the job that owns the copy.
+  // A volume's initial transfer may span several replication runs, because pre-existing snapshots are sent first. It is
+  // complete only once the copy has a snapshot that its own job took.
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && snapshotsOfJob(target, target.replicaOf).length === 0);
   const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
@@ -133,7 +133,7 @@ export function planVolume(
   return { kind: "incremental", base, ...withResumed(via, source, target, base), beyond };
 }
 
-/** Snapshots that every copy gets, oldest first: other nodes' bases, and complete user, backup and mirror snapshots. */
+/** Snapshots for every copy, oldest first: other nodes' bases, and those of GuestSnapshots, Backups and mirrors. */
 function alwaysSent(source: VolumeState, others: OtherNodes): Snapshot[] {
   const owned = source.versions.filter(({ job, holds }) => isRetainedId(job) && holds > 0);
   return inOrder([...new Set([...neededBy(source, others), ...owned])]);
@@ -147,7 +147,7 @@ export function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeSt
   return newestCommon([...cursors, ...versions], target.versions);
 }
 
-/** Puts an interrupted stream's snapshot before the others to send (`via`), unless an older one must arrive first. */
+/** Prepends a partly received snapshot to `via`, to resume its transfer, unless an older one must be sent first. */
 function withResumed(
   via: Snapshot[],
   source: VolumeState,
@@ -198,8 +198,8 @@ export function stepsOf(
 function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): Beyond | "Unknown" {
   const newer = after(target.versions, base);
   const isOwn = target.replicaOf === undefined;
-  // The source was a copy until the guest moved to it, at or after the common snapshot. So the target's later data
-  // belong to a history that the guest has abandoned.
+  // Whether the guest moved to the source node's copy at or after the common snapshot, as in a failover. If so, the
+  // target's later data belong to a history that the guest has abandoned.
   const hasEnded = source.tookOverAt !== undefined && source.tookOverAt >= base.order;
   if (isOwn) {
     // Other software created the target's volume, and no Quorate guest ever used it.
@@ -216,13 +216,13 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
     return newer.length === 0 ? "Nothing" : "KeepIfWritten";
   }
   if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Keep";
-  // A standby copy's extra snapshots are no conflict if they have the base's mirror epoch. An epoch has one primary, so
-  // this site sent them, and then pruned them locally while it was sending to another host of the peer.
+  // A standby copy's snapshots that the source lacks are no conflict if they have the common snapshot's mirror epoch.
+  // An epoch has only one primary site, so this site sent them itself, and has since pruned them.
   const { epoch } = base.stamp ?? {};
   if (epoch !== undefined && isRetainedId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
     return "Keep";
-  // A replication run sends its own job's snapshot last. If the target has one after the base, it has a complete state
-  // that the source lacks. Snapshots of other jobs alone are only the remains of an interrupted run.
+  // A replication run sends its own job's snapshot last. So if the target has such a snapshot after the base, a run
+  // completed with data that the source lacks. Other jobs' snapshots alone are the remains of an interrupted run.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
   return sent.length < newer.length || isWritten(target) ? "Keep" : "RollBack";
 }
@@ -233,8 +233,8 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
  */
 function areSuperseded(newer: readonly Snapshot[], base: Snapshot, { stamp }: VolumeState, copy: VolumeState): boolean {
   if (stamp?.continues === undefined || isRetainedId(copy.replicaOf) || isWritten(copy)) return false;
-  // The base must have the run number from before the live migration too. An etcd restore can reuse run numbers, so the
-  // number on the copy's newer snapshots alone could be from an unrelated start of the guest.
+  // Also require the common snapshot to be from the guest run that migrated. Run numbers can repeat after an etcd
+  // restore, so the copy's newer snapshots alone could match by coincidence.
   if (base.stamp?.run !== stamp.continues) return false;
   return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
 }

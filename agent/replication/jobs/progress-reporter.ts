@@ -15,8 +15,8 @@ export class ProgressReporter {
   #progress: AgentJobStatus["progress"];
 
   /**
-   * @param isShown whether the status already reports the job as running
-   * @param write writes the status; its errors are ignored
+   * @param isShown whether the ReplicationJob's status already reports it as running
+   * @param write writes the job's `status.progress`; its errors are ignored
    */
   constructor(clock: Clock, isShown: boolean, write: (progress: AgentJobStatus["progress"]) => Promise<void>) {
     this.#done = this.#show(clock, isShown, write);

@@ -14,9 +14,7 @@ export interface MirroredGuests {
   finalSync(guest: string, signal: AbortSignal): Promise<void>;
   /** The local vmid of the mirrored guest whose volumes have this uid. A standby copy may have no Guest object. */
   vmidOf(uid: string): number | undefined;
-  /**
-   * Whether node `from` of this site may replicate a mirror's standby copy here. Undefined if the vmid is no standby.
-   */
+  /** Whether node `from` of this site may replicate a mirror's standby copy here. Undefined for other vmids. */
   mayForward(vmid: number, from: string): Verdict | undefined;
   /** Whether this vmid is the standby copy of a container, whose volumes are file systems rather than disks. */
   hasFileSystems(vmid: number): boolean;
@@ -56,7 +54,7 @@ export class ReplicationReceiver {
   mirrored: MirroredGuests | undefined;
   /** Handles live migration connections. `isAwaited` admits a node without checking that it has a ClusterNode. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
-  /** Handlers of agent connections that serve no migration, by `ChannelRequest.migration` (such as "synchronous"). */
+  /** Handlers of other agents' connections by purpose, such as "synchronous". Live migrations use `channels`. */
   readonly named = new Map<string, ChannelHandler>();
   clones: CloneGuard | undefined;
   recoveryPointsCreated = 0;
@@ -104,7 +102,7 @@ export class ReplicationReceiver {
     });
   }
 
-  /** Starts the server once the node has a certificate, and keeps the certificate renewed. */
+  /** Starts the transfer server once the node has a certificate, and keeps the certificate renewed. */
   async keep(): Promise<void> {
     const address = this.#address();
     const now = this.#options.clock.elapsedMs();
@@ -113,8 +111,7 @@ export class ReplicationReceiver {
     this.#identityAt = now;
     await this.#starts.run("server", async () => {
       if (this.#server === undefined) await this.#startServer(identity, address);
-      // Compare with the server's own certificate: an outgoing transfer may have renewed the node's since the last
-      // call.
+      // Update the server's certificate if the node's was renewed, whether just now or by an outgoing transfer.
       else if (identity !== this.#served) this.#server.setIdentity(identity);
       this.#served = identity;
     });

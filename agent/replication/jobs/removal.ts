@@ -19,8 +19,8 @@ import { type ConflictReason, mayBeRollbackArtifact, planVolume } from "./planne
 import type { ReplicationTarget } from "./target.ts";
 
 /**
- * The agent of the guest's node sets this condition on a deleted job. It is True when the copies are gone. The
- * controller waits for that.
+ * The condition that the agent sets to True on a deleted ReplicationJob once its copies are gone. The controller waits
+ * for it before it lets the deletion finish.
  */
 export const COPIES_REMOVED = "CopiesRemoved";
 
@@ -51,8 +51,8 @@ type WriteStatus = (job: ReplicationJob, status: AgentJobStatus) => Promise<void
 type Send = (job: ReplicationJob, guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
 
 /**
- * Removes the copies of deleted jobs, if the controllers permit it and `removalPolicy` is not `Keep`. Only the node to
- * which the guest is bound and on which it last ran does this, because only it can compare them with the guest's disks.
+ * Removes the copies of deleted jobs that have `CopiesUnwanted`, unless `removalPolicy` is `Keep`. This runs only on
+ * the node where the guest is bound and last ran, because the copies must first be compared with the guest's disks.
  */
 export class Removals {
   readonly #options: RemovalOptions;
@@ -105,7 +105,7 @@ export class Removals {
     const acquire = (operation: "Removal" | "Replication", target?: string) =>
       locks.acquire(job.spec.guestName, { operation, name, target, timeoutMs: LOCK_WITHIN_MS });
     let lock: GuestLock | undefined;
-    // Replicating may take long, so swap the guest's `Removal` lock for a `Replication` lock, which blocks less.
+    // While replicating, which may take long, hold the guest's `Replication` lock: `Removal` blocks its other jobs.
     const send = async (target: string) => {
       lock?.release();
       lock = await acquire("Replication", target);
@@ -161,13 +161,13 @@ export interface RemovalParts {
   readonly job: JobId;
   /** This node. The caller has checked that the guest is bound to it and last ran on it. */
   readonly source: string;
-  /** The nodes that may have a copy of this job. */
+  /** The nodes that may have a copy made by the deleted job. */
   readonly targets: readonly string[];
   readonly nodes: readonly string[];
-  /** The nodes that may have a copy of another job of the guest. */
+  /** The nodes that may have a copy made by another of the guest's jobs. */
   readonly mayHave: readonly string[];
   readonly volumes: readonly GuestVolume[];
-  /** The storages on which a storage move may have left copies. */
+  /** The storages that may have leftover copies from moving the guest's volumes between storages. */
   readonly strayStorages?: readonly string[];
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly client: (target: string) => Promise<Client>;
@@ -197,8 +197,8 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
     }
     return written;
   };
-  // After a cancelled live migration, ZFS reports one written block on an unmodified zvol copy. So replicate to copies
-  // with few written bytes, and check again: only an incremental receive distinguishes that from real writes.
+  // ZFS can report one written block on an unmodified zvol copy, as after a cancelled live migration. So replicate to
+  // copies with few written bytes, and check them again: an incremental receive fails only after real writes.
   const doubtful = await check();
   for (const { node } of doubtful) await parts.send(node);
   const [written] = doubtful.length === 0 ? [] : await check();
@@ -238,7 +238,7 @@ function isRedundant(
     new QuorateError(reason, `no copy is removed: ${volumeName(disk.id)} on ${node} ${why}`);
   if (!disk.exists || disk.replicaOf !== undefined)
     throw refusal("DataMissing", `may be all that is left, because ${source} does not have the guest's own disk`);
-  // Hide the encryption flag, or `planVolume` might refuse to send instead of comparing the snapshots.
+  // Omit `encrypted`, or `planVolume` might report `EncryptedSource` instead of comparing the snapshots.
   const { encrypted: _, ...data } = disk;
   const plan = planVolume(data, copy);
   const why = `has data that the guest's disk on ${source} lacks`;
@@ -249,8 +249,8 @@ function isRedundant(
 }
 
 /**
- * Turns copies that a storage move left on other storages into recovery points, as they may share no snapshot with the
- * guest's disk. The target cleans them up itself only while it has a copy on the volume's current storage.
+ * Turns the copies that a volume's storage move left on other storages of `node` into recovery points, as they may
+ * share no snapshot with the guest's disk. Once the job's current copy is removed, nothing else would clean them up.
  * @throws QuorateError if such a copy may have the newest data
  */
 async function setStraysAside(parts: RemovalParts, client: Client, volume: GuestVolume, node: string): Promise<void> {

@@ -11,7 +11,7 @@ import type { ReplicationTarget } from "./target.ts";
 
 /** What one replication run should send, and where. */
 export interface ReplicationRequest {
-  /** The job's settings for conflicting snapshots and volumes. */
+  /** The ReplicationJob's spec fields that decide how pre-existing snapshots and conflicting copies are handled. */
   readonly settings?: Partial<
     Pick<ReplicationJobSpec, "existingSnapshots" | "emptySnapshotsOfOthers" | "setAsideOnNodeName">
   >;
@@ -32,15 +32,15 @@ export interface ReplicationRequest {
   readonly skipsUnchanged?: boolean;
   /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
   readonly skipsFreeze?: boolean;
-  /** The cluster's nodes. Incremental bases are kept only for these or, if absent, for any node. */
+  /** The cluster's nodes. If given, pruning keeps incremental bases only for these nodes. */
   readonly nodes?: readonly string[];
   /** The nodes that may have a copy of this guest. Absent: not known, so any node may have one. */
   readonly mayHave?: readonly string[];
-  /** The ids of all the guest's jobs. Pruning removes the snapshots of any other job, unless this list is absent. */
+  /** The ids of all the guest's replication jobs. If given, the snapshots of unlisted jobs are pruned. */
   readonly jobs?: readonly JobId[];
 }
 
-/** `Freeze`: freeze the file systems if the guest agent can. `Pause`: the guest must not write at all. */
+/** How to quiesce a guest for a snapshot. `Freeze`: freeze its file systems if possible. `Pause`: stop all writes. */
 export type QuiesceLevel = "Freeze" | "Pause";
 
 export interface ReplicationParts {
@@ -52,7 +52,7 @@ export interface ReplicationParts {
    * snapshot fails.
    */
   readonly quiesce: (level: QuiesceLevel) => Promise<ReleaseHold>;
-  /** Whether the guest has no process here, and is not being started. Absent: it may run. */
+  /** Whether the guest has no process here, and is not being started. If absent, the guest is assumed to run. */
   readonly isAtRest?: () => Promise<boolean>;
   /** Whether a live migration is copying the guest's memory. The new node will lack snapshots taken meanwhile. */
   readonly isMigrating?: () => boolean;

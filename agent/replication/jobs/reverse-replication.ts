@@ -21,7 +21,7 @@ export interface MigratedDisks {
   readonly volumes: readonly VolumeRef[];
   /** The ids of the migration's snapshots, by volume. */
   readonly versions: Readonly<Record<string, string>>;
-  /** Resolves when the migration has ended the guest's process here. */
+  /** Resolves when the guest's process on this node has exited after the live migration. */
   readonly left: () => Promise<void>;
 }
 
@@ -69,8 +69,8 @@ export class ReverseReplication {
   }
 
   /**
-   * Advances `lastRun` for guests that left this node and have migrated live again. A live migration, unlike a restart,
-   * uses `status.reservedRun` as the new run number. Call this whenever a Guest changes.
+   * Tracks the run numbers of guests that left this node through further live migrations. It recognizes those by a run
+   * number equal to `status.reservedRun`, which a restart does not use. Call this whenever a Guest changes.
    */
   follow(): void {
     for (const pending of this.#pending.values()) {
@@ -99,8 +99,8 @@ export class ReverseReplication {
   }
 
   /**
-   * Call after each receive. Removes the migration's recovery points once every copy has a snapshot from after the
-   * migration, which includes their data. Never throws.
+   * Removes the recovery points of a guest that migrated live from this node, once all its copies here have a snapshot
+   * from after the migration, and so the same data. Call it after each received stream. Never throws.
    */
   received(vmid: number): Promise<void> {
     return this.#serialized(vmid, async ({ areCopies, volumes, replicated, run, lastRun, recoveryPoints }) => {
@@ -123,8 +123,8 @@ export class ReverseReplication {
   }
 
   /**
-   * Turns all disks into copies before the first stream, because a guest cannot start from a mix of disks and copies.
-   * After a failure, the next request continues with the remaining disks.
+   * Turns all of a migrated guest's old disks into copies before any is replicated to, because a guest cannot start
+   * from a mix of disks and copies. After a failure, the next call continues with the remaining disks.
    */
   async #rollBackWithRecoveryPoint(vmid: number, pending: Pending): Promise<void> {
     const { host, storages, clock } = this.#options;
@@ -132,10 +132,10 @@ export class ReverseReplication {
     for (const ref of pending.volumes) {
       const state = await this.#inspect(ref);
       const base = state?.versions.find(({ id }) => id === pending.versions[ref.volume]);
-      // Allow snapshots newer than the live migration's if jobs or a mirror took them while it copied the guest's RAM.
+      // Snapshots that jobs or a mirror took during the live migration do not count as later changes to the disk.
       const isOfMigration = ({ order, job, stamp }: Snapshot) =>
         order <= (base?.order ?? 0) || (job !== undefined && !isUserId(job) && stamp?.run === base?.stamp?.run);
-      // Skip the rollback if the disks have changed since the live migration. The next replication run resolves that.
+      // Do not turn disks that changed after the live migration into copies. Leave them to the next replication run.
       if (base?.job === undefined || !state?.versions.every(isOfMigration) || (state.stamp?.run ?? 0) >= pending.run)
         return void this.#pending.delete(vmid);
       if (state.replicaOf === undefined) disks.push({ ref, job: base.job, base });

@@ -39,7 +39,7 @@ export async function replicate(
 ): Promise<ReplicationResult> {
   const log = new RunLog(parts.clock ?? systemClock);
   const run = () => new Run(request, parts, log, signal).execute();
-  // Retry if the snapshots exceeded the time for which the guest may be quiesced. Each try allows more time.
+  // Retry if snapshotting took longer than the guest may stay quiesced. That limit grows with each attempt.
   const again = (error: unknown) => {
     const { reason, message } = classify(error);
     if (reason !== "SnapshotsTooSlow") throw error;
@@ -138,8 +138,8 @@ class Run {
     const disks = await this.#inspect();
     const reasons = maySetAside ? conflictsToSetAside(this.#request, disks, copies) : [];
     if (reasons.some((reason) => reason !== undefined)) {
-      // Plan as if the conflicting copies were gone. If another conflict remains, this throws before any copy has
-      // needlessly become a recovery point.
+      // Dry-run the transfer plan without the copies that are about to become recovery points. If another conflict
+      // would fail the replication run anyway, this throws before any copy is changed.
       this.#plan(
         disks,
         copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
@@ -220,7 +220,7 @@ class Run {
     }
   }
 
-  /** Plans all volumes, and throws on conflicts before anything is changed or the guest is quiesced. */
+  /** Plans each volume's transfer, without changing anything. Throws if a copy conflicts with the guest's disk. */
   #plan(here: readonly VolumeState[], there: readonly VolumeState[]): VolumeRun[] {
     const { volumes, target, settings, mirror } = this.#request;
     const planned: VolumeRun[] = [];
@@ -283,8 +283,8 @@ class Run {
       inspect,
       quiesce,
       stamp,
-      // Set `newestOn` at creation only if there is a single volume. Other jobs also send snapshots that have it, and
-      // must not send one that an interruption left on only some of the volumes.
+      // Mark the snapshot as the target's base at creation only if there is a single volume. Other jobs also send
+      // marked snapshots, and must not send one that an interruption left on only some of the volumes.
       newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
       skipsFreeze,
       signal: this.#signal,
@@ -295,7 +295,7 @@ class Run {
     return name;
   }
 
-  /** Checks that the target lists the new snapshots. An acknowledgement alone is not enough. */
+  /** Checks that the target node lists the snapshots just sent, rather than trusting its acknowledgement. */
   async #verify(volumes: readonly VolumeRun[]): Promise<VolumeState[]> {
     const there = await this.#parts.target.describe(this.#request.volumes, "Recent");
     for (const [i, volume] of volumes.entries()) volume.verify(there[i]);

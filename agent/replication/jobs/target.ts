@@ -34,15 +34,15 @@ export interface ReplicationTarget {
   /** Runs `work`, whose requests to the target share one connection. @param signal aborts those requests */
   session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
   /**
-   * The states of these volumes on the target, in the same order.
-   * @param how `Recent` lets the target answer from its cache, if it has just received them
+   * The states of these volumes on the target node, in the same order.
+   * @param how `Recent` allows a cached answer for volumes that the target has just received
    */
   describe(volumes: readonly GuestVolume[], how?: "Recent"): Promise<VolumeState[]>;
   /** Receives one stream. Resolves with the number of bytes once the snapshot is durably stored. */
   receive(stream: VolumeStream): Promise<number>;
   /** Advances the time in the stamp of a copy's newest snapshot, because the guest has written nothing since. */
   confirm(job: JobId, volume: GuestVolume, snapshot: SnapshotRef, stamp: Stamp): Promise<void>;
-  /** Destroys old snapshots of the copy. @returns those kept because of a ZFS hold or a dependent recovery point */
+  /** Destroys snapshots of the copy. @returns the names of any that a ZFS hold or a recovery point still needs */
   discard(job: JobId, volume: GuestVolume, snapshots: readonly SnapshotRef[]): Promise<{ kept: readonly string[] }>;
   /** Rolls the copy back to this snapshot, and destroys newer ones. */
   rollBack(job: JobId, volume: GuestVolume, to: SnapshotRef): Promise<void>;

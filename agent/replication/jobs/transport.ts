@@ -3,7 +3,7 @@ import type { Identity } from "../../cluster/identity/index.ts";
 import type { ReplicationTarget } from "./target.ts";
 import type { startTransferServer, TransferPeer } from "./transfer/index.ts";
 
-/** How agents reach each other. The simulator has one without certificates and sockets. */
+/** Creates the server and clients for transfers between agents. The simulator's version uses no TLS or sockets. */
 export interface Transport {
   readonly identity: Pick<Identity, "current" | "last">;
   readonly serve: typeof startTransferServer;

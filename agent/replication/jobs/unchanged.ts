@@ -71,8 +71,8 @@ export async function unchangedBySharedCheck(
   const stamp = await source.stamp(disks, surveyed.wallMs);
   const current = stamp && confirmable(request, disks, copies, stamp);
   if (stamp === undefined || current === undefined) return undefined;
-  // Do not newly stamp a copy as `final` (having a stopped guest's last writes) from the shared storage query. The
-  // guest may have written and stopped after that query.
+  // The guest may have written and then stopped after the shared check for disk writes. So that check cannot justify
+  // newly stamping a copy as `final`, which means that it has a stopped guest's last writes.
   if (stamp.final && current.some(({ last }) => last.stamp?.final !== true)) return undefined;
   if (current.some(({ last }) => Date.parse(last.stamp?.dataTime ?? "") > surveyed.wallMs)) return undefined;
   return (await areCurrent(source, current, surveyed.disks)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
@@ -111,7 +111,7 @@ function confirmable(
     const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
     // A newer snapshot of a GuestSnapshot, Backup or mirror must reach the copy, even if the guest wrote nothing.
     if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isRetainedId(newer.job))) return undefined;
-    // Run numbers are not comparable between sites. So for a mirror, read the snapshot's stamp on the local disk.
+    // For a mirror, read the run number from the local snapshot: the peer site's run numbers are not comparable.
     const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
     if (run !== stamp.run || disk?.writtenBytes || (mirror !== undefined && epoch !== mirror.epoch)) return undefined;
     current.push({ ref, last });
@@ -121,7 +121,7 @@ function confirmable(
 
 /** Caches the last pair of snapshot ids with equal content, by host, job and volume. Snapshots are immutable. */
 const compared = new WeakMap<Host, Map<string, string>>();
-/** The size of the LRU cache of snapshot comparisons. It keeps entries of deleted jobs from accumulating. */
+/** How many pairs of snapshots with equal content are cached. The limit evicts the entries of deleted jobs. */
 export const MOST_COMPARED = 4096;
 
 /**

@@ -44,7 +44,7 @@ interface PlannedVolume {
 
 /** The errors with which a storage refuses an incremental stream because the copy has data after the base. */
 const HAS_MORE: readonly string[] = ["TargetModified", "Diverged"];
-/** The errors of a resumed stream that sending from the beginning might avoid. */
+/** If resuming an interrupted stream fails for one of these reasons, sending it from the beginning may still work. */
 const NOT_RESUMED: readonly string[] = ["StreamRefused", "StreamBroken", "CommandFailed", "StorageFailed"];
 
 /** Replicates one volume within a replication run. The public methods are called in the order of their definition. */
@@ -99,9 +99,9 @@ export class VolumeRun {
   }
 
   /**
-   * Call once the new snapshot `name` is taken. Protects it from deletion, and computes the streams to send.
+   * Protects the newly taken snapshot `name` from deletion, and computes the streams to send.
    * @param now the volume's current state on the source
-   * @param whole the name of the newest snapshot that the target has of all volumes
+   * @param whole the name of the newest snapshot that all the guest's volumes have on the target
    */
   async made(now: VolumeState | undefined, name: string, whole: string | undefined): Promise<void> {
     const newest = now?.versions.find((snapshot) => snapshot.name === name);
@@ -122,7 +122,7 @@ export class VolumeRun {
     for (const [i, step] of steps.entries()) {
       const marks = step.to === newest && this.#isMarked ? this.#baseTracker.marksFor(now, newest) : undefined;
       const stream = (how: SendStep) => this.#stream(how, marks, meter);
-      // Put a ZFS hold on another tool's snapshot, so that the tool cannot remove it while it is the only common one.
+      // Put a ZFS hold on a snapshot that Quorate did not take: once sent, it may be the only incremental base.
       if (step.isForeign) await this.#baseTracker.holdBase(step.to.name);
       const sent = await (i === 0 ? this.#sendFirst(step, stream) : stream(step));
       if (sent === "Skipped") return this.send(withoutFirst(steps));
@@ -167,7 +167,7 @@ export class VolumeRun {
       // If the resumed stream advanced before failing, keep the partial receive for the next replication run to resume.
       else if (!(await this.#isStuckAt(resumeToken))) throw error;
       else if (plan.resumes) {
-        // Skip the snapshot whose stream is stuck: it may be permanently unreadable while later ones are intact.
+        // Skip an intermediate snapshot whose resumed stream makes no progress: later snapshots may still be readable.
         this.#log(`${step.to.name} cannot be resumed, and is left out: ${message}`);
         return "Skipped";
       } else this.#log(`it cannot be resumed, and starts from the beginning: ${message}`);
@@ -279,9 +279,9 @@ export class VolumeRun {
     if (old.length > 0) this.#stays((await parts.target.discard(request.job, this.ref, old)).kept);
   }
 
-  /** Prunes old snapshots on the source, and moves the job's bookmark and pruning protection to the one just sent. */
+  /** Prunes old snapshots on the source, and records the one just sent as the job's incremental base. */
   async tidySource(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
-    // Await both steps even if one fails: neither may still run when the caller releases the guest's snapshot mutex.
+    // Await pruning and the bookmark update even if one fails: both must end while the guest's snapshot mutex is held.
     const outcomes = await Promise.allSettled([
       this.#removeOld(source, old),
       this.#baseTracker.moveCursor(source, this.#begun().newest, this.#context.request.jobs),
@@ -317,7 +317,7 @@ export class VolumeRun {
     return [...old.filter(isShared).map(({ name }) => name), ...kept];
   }
 
-  /** Whether to protect the target's incremental base from pruning with `Snapshot.newestOn`. False for a mirror run. */
+  /** Whether the source records the target node's incremental base in `Snapshot.newestOn`. Mirror runs do not. */
   get #isMarked(): boolean {
     return this.#context.request.mirror === undefined;
   }
@@ -337,7 +337,7 @@ export class VolumeRun {
   }
 }
 
-/** Drops the first stream, and makes the second start from the first one's base. */
+/** Removes the first of a chain of send streams, and rebases the second onto the first one's incremental base. */
 function withoutFirst([first, second, ...rest]: readonly SendStep[]): SendStep[] {
   if (second === undefined) return [];
   const { from: _, ...step } = second;

@@ -25,8 +25,8 @@ export interface AdmissionOptions {
 }
 
 /**
- * A watch cache that has been silent for longer than this is not trusted. An idle watch is reopened within 30 s, so 35
- * s of silence mean that the API server is unreachable.
+ * A watch cache is stale after this long without a response from the API server. Even an idle watch is reopened within
+ * 30 s, so a longer silence means that the API server is unreachable.
  */
 export const OUT_OF_TOUCH_MS = 40_000;
 
@@ -73,8 +73,8 @@ export class Admission {
   }
 
   /**
-   * Only the node to which the guest is bound may send. Even that is refused if the guest may be running here, or last
-   * ran here, in which case this node has the newest disk.
+   * Whether node `from` may replicate a guest to this node. The guest must be bound to `from`, and must neither run nor
+   * have last run here, because this node would then have the newest disks.
    * @throws QuorateError `OutOfTouch` if the watch cache is stale
    */
   mayReceive(vmid: number, from: string): Verdict {

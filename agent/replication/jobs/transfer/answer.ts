@@ -194,7 +194,7 @@ function located({ guest, vmid, volume, storage }: WireVolume, options: ServedVo
   return ref;
 }
 
-/** Waits briefly for the volume's previous change: an interrupted receive may still be cleaning up at the retry. */
+/** Waits briefly for the volume's previous request to end: a sender may retry while a failed receive cleans up. */
 async function earlierChange(volume: VolumeRef, receives: Map<string, Receive>, clock: Clock): Promise<void> {
   const earlier = receives.get(keyOf(volume));
   if (earlier === undefined) return;

@@ -39,7 +39,7 @@ const ANSWER_WITHIN_MS = 120_000;
 const FINISH_WITHIN_MS = 1_000;
 
 export interface TransferPeer {
-  /** The expected node. The peer's certificate must name it. */
+  /** The name of the node to connect to. Its certificate must have this common name. */
   readonly node: string;
   /** The other node's addresses, in order of preference. The next is tried if one does not answer. */
   readonly addresses: readonly string[];
@@ -49,7 +49,7 @@ export interface TransferPeer {
   readonly isInsecure?: boolean;
   /** Whether to compress volume streams. Default: `Auto`. */
   readonly compression?: Compression | undefined;
-  /** The rate limit that a stream to this address shares with others, in addition to its own. */
+  /** The host-wide rate limit for streams to this address. It applies in addition to a stream's own limit. */
   readonly sharedLimit?: (address: string) => Limit | undefined;
 }
 
@@ -64,14 +64,14 @@ interface Line {
 }
 
 /**
- * The agent of another node as a replication target. Each call opens a connection, unless `session()` wraps several to
- * share one. Errors: the remote ones, unchanged, and `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`,
- * `NoCommonProtocol`, `ProtocolError`.
+ * The client of another node's transfer server. Each call opens a connection, but calls within `session()` share one.
+ * Calls throw the server's error, or `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`,
+ * `NoCommonProtocol` or `ProtocolError`.
  */
 export class TransferClient implements ReplicationTarget {
   readonly #peer: TransferPeer | (RemotePeer & Partial<TransferPeer>);
   readonly #clock: Clock;
-  /** The server predates version negotiation. If it is upgraded meanwhile, it still accepts version 1. */
+  /** Whether the other agent predates version negotiation. Safe to cache: an upgraded one still accepts version 1. */
   #isOld = false;
   /** Cached, because creating a TLS context costs as much as a handshake. */
   #secureContext: SecureContext | undefined;
@@ -260,7 +260,7 @@ export class TransferClient implements ReplicationTarget {
         secureContext: this.#secureContext,
         ...firstThatAnswers(addresses),
         port,
-        // Verify the node name in the certificate, because addresses can change.
+        // Match the server's certificate against its node name rather than its IP address, which can change.
         checkServerIdentity: (_, certificate) =>
           commonName(certificate) === node
             ? undefined

@@ -47,7 +47,7 @@ export function framed(
   };
 }
 
-/** Reads a stream from an unencrypted socket. Its end must be confirmed over TLS, as the sender may have failed. */
+/** Reads a stream from an unencrypted socket. EOF may be a sender's failure, so an `End` frame over TLS is required. */
 export function bare(connection: Connection, socket: SocketReader): Incoming {
   return async function* (stopped) {
     let failure: unknown;

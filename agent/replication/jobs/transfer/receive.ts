@@ -21,7 +21,7 @@ export interface ReceiveParts {
   /** The snapshot and incremental base that the incoming stream must have. */
   readonly stream: ExpectedStream;
   readonly arrival: ReceiveMetadata;
-  /** Aborts the receive: the server closes, or the guest is about to be started here. */
+  /** Aborted when the transfer server closes, or the guest is about to start on this node. */
   readonly signal: AbortSignal;
   /** Rechecks the sender's permission just before the received snapshot is committed. Throws if it has lapsed. */
   readonly admit: () => Promise<void>;
@@ -108,7 +108,7 @@ async function copy(
       receiving.check(head);
       [piece, head] = [head, undefined];
     } else receiving.checkMore?.(piece);
-    // Wait until the chunk is written to the receive command: the next read reuses its buffer for unvalidated data.
+    // Await the write to the receive command, or the next read could overwrite the chunk with unvalidated bytes.
     await withinStall("taking the stream", written(sink, piece));
   }
   if (head !== undefined) {

@@ -57,7 +57,7 @@ export async function sendStream(
     const confirmed = verdict.then(() =>
       isWhole ? sent : Promise.reject(protocolError("a confirmation before the end of the stream")),
     );
-    // The receiver's own error comes first: it explains why sending failed.
+    // If sending fails, prefer the receiving agent's error, which names the cause.
     const bytes = await Promise.race([sent, confirmed]).catch(async (error: unknown) => {
       throw await receiverError(verdict, error);
     });
@@ -121,7 +121,7 @@ export async function sendUnencrypted(connection: Connection, stream: VolumeStre
   }
 }
 
-/** Sends the end of the stream to the receiver. If the command failed, sends its error instead, and throws it. */
+/** Sends the `End` frame to the receiver. If the send command failed, sends and throws its error instead. */
 async function announceEnd(connection: Connection, stream: VolumeStream, end: ChildEnd): Promise<void> {
   if (end.code === 0) return connection.sendFrame(endFrame);
   const failure = stream.failure(childFailure(`sending ${stream.volume.volume}`, end));

@@ -27,8 +27,8 @@ import { abortReceives, answer, type Receive, requireMember, type ServedVolumes,
 const HANDSHAKE_WITHIN_MS = 10_000;
 const REQUEST_WITHIN_MS = 10_000;
 /**
- * The limit of connections from one node with a verified certificate. It allows for all jobs that may be due at once,
- * and limits a compromised node.
+ * The most authenticated connections that one node may have open. It lets all the node's replication jobs connect at
+ * once, but keeps a compromised node from exhausting the server.
  */
 export const PROVEN_LIMIT = 100;
 const FINISH_WITHIN_MS = 5_000;
@@ -103,7 +103,7 @@ export async function startTransferServer(options: TransferServerOptions): Promi
   };
 }
 
-/** Counts an authenticated connection towards its node's limit, until it closes. Throws `TooManyConnections`. */
+/** Counts a node's open, authenticated connections. @throws QuorateError TooManyConnections beyond `PROVEN_LIMIT` */
 function countProven(socket: TLSSocket, node: string, proven: Map<string, number>): void {
   const before = proven.get(node) ?? 0;
   if (before >= PROVEN_LIMIT) {
