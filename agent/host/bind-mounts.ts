@@ -13,8 +13,8 @@ for table in $(grep -lsF " $device /$2 " /proc/[0-9]*/mountinfo); do
 done`;
 
 /**
- * Removes the bind mounts of a file from other mount namespaces, such as that of a confined machine. They would keep
- * its file system busy after the host has unmounted it. @throws QuorateError Locked: a process has the file open there
+ * Unmounts a file's bind mounts in other mount namespaces, such as a sandboxed QEMU's. They would keep the file system
+ * busy after the host has unmounted it. @throws QuorateError Locked if a process still has the file open
  */
 export async function unbindElsewhere(host: Host, mountpoint: string, file: string): Promise<void> {
   await host.run("sh", ["-ec", UNBIND, "sh", mountpoint, file], { timeoutMs: TIMEOUT_MS }).catch((cause: unknown) => {

@@ -32,7 +32,7 @@ export interface Subvolume {
   /** The UUID of the snapshot from which this subvolume was received. Only a completed receive sets it. */
   readonly receivedUuid: string | undefined;
   readonly isReadOnly: boolean;
-  /** The transaction in which the subvolume was created. */
+  /** The id of the btrfs transaction that created the subvolume. */
   readonly created: bigint;
   /** The last committed transaction that changed the subvolume. Taking a snapshot may count as a change. */
   readonly changed: bigint;
@@ -58,7 +58,7 @@ export async function readSubvolume(host: Host, path: string): Promise<Subvolume
   }
 }
 
-/** The path if it is a subvolume, or else the subvolumes below it that are inside no other. Follows no link. */
+/** Finds the btrfs subvolumes at or below `path`, without descending into subvolumes or following symlinks. */
 export async function outermostSubvolumes(host: Host, path: string): Promise<string[]> {
   const own = join(host.path(dirname(path)), basename(path));
   const entry = await lstat(own);

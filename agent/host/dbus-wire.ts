@@ -8,7 +8,7 @@ export interface DbusMessage {
   /** The D-Bus message type: 2 is a reply, 3 an error, 4 a signal. Others are ignored. */
   readonly type: number;
   readonly replyTo: number | undefined;
-  /** The object that a signal is about, and the signal's name. */
+  /** The path of the D-Bus object that emitted a signal. `member` is the signal's name. */
   readonly path: string | undefined;
   readonly member: string | undefined;
   readonly errorName: string | undefined;

@@ -21,7 +21,7 @@ const msghdr = koffi.struct({
 });
 const sendmsg = koffi.load("libc.so.6").func("sendmsg", "long", ["int", koffi.pointer(msghdr), "int"]);
 
-/** Sends a descriptor along with one space byte. No other write may be pending. @throws QuorateError NoAnswer */
+/** Sends a file descriptor (SCM_RIGHTS) and one space. The socket must have no pending write. @throws NoAnswer */
 export function sendDescriptor(socket: Socket, descriptor: number): void {
   const fd = (socket as { _handle?: { fd: number } | null })._handle?.fd ?? -1;
   const length = koffi.offsetof(rights, "descriptor") + koffi.sizeof("int");

@@ -8,7 +8,7 @@ import type { Host } from "./host.ts";
  */
 const UNSAFE = [FILE_SYSTEM_TYPES.btrfs, FILE_SYSTEM_TYPES.zfs];
 
-/** Whether O_DIRECT works on this file and is safe there. */
+/** Whether a disk can be opened with O_DIRECT, and is not a file on btrfs or ZFS (see `UNSAFE`). */
 export async function suitsDirectIo(host: Host, disk: string): Promise<boolean> {
   const path = host.path(disk);
   if (UNSAFE.includes((await statfs(path)).type)) return false;

@@ -83,7 +83,7 @@ export async function writeFileAtomic(path: string, data: string | Uint8Array, o
   await syncFolder(folder);
 }
 
-/** Atomically replaces a file on a tmpfs. Synchronous, since nothing blocks and each async step wakes two threads. */
+/** Atomically replaces a file on a tmpfs. A tmpfs never blocks, so synchronous calls beat Node's thread pool. */
 function replaceInMemory(path: string, data: string | Uint8Array, mode: number): void {
   const temporary = temporaryName(path);
   try {

@@ -24,7 +24,7 @@ export async function takeHostLock(host: Host, hostPath: string, holder: string)
   let file: FileHandle | undefined;
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
-    // The file is never replaced or removed: a lock on a deleted file would exclude nobody.
+    // Never replace or remove the lock file: another process could then `flock` a new file at the same path.
     file = await open(path, "a+", 0o600);
     if (flock(file.fd, EXCLUSIVE | NOT_BLOCKING) < 0) {
       if (koffi.errno() !== koffi.os.errno.EWOULDBLOCK) throw new Error(`flock: ${lastError()}`);

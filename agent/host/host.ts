@@ -18,9 +18,8 @@ export interface Host {
    */
   run(command: string, args: readonly string[], options: RunOptions): Promise<RunResult>;
   /**
-   * Starts a command of the host for work on streams. Descriptors in `stdio` are handed to it as they are, so bytes
-   * need not pass through this process. The caller listens for `error` (the command does not exist) and ends the
-   * process.
+   * Spawns a command on the host, for streaming. It inherits the file descriptors in `stdio`, so data need not pass
+   * through the agent. The caller must handle the `error` event (no such command), and end the child process.
    */
   spawn(command: string, args: readonly string[], options: SpawnOptions): ChildProcess;
   /** The path by which this process reaches a file or socket of the host. Symlinks resolve in the host's root. */
@@ -39,7 +38,7 @@ export interface Host {
   readonly folders: Folders;
   /** Overrides the addresses and capacity of the machine that this process runs on, for simulated hosts. */
   readonly hardware?: Hardware | undefined;
-  /** Shares a UDP port of the host with the program that has it bound. @throws QuorateError PortNotOpened */
+  /** Opens a UDP port of the host that another program, such as corosync, has bound. @throws PortNotOpened */
   openPort(ends: PortEnds): SharedPort;
   /**
    * Pings another host from an address of this one. Absent where the network is simulated.
@@ -64,13 +63,13 @@ export interface Folders {
   remove(path: string): Promise<void>;
   /** Copies a folder to the host. @param own the source, as a path in this process's own file system */
   copyIn(own: string, folder: string): Promise<void>;
-  /** Renames a link itself, never its target. */
+  /** Renames a file, folder or symlink. A symlink is not followed. */
   rename(from: string, to: string): Promise<void>;
   /** Whether there is a file, folder or device. Follows a link. */
   isThere(path: string): Promise<boolean>;
   /** When a file or its attributes last changed, in milliseconds. Undefined if there is none. Follows a link. */
   changedAt(path: string): Promise<number | undefined>;
-  /** Undefined if there is no symbolic link. */
+  /** Reads a symlink's target. Undefined if the path is not a symlink. */
   linkTarget(path: string): Promise<string | undefined>;
   /** Creates a symbolic link. @returns false if the path already exists */
   addLink(path: string, target: string): Promise<boolean>;
@@ -116,7 +115,7 @@ export interface WriteOptions {
   /** Permission bits, independent of the process's umask. */
   mode: number;
   backup?: string;
-  /** The file is on a tmpfs (/run), so it is not flushed to disk. */
+  /** If set, the write is not flushed to disk. Use it for files on a tmpfs (/run). */
   untilReset?: boolean;
 }
 

@@ -5,7 +5,7 @@ import { QemuDriver, type QemuOptions } from "./qemu/index.ts";
 import { ServiceDriver } from "./service/index.ts";
 
 export interface DriversOptions extends QemuOptions, ContainerOptions {
-  /** The name of the oldest Guest that names this unit. By default, every guest owns the unit that it names. */
+  /** Finds the oldest Guest whose `spec.service` names this systemd unit. If omitted, no conflict is detected. */
   readonly ownerOfUnit?: (unit: string) => string | undefined;
 }
 

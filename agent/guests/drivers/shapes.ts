@@ -4,5 +4,5 @@ import { DOMAIN } from "./libvirt/index.ts";
 import { MACHINE } from "./machine/index.ts";
 import { SERVICE } from "./service/index.ts";
 
-/** For each driver, how it recognizes its Guests and extracts their settings. In the order of registry.ts. */
+/** How each guest driver recognizes its Guests and extracts their settings. Ordered like `openDrivers`. */
 export const SHAPES: readonly GuestShape[] = [DOMAIN, MACHINE, CONTAINER, SERVICE];

@@ -11,7 +11,7 @@ export interface SleepWatchOptions extends Pick<NodeContext, "clock" | "log"> {
   readonly renewedAt: () => number | undefined;
 }
 
-/** The host was suspended if the clock that counts suspend time gains this much on the one that does not. */
+/** The host counts as suspended if, between two checks, `Clock.elapsedMs` gains this much on CLOCK_MONOTONIC. */
 const SLEPT_MS = 1_000;
 
 /**

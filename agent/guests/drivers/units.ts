@@ -158,13 +158,13 @@ export class HostUnits {
     });
   }
 
-  /** Units of guests, of this or of all namespaces, that have not certainly ended. */
+  /** The guests whose systemd units may still be running, in `namespace` or else in all namespaces. */
   async guests(namespace?: string): Promise<GuestKey[]> {
     const pattern = namespace === undefined ? "quorate-guest-*.service" : `quorate-guest-${namespace}.*.service`;
     return (await this.#notEnded(pattern)).flatMap((unit) => guestOfUnit(unit) ?? []);
   }
 
-  /** The containers of all namespaces whose units have not certainly ended. */
+  /** The container guests, of any namespace, whose systemd units may still be running. */
   async containers(): Promise<GuestKey[]> {
     const units = (await this.#notEnded("quorate-guest-*.service")).filter((unit) => CONTAINER.test(unit));
     return units.flatMap((unit) => guestOfUnit(unit.replace(CONTAINER, "$1.service")) ?? []);

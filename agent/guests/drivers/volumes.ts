@@ -26,7 +26,7 @@ export async function activateVolumes(host: Host, guest: GuestDefinition, find: 
       throw invalid(
         `volume "${ref.volume}" of guest "${guest.name}" holds the files of a container; make the Guest a container, or give it another volume`,
       );
-    // A volume that cannot grow must not keep its guest from starting; the driver reports it.
+    // Start the guest even if a volume cannot grow. The guest driver reports the failed resize.
     if (ref.isState !== true) await storage.grow(ref, ref.sizeBytes).catch(() => false);
     return diskAt(host, ref.volume, active);
   });

@@ -5,8 +5,8 @@ const GNU = new RegExp(`^${HEX}(?:\\s+\\*?(.+))?$`, "i");
 const BSD = new RegExp(`^SHA2?-?(?:256|512) ?\\((.+)\\) ?= ?${HEX}$`, "i");
 
 /**
- * The digest that a checksum file gives for the file at this URL. It reads the output of sha256sum and sha512sum, with
- * or without --tag, also inside of a PGP signature, and a file with nothing but one digest.
+ * Looks up the digest of the image at `url` in a checksum file. Accepts the output of sha256sum and sha512sum (also
+ * with --tag, or PGP-signed), or a single bare digest.
  * @throws QuorateError ChecksumNotFound
  */
 export function digestIn(file: Buffer, url: string): string {

@@ -4,7 +4,7 @@ import { type Compression, compressionOf, type Format, formatOf, refused } from 
 import { Sandbox } from "./sandbox.ts";
 import { type ImageStore, MAX_DISK_BYTES, tooLarge } from "./store.ts";
 
-/** Each command replaces `unpacked.ENDING` with `unpacked`. xz and zstd write sparse files. */
+/** The decompression commands. Each replaces its input file by one without the extension `ending`. */
 const UNPACKERS: Record<Compression, { readonly ending: string; readonly command: readonly string[] }> = {
   xz: { ending: "xz", command: ["xz", "--decompress", "--memlimit-decompress=256MiB"] },
   gzip: { ending: "gz", command: ["gzip", "--decompress"] },
@@ -13,7 +13,7 @@ const UNPACKERS: Record<Compression, { readonly ending: string; readonly command
 /** The exit code of `qemu-img check` for leaked clusters, which are harmless. */
 const LEAKS = 3;
 
-/** Makes a raw image of a file in a work folder. */
+/** Decompresses imported guest images, and converts them to raw format. */
 export class Converter {
   readonly #host: Host;
   readonly #store: ImageStore;
@@ -48,7 +48,7 @@ export class Converter {
       return { file: unpacked, format: found };
     }
     requireNoBackingFile(await run(["qemu-img", "info", "-f", format, "--output=json", "--", unpacked]));
-    // qemu-img would fill the missing end of a truncated qcow2 with zeros.
+    // Detect a truncated qcow2 first: `qemu-img convert` would silently fill its missing end with zeros.
     if (format === "qcow2") await run(["qemu-img", "check", "-q", "-f", format, "--", unpacked], [0, LEAKS]);
     await run(["qemu-img", "convert", "-f", format, "-O", "raw", "--", unpacked, `${folder}/raw`]);
     return { file: `${folder}/raw`, format: found };

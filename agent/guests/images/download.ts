@@ -4,7 +4,7 @@ import { asUser } from "../drivers/index.ts";
 import { IMAGE_USER, MAX_FILE_BYTES, tooLarge } from "./store.ts";
 
 const MAX_CHECKSUM_BYTES = 1024 * 1024;
-/** The overall limit, for very slow downloads. curl aborts a stalled one after a minute. */
+/** The time limit for a whole image download. curl aborts a stalled download much sooner, after a minute. */
 const DOWNLOAD_TIMEOUT_MS = 48 * 3_600_000;
 const EXIT = { httpError: 22, cannotResume: 33, tooLarge: 63 };
 const NOT_INSTALLED = 127;
@@ -60,7 +60,7 @@ export class Downloads {
       // Pass the URL on stdin, not as an argument: the query of a signed URL is a secret.
       input: `url = "${url.replaceAll(/["\\]/g, "\\$&").replaceAll(/\s/g, encodeURIComponent)}"\n`,
       env: await proxyVariables(this.#host),
-      // Accept all of curl's exit codes. 127 comes from setpriv if curl is not installed.
+      // The caller handles curl's exit codes. Only 127 and above throw; setpriv exits with 127 if curl is missing.
       exitCodes: Array.from({ length: NOT_INSTALLED }, (_, code) => code),
       timeoutMs: DOWNLOAD_TIMEOUT_MS,
       signal,

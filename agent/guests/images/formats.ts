@@ -15,7 +15,7 @@ const COMPRESSIONS: readonly (readonly [string, Compression])[] = [
   ["\xfd7zXZ\0", "xz"],
   ["\x1f\x8b\x08", "gzip"],
   ["\x28\xb5\x2f\xfd", "zstd"],
-  // The skippable frame that pzstd writes first.
+  // The magic number of a zstd skippable frame, with which files from pzstd begin.
   ["\x50\x2a\x4d\x18", "zstd"],
 ];
 
@@ -75,7 +75,7 @@ function checkedQcow2(head: Buffer): Format {
   return "qcow2";
 }
 
-/** Refuses a vmdk that would make QEMU read other host files: by a parent, by its type, or by a capacity of 0. */
+/** Refuses a vmdk that may have a backing file or external extents, by which qemu-img would read other host files. */
 function checkedVmdk(head: Buffer): Format {
   const text = head.toString("latin1");
   if (text.includes("parentFileNameHint")) throw refused(`the vmdk image has a backing file; ${FLATTEN}`);

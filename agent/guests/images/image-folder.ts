@@ -12,7 +12,7 @@ const OTHERS_READ = 0o004;
 export interface FolderFile {
   /** The file's path, with symbolic links resolved. */
   readonly path: string;
-  /** The key of the file's converted copy in the image store. It changes with the file. Absent if none is needed. */
+  /** The name of the file's raw copy in the image store; it changes with the file. Absent if no copy is needed. */
   readonly key?: string;
 }
 

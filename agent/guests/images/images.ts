@@ -16,7 +16,7 @@ import { ImageStore, isArchive, type Stored } from "./store.ts";
 const UNUSED_MS = 600_000;
 /** An image counts as needed for this long after a start asked for it. */
 const ASKED_MS = 60_000;
-/** How long a guest's start waits for its image's conversion before it is refused. Enough for a small image. */
+/** How long a guest's start waits for an image conversion. After that, the start is refused and retried later. */
 const PATIENCE_MS = 3_000;
 const PROGRESS_EVERY_MS = 5_000;
 const DOWNLOADING: Progress = { state: "Downloading", message: "the download begins" };
@@ -43,7 +43,7 @@ export class Images {
   readonly #askedAt = new Map<string, number>();
   readonly #writtenAt = new Map<string, number>();
   readonly #fileKeys = new Map<string, string>();
-  /** The digests read from checksum files, by store key. */
+  /** The image digests that were read from checksum files, keyed by `keyOf(image)`. */
   readonly #digests = new Map<string, string>();
   #unusedSince = new Map<string, number>();
 
@@ -126,7 +126,7 @@ export class Images {
       throw new QuorateError(job.error, `${what} on node ${node}: ${job.error.message}`, { cause: job.error });
   }
 
-  /** Ends all imports. A download is resumed by the next agent. */
+  /** Cancels all image imports. Partial downloads are resumed after the agent restarts. */
   async close(): Promise<void> {
     await Promise.all([this.#cache.stop(), this.#jobs.tasks.cancelAll()]);
   }
@@ -169,7 +169,7 @@ export class Images {
     throw this.#notReady(what, stateOfJob(this.#jobs.get(key)));
   }
 
-  /** The error that defers a start until its image is ready. A failed image sets `cause`, which triggers a warning. */
+  /** The error that defers a guest's start until its image is ready. With `cause` set, the LRM emits a warning. */
   #notReady(what: string, { state, message: why }: Pick<State, "state" | "message">): StartRefused {
     const options = state === "Failed" ? { cause: why } : {};
     return new StartRefused("ImageNotReady", `${what} is not ready on node ${this.#options.node}: ${why}`, options);

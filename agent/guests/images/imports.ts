@@ -42,7 +42,7 @@ export class Imports {
     this.#converter = new Converter(host, store);
   }
 
-  /** The digest of `url` in a checksum file. */
+  /** Downloads the checksum file at `checksumURL`, and returns the digest that it lists for the image at `url`. */
   async digest({ key, signal }: Import, url: string, checksumURL: string): Promise<string> {
     const folder = await this.#store.begin(key);
     try {
@@ -136,7 +136,7 @@ export class Imports {
     job.onProgress({ state: "Downloading", ...progress, message });
   }
 
-  /** Calls `watch` every second while `work` runs, and aborts the work if it throws. */
+  /** Calls `watch` every second while `work` runs. If `watch` throws, `work` is aborted. */
   async #watched<T>(job: Import, watch: () => Promise<void>, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const end = new AbortController();
     let failure: unknown;

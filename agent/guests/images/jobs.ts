@@ -6,7 +6,7 @@ import type { Import, Progress } from "./imports.ts";
 
 const AT_A_TIME = 3;
 
-/** The retry backoff of an image import. Short after a broken download, which resumes; other retries start over. */
+/** The retry backoff of an image import. It is shortest after a failed download, which can resume where it broke. */
 function backoff(error: QuorateError) {
   const baseMs = error.reason === "DownloadFailed" ? 5_000 : error.class === "user" ? 300_000 : 30_000;
   return { baseMs, maxMs: 64 * baseMs };
@@ -14,7 +14,7 @@ function backoff(error: QuorateError) {
 
 /** The state of an image's latest import. */
 export interface Job {
-  /** Set while the import runs. */
+  /** The progress of the image's import. Undefined unless the import is running. */
   readonly progress: Progress | undefined;
   readonly failure: QuorateError | undefined;
 }
@@ -43,7 +43,7 @@ export class Jobs {
   /** Starts an image's import, unless it is running or backing off, or `AT_A_TIME` imports are running. */
   want(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>): Job {
     const { tasks } = this;
-    // Forget the image's last import if it succeeded (the image is missing again), or failed for another URL or file.
+    // Only a failed import of the same URL or file delays a new one. Forget any other finished import of the image.
     const last = tasks.get(key);
     if (last?.isRunning === false && (last.error === undefined || last.fingerprint !== source)) void tasks.cancel(key);
     if (tasks.isDue(key, source) && tasks.running < AT_A_TIME) this.start(key, source, first, work);

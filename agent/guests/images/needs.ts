@@ -2,8 +2,8 @@
 import { type Guest, type GuestImage, hadDisks } from "../../../crds/index.ts";
 
 /**
- * The names of the images that this node fetches before a start asks for them. A CD is needed wherever its guest may
- * fail over to.
+ * The images that this node prefetches: the disk images of its guests that have no disks yet, and the CD images of all
+ * guests, since any of them may fail over to this node.
  */
 export function neededOn(node: string, guests: readonly Guest[]): Set<string> {
   const fresh = guests.filter((guest) => guest.status?.nodeName === node && !hadDisks(guest));

@@ -11,7 +11,7 @@ export const LONG_TIMEOUT_MS = 6 * 3_600_000;
 export const MAX_FILE_BYTES = 256 * GIB;
 /** The limit on an image's virtual disk size. */
 export const MAX_DISK_BYTES = 2048 * GIB;
-/** The uid that runs curl, qemu-img and the unpackers. No account has it; guests' uids begin right after it. */
+/** The Unix uid that downloads and converts images. No account has it, and the guests' Unix uids follow it. */
 export const IMAGE_USER = 2_010_000_000;
 
 /** A fully imported guest image in this host's image store. */
@@ -23,8 +23,8 @@ export interface Stored {
 }
 
 /**
- * The folder of raw images. Each has a key that names its content: `KEY.FORMAT.SIZE.raw` is complete, `KEY.work` is the
- * folder in which it is made.
+ * The host's folder of imported guest images. Each has a key, such as its digest. An import works in the folder
+ * `KEY.work`, and produces the file `KEY.FORMAT.SIZE.raw`.
  */
 export class ImageStore {
   readonly #host: Host;
@@ -33,7 +33,7 @@ export class ImageStore {
     this.#host = host;
   }
 
-  /** The stored images by key. The value is undefined for an unfinished import. */
+  /** The guest images on this host, by key (see `keyOf`). The value is undefined for an unfinished import. */
   async list(): Promise<Map<string, Stored | undefined>> {
     const found = new Map<string, Stored | undefined>();
     for (const name of await this.#host.folders.list(PATHS.imageStore)) {
@@ -62,11 +62,11 @@ export class ImageStore {
     await this.#run("chown", "-h", "--", `${IMAGE_USER}:${IMAGE_USER}`, path);
   }
 
-  /** Moves a raw file into the store. It gets its final name only once synced, so a listed image is complete. */
+  /** Moves an imported image into the store. It is flushed to disk before it gets the name that marks it complete. */
   async finish(key: string, file: string, format: string): Promise<void> {
     const taken = `${PATHS.imageStore}/${key}.new`;
     await this.#host.folders.rename(file, taken);
-    // Check the file's type, since it comes from a program that parsed untrusted data.
+    // Accept only a regular file with one link: a malicious image could have made the converter link to a host file.
     const [size, kind] = (await this.#run("stat", "-c", "%s:%F %h", "--", taken)).trim().split(":");
     if (kind !== "regular file 1") throw refused("it holds no disk; use another image");
     await this.#run("chown", "-h", "--", "0:0", taken);
@@ -96,8 +96,8 @@ export class ImageStore {
   }
 
   /**
-   * The store is usually on the host's root file system, where the agent and corosync must be able to write. So images
-   * leave 2 GiB free, or a tenth of a smaller file system.
+   * Checks that storing `bytes` of an image leaves 2 GiB free, or 10% of the file system if that is less. Images are
+   * usually on the root file system, where the agent and corosync must be able to write.
    * @throws QuorateError NoSpace
    */
   async requireFreeSpace(bytes: number): Promise<void> {

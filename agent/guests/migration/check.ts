@@ -1,4 +1,4 @@
-/** Whether a host can take over a running guest. Pure. */
+/** Checks whether a host meets a running guest's requirements for a live migration. Pure. */
 import { CROSS_VENDOR_ANNOTATION } from "../../../crds/index.ts";
 import type { Needs, Offer } from "./types.ts";
 
@@ -6,7 +6,7 @@ const MIB = 1024 * 1024;
 /** How many missing CPU features a message lists. Another vendor's CPU lacks dozens. */
 const NAMED_FEATURES = 8;
 
-/** Lists why the target cannot take over the running guest, with remedies. Empty if it can. */
+/** Lists why the guest cannot live-migrate to the target host, with remedies. Empty if it can. */
 export function obstacles(needs: Needs, offer: Offer): string[] {
   const features = needs.cpuFeatures.filter((feature) => !offer.cpuFeatures.includes(feature));
   const bridges = needs.bridges.filter((bridge) => !offer.bridges.includes(bridge));

@@ -7,7 +7,7 @@ import type { Move } from "./types.ts";
 export interface MigrationMark {
   readonly move: Move;
   readonly guestUid: string;
-  /** The source stores `Sending` and `HandedOver`; the target stores the other phases. */
+  /** The migration's phase on this host: `Sending` or `HandedOver` on its source, one of the others on its target. */
   readonly phase: "Sending" | "HandedOver" | "Incoming" | "Complete" | "Resumed";
   /** The target's addresses, so that the migration can finish without the API server. Earlier releases omit them. */
   readonly addresses?: readonly string[];
@@ -65,7 +65,7 @@ export class MigrationMarks {
     return this.#marks.has(guest);
   }
 
-  /** Whether the guest is arriving, or was given up to the target, so a local QEMU does not mean that it runs here. */
+  /** Whether the guest is migrating here or was `HandedOver`. A local QEMU then does not prove that it runs here. */
   isUnsettled(guest: string): boolean {
     const mark = this.#marks.get(guest);
     return mark !== undefined && mark.phase !== "Sending" && !this.stuck.has(mark);
@@ -92,7 +92,7 @@ export class MigrationMarks {
     this.#keep(mark);
   }
 
-  /** Ensures that `mark` is the migration state on disk. A failed write of the next phase may have replaced it. */
+  /** Saves the migration's state again if the last write failed, since that write may still have reached the disk. */
   async confirm(mark: MigrationMark): Promise<void> {
     if (this.#failedWrites.has(mark.move.guest)) await this.set(mark);
   }

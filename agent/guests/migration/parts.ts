@@ -1,4 +1,4 @@
-/** What both ends of a live migration need of their agent and of the cluster. */
+/** The interfaces by which a live migration's source and target use the rest of the agent and the API server. */
 import type { Guest, MoveReports } from "../../../crds/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { MigrationMark, MigrationMarks } from "./marks.ts";
@@ -7,7 +7,7 @@ import type { Limits, Mechanics, Move } from "./types.ts";
 export interface Records {
   /** Finds the Guest in the cache. */
   guest(name: string): Guest | undefined;
-  /** Why this host must stop receiving the guest, if it must. Does not contact the API server. */
+  /** Why this host cannot receive the migration, such as a shutdown or lost quorum. Makes no API request. */
   whyCannotReceive(move: Move): string | undefined;
   /** Polls the state of the guests on this host. */
   refresh(): Promise<void>;
@@ -40,7 +40,7 @@ export function runOf(guest: Guest | undefined): number {
   return guest?.status?.run?.number ?? 0;
 }
 
-/** Whether the CRM has bound the guest to the target, or never will because it was deleted, moved or restarted. */
+/** Whether the CRM has bound the guest to the migration's target, or the guest was deleted, moved or restarted. */
 export function isHandoverRecorded({ move, guestUid }: MigrationMark, guest: Guest | undefined): boolean {
   return guest?.metadata.uid !== guestUid || guest.status?.nodeName !== move.source || runOf(guest) >= move.run;
 }

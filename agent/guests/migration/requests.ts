@@ -7,7 +7,7 @@ const OPS: readonly string[] = ["check", "prepare", "complete", "handOver", "abo
 const head = record({
   op: textThat((op) => OPS.includes(op)),
   move: record({
-    // The guest's name becomes part of file paths.
+    // Restrict the guest's name, because the migration's target uses it in file paths.
     guest: textThat((name) => /^[a-z0-9-]{1,63}$/.test(name)),
     uid: text,
     source: text,
@@ -29,7 +29,7 @@ const check = record({
   }),
 });
 
-/** Validates a migration source's request. Its `setup` is left to `Mechanics.receive`. @throws ProtocolError */
+/** Validates a migration source's request, except `setup`, which `Mechanics.receive` checks. @throws ProtocolError */
 export function requestIn(message: unknown): Request {
   const { op, move } = head(message, "request");
   if (op === "check") return { op, move, ...check(message, "request") };

@@ -10,7 +10,7 @@ import { setRateMetrics } from "./metrics.ts";
 import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
 import type { Limits, Move, Progress, Request, Route } from "./types.ts";
 
-/** The timeout of the requests during which the guest is paused. */
+/** The timeout of `complete`, `handOver` and `abort` requests to the target. Short, as the guest may be paused. */
 const IN_PAUSE_MS = 5_000;
 const TIMEOUT_MS: Readonly<Record<Request["op"], number>> = {
   check: 30_000,
@@ -77,7 +77,7 @@ export class Source {
       await this.#transfer(guest, attempt, limits, AbortSignal.any([signal, transfer.signal]));
     } finally {
       attempt.transfer = undefined;
-      // End the guest's pause at once, by resuming it on the target or here. A failure is retried in the background.
+      // Resume the paused guest at once, on the target or here. If that fails, `LiveMigrations` retries it.
       const mark = marks.get(name);
       if (mark !== undefined) await this.settle(mark).catch(() => undefined);
       setRateMetrics(this.#parts.namespace, name, {});
@@ -115,7 +115,7 @@ export class Source {
       this.#attempts.set(move.guest, attempt);
       if (attempt.transfer === undefined)
         return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#resumeHere(mark);
-      // Abort the transfer if the Guest was deleted: the CRM could not bind it to the target.
+      // Abort the migration if its Guest was deleted, since the CRM then has no object to bind to the target.
       const { uid, deletionTimestamp } = records.guest(move.guest)?.metadata ?? {};
       if (uid !== guestUid || deletionTimestamp !== undefined)
         attempt.transfer.abort(new QuorateError("GuestNotFound", `Guest "${move.guest}" was deleted while it moved`));
@@ -129,7 +129,7 @@ export class Source {
     await mechanics.resumeOnSource(move);
     await marks.remove(move.guest);
     this.#attempts.delete(move.guest);
-    // If this request is lost, the target learns of the abort from this node's Lease.
+    // If the `abort` request is lost, the target infers the abort when the migration vanishes from this node's Lease.
     void this.#ask({ op: "abort", move }, { addresses: mark.addresses }).catch(() => undefined);
   }
 
@@ -147,7 +147,7 @@ export class Source {
     await marks.remove(mark.move.guest);
   }
 
-  /** Whether the target has yet to resume the guest. Without the API server, it needs a `handOver` request for that. */
+  /** Whether the guest is bound to the migration's target, but that node's Lease does not report `Resumed` yet. */
   async #isAwaited(move: Move, guest: Guest | undefined): Promise<boolean> {
     if (guest?.status?.nodeName !== move.target || runOf(guest) !== move.run) return false;
     const { isHeld, moves } = await this.#parts.records.readLease(move.target);

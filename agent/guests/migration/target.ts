@@ -19,16 +19,16 @@ export class Target {
   readonly #mutex = new KeyedMutex();
   /** Incoming migrations whose QEMU this agent process started. One from before an agent restart cannot complete. */
   readonly #receiving = new WeakSet<MigrationMark>();
-  /** Migrations for which this agent process has already resumed the guest and made the received disks its own. */
+  /** Incoming migrations for which `Mechanics.resume` has succeeded since the agent started. */
   readonly #taken = new WeakSet<MigrationMark>();
-  /** Incoming migrations that wait for QEMU's start or the guest's memory. `#waitFor` throws if one is removed. */
+  /** Incoming migrations that wait for QEMU's start or the guest's memory. Deleting an entry aborts its migration. */
   readonly #waiting = new WeakSet<MigrationMark>();
 
   constructor(parts: MoveParts) {
     this.#parts = parts;
   }
 
-  /** Handles a source's request. `complete`, `handOver` and `abort` avoid the API server: the guest is paused. */
+  /** Handles a migration source's request. Requests that arrive while the guest is paused make no API call. */
   async answer(request: Request): Promise<void> {
     const { move } = request;
     if (request.op === "check") return this.#check(move, request.needs);
@@ -80,7 +80,7 @@ export class Target {
     await marks.set({ ...mark, phase: "Complete", dataTime: rfc3339(clock.wallMs()), seconds });
   }
 
-  /** Awaits `work`. Throws if the migration was aborted meanwhile, because its disks are then being discarded. */
+  /** Awaits a step of an incoming migration. Throws if `#interrupt` has aborted the migration meanwhile. */
   async #waitFor(mark: MigrationMark, work: Promise<void>): Promise<void> {
     this.#waiting.add(mark);
     const [result] = await Promise.allSettled([work]);
@@ -88,7 +88,7 @@ export class Target {
     if (result.status === "rejected") throw result.reason;
   }
 
-  /** Aborts an incoming migration that hangs on a CD image or a dead source, so the guest can start elsewhere. */
+  /** Aborts an incoming migration that is blocked in `#waitFor`, as on a CD image's download or a dead source. */
   #interrupt(mark: MigrationMark | undefined): void {
     if (mark === undefined || !this.#waiting.delete(mark)) return;
     this.#receiving.delete(mark);
@@ -115,7 +115,7 @@ export class Target {
     if (mark === undefined || this.#taken.has(mark)) return;
     try {
       if (mark.phase === "Resumed") await mechanics.resume(move, onRunning);
-      // If the source's decision is unknown, keep fully received disks: they alone may have the guest's last writes.
+      // If it is unknown whether the source aborted, keep fully received disks: they alone may have the last writes.
       else if (mark.dataTime !== undefined && verdict === "Unknown")
         await mechanics.salvage(move, mark.dataTime, mark.seconds);
       else await mechanics.discard(move);
@@ -137,7 +137,7 @@ export class Target {
     const isWaiting = this.#waiting.has(mark);
     if (phase === "Resumed") return this.#arrive(mark);
     if (this.#mutex.isTaken(move.guest) && !isWaiting) return;
-    // Listen for the source's commit or abort, but do not wait: the decision may also show up in its Lease.
+    // Listen in the background for the source's `handOver` or `abort`. Its Lease, read below, may show either first.
     if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
     const isOrphan = !isWaiting && !this.#receiving.has(mark);
     const givesUp = phase === "Incoming" && (isOrphan || records.whyCannotReceive(move) !== undefined);
@@ -145,7 +145,7 @@ export class Target {
     if (verdict === undefined) return;
     this.#interrupt(mark);
     await this.#mutex.run(move.guest, async () => {
-      // The verdict is outdated if the migration reached another phase during the wait for the mutex.
+      // Drop `verdict` if a request from the source changed the migration's phase during the wait for the mutex.
       if (marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
     });
   }
@@ -165,7 +165,7 @@ export class Target {
     if (guest?.metadata.uid !== guestUid || moves === undefined) return "Unknown";
     const { nodeName, lastNodeName, reservedRun = 0 } = guest.status ?? {};
     if (runOf(guest) === move.run && nodeName === node && lastNodeName === node) return "HandedOver";
-    // The guest was restarted or moved since, or Kubernetes was restored to a state before the migration.
+    // The Guest cannot show how the migration ended: it was restarted or moved since, or etcd was restored.
     if (runOf(guest) >= move.run || nodeName !== move.source || reservedRun < move.run) return "Unknown";
     return isReported ? "HandedOver" : "Aborted";
   }

@@ -15,7 +15,7 @@ export interface Move {
   readonly run: number;
 }
 
-/** What the running guest needs of its next host. */
+/** What a running guest requires of a live migration's target. */
 export interface Needs {
   /** QEMU's versioned machine type, such as pc-q35-7.2. */
   readonly machineType: string;
@@ -48,17 +48,17 @@ export interface Offer {
 }
 
 export interface Limits {
-  /** If absent, only the bandwidth limits of the host and its links apply. */
+  /** The migration's bandwidth limit. If absent, only the limits of the host and its links apply. */
   readonly bytesPerSecond?: number;
   readonly downtimeMs: number;
-  /** Defaults to the transport type of replication to the target. */
+  /** Whether the migration's data are encrypted. Defaults to the setting of replication to the same target. */
   readonly type?: "Secure" | "Insecure";
   readonly network?: string;
 }
 
-/** How to reach the target. */
+/** The network or addresses at which a migration's source connects to the target's agent. */
 export interface Route extends Pick<Limits, "network"> {
-  /** The target's stored addresses. With them, connecting needs no Kubernetes object. */
+  /** The target's addresses from the migration's state file, for connecting while the API server is down. */
   readonly addresses?: readonly string[] | undefined;
 }
 
@@ -76,7 +76,7 @@ export type Request =
   | { readonly op: "check"; readonly move: Move; readonly needs: Needs }
   /** Asks the target to start a receiving QEMU. `setup` describes the machine, and is opaque to the protocol. */
   | { readonly op: "prepare"; readonly move: Move; readonly setup: unknown }
-  /** `seconds` is the time from the last snapshot until the guest paused. Earlier releases omit it. */
+  /** Asks the target to confirm that it has all data. `seconds`: from the last snapshot until the guest paused. */
   | { readonly op: "complete"; readonly move: Move; readonly seconds?: number | undefined }
   | { readonly op: "handOver" | "abort"; readonly move: Move };
 
@@ -93,7 +93,7 @@ export interface SendOptions {
 /** Handles a request from a migration's source. @param from the node named in the peer's certificate */
 export type Answer = (from: string, request: unknown) => Promise<void>;
 
-/** When the last snapshot began and when the guest was paused, as `Clock.elapsedMs`. */
+/** When a live migration began its last disk snapshot, and when it paused the guest, as `Clock.elapsedMs`. */
 export interface Sent {
   readonly snapshotAt: number;
   readonly pausedAt: number;
@@ -112,7 +112,7 @@ export interface Mechanics {
 
   /** Sends a request to the target's agent, authenticated as this node. Rejects with the target's error. */
   ask(request: Request, route: Route, signal: AbortSignal): Promise<void>;
-  /** The addresses at which a node accepts requests, according to the cached objects. */
+  /** The addresses at which a node's agent accepts migration requests. Makes no API request. */
   addressesOf(node: string): readonly string[];
   /** On the target, listens at `addresses` for the source until the migration ends. Needs no Kubernetes object. */
   listen(move: Move, addresses: readonly string[]): Promise<void>;
@@ -132,7 +132,7 @@ export interface Mechanics {
    * copies, but until it ends, only the data in their last snapshots count as valid.
    */
   receive(move: Move, guest: Guest, setup: unknown): Promise<void>;
-  /** Target, during the downtime: resolves when the memory has arrived and the disks are durable and idle. */
+  /** On the target, waits until the paused guest's memory has arrived, and its disks are flushed and idle. */
   complete(move: Move): Promise<void>;
   /** Resumes the guest on the target, if its QEMU exists, then stamps the received disks with run `move.run`. */
   resume(move: Move, onRunning?: () => void): Promise<void>;

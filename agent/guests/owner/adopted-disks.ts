@@ -22,8 +22,8 @@ export async function reassignAdoptedDisks(
 }
 
 /**
- * A value that changes when a recreated Guest may have more disks to label with its new uid. It covers the volumes,
- * because the Guest may come from an outdated manifest that is corrected later.
+ * A value that changes whenever `reassignAdoptedDisks` must run again for a recreated Guest. It includes the volume
+ * list, because the Guest may come from an outdated manifest that is corrected later.
  */
 export function adoptionFingerprint(guest: Guest): string {
   const places = volumesOf(guest).map(({ name, storageName }) => [name, storageName]);

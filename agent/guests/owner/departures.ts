@@ -5,8 +5,8 @@ import type { GuestLock, LockRequest, TransferSlots } from "../../runtime/index.
 /** How long a migration queues under `maxParallelRuns`. Other transfers may take hours, and must not block a drain. */
 const SLOT_WITHIN_MS = 30_000;
 /**
- * How long a migration's memory transfer or guest shutdown blocks replication runs. Most migrations end sooner, so
- * copies on other nodes get no later snapshot that would have to be rolled back.
+ * How long a migration blocks the guest's replication while it sends memory or shuts the guest down. A snapshot
+ * replicated to other nodes in that time would be missing on the target, and would have to be rolled back.
  */
 const RUNS_WAIT_MS = 10_000;
 /** If a live migration's first replication run ends within this time, it needs no second one. */
@@ -27,7 +27,7 @@ export interface DeparturesOptions extends Pick<NodeContext, "node" | "clock" | 
 /** Locks guests that migrate away from this node, live or with a restart, against replication and snapshots. */
 export class Departures {
   readonly #options: DeparturesOptions;
-  /** By guest: the uid of the migration command whose data are all sent. The CRM's status shows that only later. */
+  /** By guest: the uid of the migration command whose data are all sent. The command's result shows that later. */
   readonly #completed = new Map<string, string | undefined>();
 
   constructor(context: ContextOf<DeparturesOptions>, collaborators: Collaborators<DeparturesOptions>) {
@@ -46,10 +46,10 @@ export class Departures {
   }
 
   /**
-   * Sends most of a migrating guest's data alongside its scheduled replication, then locks the guest exclusively.
+   * Sends most of a migrating guest's disk data while its scheduled replication continues, then locks the guest.
    * @param bulk sends the data; undefined if nothing can be sent while the guest runs
-   * @param tracking QEMU's write tracking in a live migration. If still on at return, no further snapshot is needed
-   * @returns the exclusive lock for sending the rest. It also counts against `maxParallelRuns`
+   * @param tracking QEMU's write tracking in a live migration. If this call leaves it on, `bulk` sent the last snapshot
+   * @returns the exclusive guest lock under which the remaining data are sent. It counts against `maxParallelRuns`
    */
   async begin(
     guest: string,
@@ -76,8 +76,8 @@ export class Departures {
   }
 
   /**
-   * Tries to make a live migration's first replication run its last, by running it with write tracking under the
-   * exclusive lock `cutover`. Returns that lock, or releases it if the run exceeds `ONLY_RUN_WITHIN_MS`.
+   * Runs a live migration's first replication with QEMU's write tracking on, so that no second run is needed. Returns
+   * the guest lock `cutover` on success. If the run exceeds `ONLY_RUN_WITHIN_MS`, ends the tracking and unlocks.
    */
   async #tryAsFinal(
     cutover: GuestLock,
@@ -136,7 +136,7 @@ export class Departures {
     );
   }
 
-  /** Notes that the target has all data, which blocks further snapshots here. Call it before unlocking the guest. */
+  /** Blocks further snapshots of a guest whose migration has sent all data. Call it before unlocking the guest. */
   complete(guest: string): void {
     this.#completed.set(guest, this.#options.record(guest)?.command?.uid);
   }

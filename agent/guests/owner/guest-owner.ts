@@ -30,7 +30,7 @@ import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-
 import { withoutUnusedGaps } from "./unused-volumes.ts";
 import { dataHere, type LocalInventory } from "./wrong-data.ts";
 
-/** Backoff for writing a recreated Guest's uid to its disks. Short, as replication fails while the uids differ. */
+/** Backoff for labelling a recreated Guest's disks with its new uid. Short, because replication fails until then. */
 const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
 
 export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
@@ -118,8 +118,8 @@ export class GuestOwner {
       // Record the start with the spec that it began with: a volume that was added meanwhile has no disk yet.
       return permit.recordStart({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
     };
-    // The driver calls this after its own preparations. If one of those fails, no start is recorded, and the previous
-    // node's disks still count as the newest.
+    // The guest driver calls this just before it launches the guest. If the driver fails earlier, Guest.status records
+    // no start, so the disks on the guest's previous node still count as the newest.
     const beforeLaunch = async (hardware?: GuestHardware) => {
       // Record the start by compare-and-swap on the Guest as last read. Read it again only after a conflict.
       const run = await recordStart(hardware, lastRead).catch((error: unknown) => {
@@ -187,8 +187,8 @@ export class GuestOwner {
       await beforeStop?.();
       return this.#end(name, {}, signal);
     }
-    // If the guest can't be paused, snapshots of several volumes may show different moments while it runs. So it is
-    // stopped first.
+    // Consistent snapshots of several volumes require pausing the guest. If its driver cannot do that, send no data
+    // until the guest has stopped.
     const sendsRunning = this.#newestHere(guest).length === 1 || drivers.canPause(guestDefinition(guest, namespace));
     const bulk = sendsRunning
       ? (stop: AbortSignal) => replication.sendVolumes(this.#owned(name), target, stop)
@@ -245,7 +245,7 @@ export class GuestOwner {
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
       await this.#options.replication.abortReceives(vmidOf(guest));
       await this.#options.sync.promote(name);
-      // Check again: activating the synchronous copy rereads its state, which may show that it lacks the newest data.
+      // `sync.promote` has reread the synchronous copy's state, so check again that this node has the newest data.
       if (guest.status?.synchronous && (await dataHere(guest, inventory)).is !== "Newest") return;
       const present = await withoutUnusedGaps(guest, this.#options);
       await takeOver(present, this.#options, true);
@@ -263,7 +263,7 @@ export class GuestOwner {
     return storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
   }
 
-  /** Deactivates the local disks, which are only copies once the target has all their data. */
+  /** Deactivates a moved guest's local disks. Call it once the move's target has all their data. */
   async #release(guest: Guest, volumes: readonly GuestVolume[]): Promise<void> {
     const vmid = vmidOf(guest);
     for (const { storage, volume } of volumes) await this.#options.storages.of(storage)?.deactivate({ vmid, volume });
@@ -278,8 +278,8 @@ export class GuestOwner {
       const guest = this.#options.guest(name);
       const mark = await readTakeOver(host, namespace, name);
       const counts = guest !== undefined && mark !== undefined && isAfterLastRun(mark, guest);
-      // Disks prepared here for a failover become stale when the guest runs on another node; a mere binding there is
-      // harmless. Without a saved start time the two look alike, so a guest bound elsewhere is assumed to have run.
+      // Disks prepared here for a failover become stale when the guest runs on another node. Without `mark.startedAt`
+      // such a run cannot be detected, so assume one if the guest is bound elsewhere.
       if (!counts || (guest.status?.nodeName !== node && mark.startedAt === undefined))
         await removeTakeOver(host, namespace, name);
     }
@@ -311,7 +311,7 @@ export class GuestOwner {
         log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
     });
     await task.done;
-    // A missing storage must not hold up other guests.
+    // Do not throw `StorageMissing`, which would keep the caller from relabelling the disks of other guests.
     if (task.error !== undefined && task.error.reason !== "StorageMissing") throw task.error;
   }
 

@@ -42,7 +42,7 @@ import { activateAll, type StartDisksOptions } from "./start-disks.ts";
 
 /** A failed hot-add or hot-removal of a volume is retried after this long, or when the Guest's spec changes. */
 const RETRY_MS = 20_000;
-/** Retry interval of a stalled volume hot-plug during synchronous replication, which each attempt interrupts. */
+/** Retry interval of a stalled volume hot-plug. Long, because each attempt interrupts synchronous replication. */
 const LEAVE_AGAIN_MS = 600_000;
 
 export interface HotVolumesOptions extends StartDisksOptions {
@@ -193,7 +193,7 @@ export class HotVolumes {
     const withEntry = (all: readonly GuestVolumeStatus[]) =>
       all.some(({ name }) => name === volume) ? all : [...all, entry];
     const next = { ...guest, status: { ...guest.status, volumes: [...withEntry(guest.status?.volumes ?? [])] } };
-    // If `status.volumes` lists the volume and its disk exists, a live migration copied it here. Only activate it.
+    // A never-attached volume that has both a status entry and a disk came by live migration. Reuse that disk.
     if (isRecorded && state?.exists)
       await activateAll([{ ...ref, guest: guest.metadata.uid ?? "" }], guest, this.#options);
     else await this.#create(next, volume, state?.exists === true);

@@ -1,6 +1,6 @@
 /**
- * Starts, stops and moves the guests that are bound to this node, and prepares their disks. A guest starts only after a
- * quorum read has confirmed its binding, and the start is recorded in the Lease and the Guest before it can write.
+ * Starts, stops and moves the guests that are bound to this node, and prepares their disks. Before a guest is launched,
+ * an uncached API read confirms its binding, and the start is recorded in the node's Lease and in Guest.status.
  */
 
 export { alignChosenCopies } from "./common-snapshot.ts";

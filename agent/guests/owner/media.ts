@@ -56,7 +56,7 @@ export class GuestMedia {
 
   /** Downloads needed images, and removes unused images and the cloud-init disks of stopped guests. */
   async reconcile({ guests, owner, moves }: SeedUsers, signal: AbortSignal): Promise<void> {
-    // `listed` includes just-started guests that no poll has seen yet, which must keep their cloud-init disk.
+    // `guests.listed()` includes a guest as soon as it starts, so its cloud-init disk is not removed too early.
     const active = () => [...owner.busy(), ...(moves?.incoming() ?? []), ...guests.listed().keys()];
     for (const name of active()) this.#seeded.add(name);
     for (const name of [...this.#seeded])
@@ -68,7 +68,7 @@ export class GuestMedia {
     return this.#parts.images.close();
   }
 
-  /** The path of a CD's image, or undefined for an empty drive: a lost installer image must not block a restart. */
+  /** The path of a CD's image. Undefined leaves the drive empty, so that a lost image does not block a restart. */
   async #cd(guest: Guest, { name, image }: GuestCDDrive, signal: AbortSignal): Promise<string | undefined> {
     const { node, images, events } = this.#parts;
     try {

@@ -14,7 +14,7 @@ import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { StartRefused } from "../drivers/index.ts";
 import { type LocalInventory, requireChosen } from "./wrong-data.ts";
 
-/** API reads and writes before each start, which `NodeLrm` provides with its `StartGate`. They throw StartRefused. */
+/** The API reads and writes that authorize and record a guest's start. They throw StartRefused to prevent it. */
 export interface StartPermit {
   /**
    * Confirms by uncached API reads that the CRM's command still allows this node to start the guest.
@@ -36,7 +36,7 @@ export interface StartPermit {
 }
 
 interface DiskGuard {
-  /** @throws StartRefused while the guest must not use its disks */
+  /** @throws StartRefused while the guest must not use its disks, as during a clone or on a mirror's standby */
   requireDisks(guest: Guest): Promise<void>;
 }
 

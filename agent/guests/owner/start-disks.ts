@@ -43,7 +43,7 @@ export async function prepareDisks(
   const guest = await withoutUnusedGaps(await withCopies(requested, options), options);
   const fresh = new Set(newVolumes(guest));
   let isFromCopies = false;
-  // Check the existing volumes first, so that no disk is created if one is missing.
+  // Check the volumes that should already have a disk first, so that a start that lacks one creates no new disks.
   if (fresh.size < volumesOf(guest).length) {
     await requireOwn(guest, options);
     isFromCopies = await takeOver(guest, options, chosen !== undefined);
@@ -105,7 +105,7 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   const { node, host, namespace, clock, log, storages } = options;
   let replicas = await fromElsewhere(guest, options);
   if (replicas.length === 0) return false;
-  // Nothing is left to do if an earlier, failed start has already prepared these copies.
+  // An earlier, failed start of the guest may have already rolled its copies back to a common snapshot.
   const { name } = guest.metadata;
   if (isTakenOver(await readTakeOver(host, namespace, name), guest, replicas)) return true;
   const refOf = ({ id }: VolumeState) => storages.localVolumes(guest).filter(({ volume }) => volume === id.volume);
@@ -164,17 +164,13 @@ export async function activateAll(
   }
 }
 
-/** The local state of the volumes that the guest last used on another node. @throws StorageMissing, DataMissing */
+/** Inspects this node's disks of the volumes whose newest data are elsewhere. @throws StorageMissing, DataMissing */
 async function fromElsewhere(guest: Guest, options: StartDisksOptions): Promise<VolumeState[]> {
   const { node } = options;
   return (await volumesHere(guest, options)).filter(({ id }) => !isNewestOn(node, guest, id.volume));
 }
 
-/**
- * The guest's local volumes that had a disk before. All of them must be on this node. If one is missing, this fails
- * before anything is done to the others.
- * @throws QuorateError StorageMissing, DataMissing
- */
+/** Inspects this node's disk of each of the guest's existing local volumes. @throws StorageMissing, DataMissing */
 async function volumesHere(guest: Guest, { node, storages }: StartDisksOptions): Promise<VolumeState[]> {
   const states: VolumeState[] = [];
   const cannot = `Guest "${guest.metadata.name}" can't start on ${node}`;

@@ -17,14 +17,14 @@ export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers">
   readonly drivers: Pick<Guests, "states">;
   readonly locks: GuestLocks;
   readonly memory: GuestRecords;
-  /** Writes to Guest.status that this node has the newest data. Returns the run number, raised if disks will change. */
+  /** Records in Guest.status that this node has the newest data. Returns the run number, raised if `changes`. */
   readonly holds: (guest: Guest, changes: boolean) => Promise<number | undefined>;
   readonly guest: (name: string) => Guest | undefined;
 }
 
 /** The kinds of guest lock whose holder may start the guest or change its disks. */
 export const CHANGING = ["Start", "Lineage", "Restore"] as const;
-/** How long a restore waits to lock the guest. A replication run that it aborts unlocks within seconds. */
+/** How long a Restore waits for the guest's lock. A replication run that holds the lock aborts within seconds. */
 const LOCK_WITHIN_MS = 60_000;
 const CACHE_MS = 1_000;
 
@@ -33,8 +33,8 @@ export interface StoppedGuests {
   /** Whether the guest has no process here, and is neither being started nor restored. */
   readonly isAtRest: (guest: Guest) => Promise<boolean>;
   /**
-   * Runs `work`, which replaces disks, under a lock that excludes starts, moves and replication of the guest.
-   * @param restore identifies the lock holder; see `Holder`
+   * Runs `work`, which replaces a stopped guest's disks, under a lock that excludes starts, moves and replication.
+   * @param restore identifies the Restore that holds the lock
    * @param signal aborts the wait for the lock
    * @throws QuorateError NotStopped, Locked, NotPrimary, GuestNotFound
    */
@@ -76,13 +76,12 @@ export function stoppedGuests(
       return status?.state === "Stopped" && !isChanging();
     },
     whileStopped: async (name, restore, work, signal) => {
-      // Check that the guest is stopped before locking it too: taking the lock aborts a replication run, needlessly if
-      // the Restore is then refused.
+      // Refuse a running guest before locking it, because taking the lock aborts the guest's replication run.
       await requireStopped(name);
       using _lock = await locks.acquire(name, { ...restore, operation: "Restore", timeoutMs: LOCK_WITHIN_MS }, signal);
       await requireStopped(name);
       signal?.throwIfAborted();
-      // Retry a conflict once: Guest.status shows the lock that was just taken, and the cache may lack that write.
+      // Retry a conflict once: locking the guest updates Guest.status, so the cached Guest may be briefly stale.
       await beginRun(name).catch(async (error: unknown) => {
         if (!(error instanceof ConflictError)) throw error;
         await options.clock.sleep(CACHE_MS);

@@ -15,13 +15,13 @@ export interface TakeOver {
   readonly startedAt?: string;
   /** The name of the newest snapshot that all the guest's copies have, from which it starts after the failover. */
   readonly set: string;
-  /** `recoverHandover` replaced the disks to recover writes from before a live migration, so `guid` may be stale. */
+  /** Set if `recoverHandover` replaced the disks after they were prepared, so their `guid` may have changed. */
   readonly isReplaced?: true;
   readonly volumes: readonly {
     readonly volume: string;
-    /** The volume's identity, which changes when the copy is sent again in full. */
+    /** The id of the local disk (`VolumeState.incarnation`). It changes when the volume is replicated in full. */
     readonly guid: string;
-    /** This volume's id of the snapshot from which the guest starts. */
+    /** The id that the snapshot from which the guest starts (`TakeOver.set`) has on this volume. */
     readonly snapshot: string;
   }[];
 }
@@ -32,7 +32,7 @@ const TAKEOVER = new StateFile<TakeOver>(
   { use: undefined },
 );
 
-/** Describes the copies that a failover has prepared at snapshot `set`. Omits any that it cannot identify. */
+/** Builds the record of the copies prepared for a failover. Omits any with no id, or not at the snapshot `set`. */
 export function takeOverOf(guest: Guest, set: string, volumes: readonly VolumeState[]): TakeOver {
   const { metadata, status } = guest;
   return {
@@ -50,8 +50,8 @@ export function takeOverOf(guest: Guest, set: string, volumes: readonly VolumeSt
 }
 
 /**
- * Whether an earlier attempt of this failover (`mark`) prepared exactly these volumes. Each must be writable already,
- * or still an unchanged copy.
+ * Whether `mark` shows that an earlier start attempt already prepared all these disks for the guest's failover. False
+ * if the guest has run since, or a disk has received another snapshot by replication.
  */
 export function isTakenOver(mark: TakeOver | undefined, guest: Guest, volumes: readonly VolumeState[]): boolean {
   if (mark === undefined || !isAfterLastRun(mark, guest)) return false;

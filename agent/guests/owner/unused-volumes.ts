@@ -8,8 +8,8 @@ interface Parts extends Pick<NodeContext, "node" | "clock"> {
 }
 
 /**
- * Returns the Guest with an `unused` volume treated as new if its local disk is missing or inconsistent with the
- * others. No data are lost, because the guest never wrote to it. An existing copy becomes a recovery point.
+ * Drops each `unused` (never attached) volume from the returned Guest's status if its local disk is missing or lacks
+ * the other volumes' common snapshot. The start then creates it empty. An existing copy becomes a recovery point.
  */
 export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }: Parts): Promise<Guest> {
   const unused = unusedVolumes(guest);
@@ -27,6 +27,6 @@ export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }:
       await storages.of(ref.storage)?.replication?.setAside(ref, clock.wallMs());
   }
   const volumes = (guest.status?.volumes ?? []).filter(({ name }) => !gaps.has(name));
-  // Copy each volume's actual storage from the status into the spec, so that a recreated disk lands there too.
+  // `placedSpec` copies each volume's storage from the status, so that a dropped volume is recreated on that storage.
   return { ...guest, spec: placedSpec(guest), status: { ...guest.status, volumes } };
 }

@@ -21,7 +21,7 @@ export async function dataHere(guest: Guest, inventory: LocalInventory): Promise
   );
 }
 
-/** Throws WrongData, after updating the node's disk report, unless its disks have the data that the CRM chose. */
+/** Checks that the local disks have the data from which the CRM chose to start the guest. @throws WrongData */
 export async function requireChosen(
   guest: Guest,
   chosen: ChosenData,

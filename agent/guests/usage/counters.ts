@@ -16,12 +16,12 @@ const WHOLE_DISK = /^((s|v|xv|h)d[a-z]+|dasd[a-z]+|nvme\d+(c\d+)?n\d+|mmcblk\d+)
 const GUEST_PORT = /^(q\d+n|vnet)\d+$/;
 const CONTROL_FILE =
   /^((cgroup|cpu|cpuset|io|memory|pids|hugetlb|rdma|misc|irq|dmem)\.(?!.*(service|slice|scope)$)|tasks$|notify_on_release$)/;
-/** Scans are bounded, because a container controls how many cgroups and processes it has. */
+/** Limits on the scan of a guest's cgroups and processes, since a container can create any number of them. */
 const MAX_GROUPS = 256;
 const MAX_PROCESSES = 1024;
 const MAX_OPEN_FILES = 1024;
 
-/** The total increase over the devices in both samples, ignoring counter resets. Undefined if none is in both. */
+/** Sums each device's counter increase between two samples; a decrease counts as 0. Undefined if they share none. */
 export function growth(before: Counters, now: Counters): Pair | undefined {
   let sum: Pair | undefined;
   for (const [device, [first, second]] of now) {
@@ -34,7 +34,7 @@ export function growth(before: Counters, now: Counters): Pair | undefined {
 
 export async function diskCounters(host: Files): Promise<Counters> {
   const rows = (await text(host, "/proc/diskstats")).split("\n").map((line) => line.trim().split(/\s+/));
-  // An NVMe disk with multipath is counted by its paths: Linux 6.1 counts nothing for the disk itself, 6.12 both.
+  // Count a multipath NVMe disk only by its paths. The disk's own row is zero on Linux 6.1, and a duplicate on 6.12.
   const withPaths = rows.flatMap(([, , name = ""]) => (/^nvme\d+c/.test(name) ? name.replace(/c\d+/, "") : []));
   const disks = rows.filter(([, , name = ""]) => WHOLE_DISK.test(name) && !withPaths.includes(name));
   return new Map(disks.map((row) => [row[2] ?? "", [Number(row[5]) * SECTOR_BYTES, Number(row[9]) * SECTOR_BYTES]]));
@@ -48,8 +48,8 @@ export async function interfaceCounters(host: Files): Promise<Counters> {
 }
 
 /**
- * The host-side interfaces of a guest's cards. Quorate's are named after the vmid. libvirt's are only numbered, so they
- * are found among QEMU's open files.
+ * The host-side interfaces of a guest's network cards. Quorate names them after the vmid. libvirt does not, so its taps
+ * are looked up in QEMU's /proc/PID/fdinfo.
  */
 export async function guestPorts(
   host: Files,
@@ -82,8 +82,8 @@ export async function hostCards({ folders }: Files, names: readonly string[]): P
 }
 
 /**
- * The storage bytes read and written by the processes and their exited children. A cgroup's io.stat would miss files on
- * ZFS, and needs a controller that systemd leaves off. Undefined if none is readable, or there are too many.
+ * Sums the disk I/O of a guest's processes from /proc/PID/io. The cgroup's io.stat would miss files on ZFS, and needs
+ * the io controller, which systemd leaves off. Undefined if no process is readable, or there are too many.
  */
 export async function processCounters(host: Files, { pids, folder }: UnitProcesses): Promise<Pair | undefined> {
   let sum: Pair | undefined;

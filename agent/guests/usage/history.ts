@@ -48,7 +48,7 @@ class Ring {
     return { stepSeconds: this.#stepMs / 1000, points };
   }
 
-  /** Rounds to the nearest step, since samples arrive slightly before or after each multiple of ten seconds. */
+  /** The index of the time step nearest to `ms`. Not rounded down, because a sample may arrive slightly early. */
   #stepAt(ms: number): number {
     return Math.round(ms / this.#stepMs);
   }

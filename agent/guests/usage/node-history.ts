@@ -21,7 +21,7 @@ import { History } from "./history.ts";
 /** How long the usage history of a guest that left this node is kept, so that its graphs span a migration. */
 const KEPT_MS = 24 * 3_600_000;
 const MAX_DEPARTED = 256;
-/** A guest's disk I/O counters are reread only after it has used this much CPU. They are totals, so none is lost. */
+/** A guest that has used less CPU time than this since its disk I/O counters were read is idle, and is not reread. */
 const IDLE_CPU_MS = 10;
 
 const LABELS = ["namespace", "guest"] as const;
@@ -47,8 +47,8 @@ interface DiskTotals {
   readonly cpuMilliseconds: number;
   readonly bytes: Pair;
   /**
-   * The higher of the last two samples of `bytes`, the disk I/O of the guest's processes. That sum dips between the
-   * exit of a process and its reaping, which adds its I/O to its parent's.
+   * The guest's total disk I/O: the higher of the last two samples of `bytes`. A single sample can be too low, because
+   * an exited process's I/O is missing until its parent reaps it.
    */
   readonly counted: Pair;
 }
@@ -166,7 +166,7 @@ export class NodeHistory {
   }
 }
 
-/** A guest's network counters: the host-side counters with sent and received swapped. */
+/** A guest's network counters, from its host-side interfaces: what the host receives there, the guest has sent. */
 function cardsAt(ports: readonly string[], interfaces: Counters): Counters {
   const cards = new Map<string, Pair>();
   for (const port of ports) {

@@ -21,7 +21,7 @@ interface Measurement {
   running?: Promise<void>;
 }
 
-/** The space of this node's storages. Measuring runs commands, so it is done on demand and shared by all users. */
+/** Measures the space of this node's storages on demand. Callers share a measurement, because it runs commands. */
 export class Pools {
   readonly #options: PoolsOptions;
   readonly #measurements = new Map<string, Measurement>();
@@ -30,7 +30,7 @@ export class Pools {
     this.#options = options;
   }
 
-  /** A storage that is slow to answer is shown as it was last measured. */
+  /** Measures each storage's space. A storage that takes longer than `WAIT_MS` gets its previous result. */
   async read(): Promise<PoolUsage[]> {
     const { clock, storages } = this.#options;
     const measurements = storages().map((storage) => this.#measure(storage));

@@ -25,15 +25,15 @@ const works = gauge("quorate_fence_device_works", "1 if the fence device of a no
 ]);
 
 interface Checked {
-  /** The ClusterNode's generation at the time of the check. */
+  /** The ClusterNode's `metadata.generation` when its fence devices were checked. */
   readonly generation: number | undefined;
   readonly at: number;
   readonly checks: readonly FenceDeviceCheck[];
 }
 
 /**
- * Polls fence devices, so that faults show before a fence is needed. With the members in a ring sorted by name, each
- * agent checks the devices of its predecessor. So every node has exactly one checker, without coordination.
+ * Polls fence devices, so that faults show before a fence is needed. Each agent checks the devices of the corosync
+ * member that precedes it by name, wrapping around. So every node has exactly one checker, without coordination.
  */
 export class DeviceChecks {
   readonly #options: DeviceChecksOptions;
@@ -65,7 +65,7 @@ export class DeviceChecks {
     });
   }
 
-  /** Drops the results for fence devices that another agent checks. Keeps a lost node's, which its fence needs. */
+  /** Drops the check results of fence devices that another agent checks. Keeps those of a lost node, to fence it. */
   #forget(): void {
     const { namespace, nodes, members } = this.#options;
     const withDevices = nodes().filter(({ spec }) => (spec.fencing.devices ?? []).length > 0);
@@ -110,7 +110,7 @@ export class DeviceChecks {
     }
   }
 
-  /** Whether the node renews its Lease twice more. The second renewal proves that it had power after this call. */
+  /** Whether the node renews its Lease twice, which proves that it has power. One renewal could predate this call. */
   async #isRenewingLease(name: string): Promise<boolean> {
     const { client, clock, namespace } = this.#options;
     const renewals = new Set<string | undefined>();

@@ -29,7 +29,7 @@ export class FenceAgent {
     return this.#device.name;
   }
 
-  /** The device's timeout. Periodic checks and fences share it, so that a passed check predicts a working fence. */
+  /** The fence device's timeout. Periodic checks use it too, so they reveal a device that is too slow to fence. */
   get timeoutMs(): number {
     return (this.#device.timeoutSeconds ?? TIMEOUT_SECONDS) * 1000;
   }

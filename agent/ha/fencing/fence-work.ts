@@ -25,7 +25,7 @@ export interface FenceWorkOptions extends Pick<NodeContext, "node" | "namespace"
 
 const MESSAGE_LIMIT = 512;
 
-/** Carries out the orders of the CRM to switch other hosts off by their fence devices, each once. */
+/** Powers other hosts off through their fence devices when the CRM orders it. Each order is executed once. */
 export class FenceWork {
   readonly #options: FenceWorkOptions;
   readonly #underWay = new Set<string>();
@@ -35,7 +35,7 @@ export class FenceWork {
     this.#options = options;
   }
 
-  /** This node's results for the orders still in a ClusterNode's `status.fence`. They survive an agent restart. */
+  /** This node's results of the CRM's current power-off orders, including results from before an agent restart. */
   get answers(): readonly FenceAnswer[] {
     const { node, nodes } = this.#options;
     const all = nodes();
@@ -73,11 +73,11 @@ export class FenceWork {
       this.#answers.set(uid, { uid, nodeName, outcome: "Failed", message: message.slice(0, MESSAGE_LIMIT) });
       log.error({ node: nodeName, uid, reason }, `${nodeName} is not proven off: ${message}`);
     }
-    // If this write fails, the node's next status report includes the result.
+    // If publishing the power-off's result fails, the next update of this ClusterNode's status includes it.
     await report().catch((error: unknown) => log.warn({ reason: classify(error).reason }, "the answer waits"));
   }
 
-  /** Powers the lost host off. @returns the names of the fence devices that confirmed it */
+  /** Powers the lost host off. @returns the names of the fence devices that report the host as off */
   async #switchOff(lost: ClusterNode, order: FenceOrder): Promise<string> {
     const { name } = lost.metadata;
     const devices = (lost.spec.fencing.devices ?? []).filter(({ level }) => level === order.level);

@@ -10,12 +10,12 @@ export interface DeviceParameters {
 }
 
 /**
- * Parameter names allowed in the Secret. Write access to Secrets must not allow redirecting a fence to another device,
- * which could confirm anything, or choosing a program that runs as root.
+ * The fence agent parameters that a Secret may set: only credentials. Otherwise anyone who can write Secrets could
+ * redirect a fence to a device that falsely reports "off", or choose a program that runs as root.
  */
 const CREDENTIAL =
   /^(username|login|password|passwd|community|snmp[-_]priv[-_]passwd|hexadecimal[-_]kg|(api|auth|access|secret)?[-_]?(token|key))$/;
-/** Parameters that the CRD schema forbids. Checked again here, because an object may predate that rule. */
+/** Fence agent parameters that the CRD forbids. Checked here too, because a ClusterNode may predate that rule. */
 const FORBIDDEN =
   /^(action|option|missing[-_]as[-_]off|verbose.*|debug.*|ssh[-_]options|.*[-_](script|path)|passwd|password)$/;
 const MAX_DELAY_SECONDS = 7;
@@ -36,8 +36,8 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
         "InvalidDevice",
         `fence device ${device.name} of ${node}: parameter ${name.slice(0, 63)} cannot be set like this; correct spec.fencing.devices`,
       );
-  // A long `delay` would make every power-off time out. The periodic device checks would not reveal that, because fence
-  // agents do not delay the action `status`.
+  // Reject a long `delay` parameter, which would make every power-off time out. The periodic checks of the fence device
+  // would still pass, because fence agents do not delay the action `status`.
   if (Number(values.get("delay")) > MAX_DELAY_SECONDS)
     throw new QuorateError(
       "InvalidDevice",
@@ -67,7 +67,7 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
   return { values, secrets: secrets.filter((value) => value !== "") };
 }
 
-/** Formats a fence agent's stdin. Values with outer spaces or quotes are quoted, or it would strip those. */
+/** Formats a fence agent's stdin. Fence agents strip outer spaces and quotes, so values that have them are quoted. */
 export function formatInput(action: string, values: ReadonlyMap<string, string>): string {
   const lines = [...values].map(([name, value]) => {
     const isKept = value === value.trim() && !/^".*"$/.test(value);

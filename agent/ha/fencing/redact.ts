@@ -8,7 +8,7 @@ const LIMIT = 300;
  */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   const forms = secrets.flatMap(formsOf);
-  // A secret this short cannot be recognized reliably, so show nothing.
+  // A secret with fewer than three letters or digits cannot be found reliably, so suppress the whole output.
   if (forms.some((form) => form.length < 3)) return "";
   const lines = text.split("\n").map((line) => line.trim());
   // Prefer the fence agent's ERROR lines to Python's own warnings.
@@ -19,14 +19,14 @@ export function withoutSecrets(text: string, secrets: readonly string[]): string
   return safeLines.slice(-2).join("; ").slice(0, LIMIT);
 }
 
-/** Normalizes text to lowercase letters and digits for comparison, because other characters may be escaped. */
+/** Reduces text to lowercase letters and digits, so that a secret is found even if its punctuation was escaped. */
 function lettersOf(text: string): string {
   return text.replace(/[^\p{L}\p{N}]/gu, "").toLowerCase();
 }
 
 function formsOf(secret: string): string[] {
-  // Inside a longer base64 text, a secret has three possible encodings, depending on its byte offset. The first and
-  // last characters are dropped, because they also depend on the adjacent bytes.
+  // Inside a longer base64 text, a secret has three possible encodings, depending on its byte offset. Trim both ends of
+  // each encoding, because those characters also depend on the bytes around the secret.
   const encoded = [0, 1, 2].map((before) =>
     Buffer.concat([Buffer.alloc(before), Buffer.from(secret)])
       .toString("base64")

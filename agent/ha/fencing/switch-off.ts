@@ -7,9 +7,9 @@ const CONFIRM_MS = 17_000;
 const POLL_MS = 1_000;
 
 /**
- * Powers a host off through all devices of one level, such as the switches of two power supplies. Returns once all
- * report off in the same poll, which started after the command.
- * @param requireInForce called after all devices have responded, just before the command. Throws to cancel the fence.
+ * Powers a host off through all its fence devices with the same `level`, such as the switches of two power supplies.
+ * Returns once all of them report "off" in the same poll after the power-off command.
+ * @param requireInForce called just before the power-off command. Throws to cancel the fence.
  * @throws QuorateError DeviceFailed, or the error of `requireInForce`
  */
 export async function switchOff(
@@ -23,7 +23,7 @@ export async function switchOff(
   await requireInForce();
   const confirmMs = CONFIRM_MS + Math.max(...devices.map(({ timeoutMs }) => timeoutMs));
   const until = clock.elapsedMs() + confirmMs;
-  // A device may report a failure and switch the host off all the same. Only its status counts.
+  // A fence device may fail the action `off` and still cut the power, so only the action `status` decides.
   let [problem] = failures(await all((device) => device.off()));
   for (;;) {
     const answers = await all((device) => device.status());

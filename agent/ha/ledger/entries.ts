@@ -1,4 +1,4 @@
-/** Updates the host's on-disk memory of each Guest's run number and mirror. An etcd restore never rolls it back. */
+/** Updates ledger entries: the host's own record of each Guest's run number and mirror, kept outside etcd. */
 import {
   type Guest,
   type LedgerEntry,
@@ -42,8 +42,8 @@ export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {
 }
 
 /**
- * Trims a ledger entry for publication in the node's Lease. `spent` lists the used values of the single-use annotations
- * `mirror-ended` and `without-peer`; only values that the Guest still carries are published.
+ * Trims a ledger entry for publication in the node's Lease. Of the already used values of the single-use annotations
+ * `mirror-ended` and `without-peer` (`spent`), it keeps only the ones that the Guest still carries.
  */
 export function published({ releases: _, spent = [], ...entry }: LedgerEntry, guest: Guest): LedgerEntry {
   const present = releasesOf(guest).filter((release) => spent.includes(release));

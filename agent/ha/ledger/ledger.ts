@@ -51,8 +51,8 @@ export class Ledger {
   #published: string | undefined;
   #isChanged = false;
   /**
-   * The Lease renewal count at which the ledger file is saved again. In any etcd backup from before the ledger's last
-   * change, the Lease has a lower count, so restoring that backup is then detected.
+   * The ledger file is saved again when the node's Lease reaches this renewal count. Any etcd backup from before the
+   * ledger's last change has a lower count, so the saved count reveals a restore of that backup.
    */
   #countToStore = 0;
   #saved = { renewals: 0, at: -Infinity };
@@ -66,8 +66,8 @@ export class Ledger {
     const { host, namespace, caches, log } = this.#options;
     const { guests, ...header } = await readLedger(host, namespace).catch((error: unknown): StoredLedger => {
       log.error(`cannot read the ledger: ${classify(error).message}`);
-      // Without the ledger file, assume the worst: each Guest's single-use `mirror-ended` or `without-peer` annotation
-      // has been used, and any other host may have run guests while this one was off.
+      // If the ledger file is unreadable, assume the worst: each Guest's single-use `mirror-ended` or `without-peer`
+      // annotation has been used, and any other host may have run guests while this one was off.
       const entries = caches.guests().map((guest) => ({ uid: guest.metadata.uid ?? "", spent: releasesOf(guest) }));
       return { renewals: 0, absent: [], guests: entries };
     });
@@ -137,7 +137,7 @@ export class Ledger {
     for (const { key } of RELEASE_ANNOTATIONS) {
       const value = annotations[key];
       if (value === undefined) continue;
-      // The value of `mirror-ended` identifies the mirror, so it is spent even if a Guest with another uid used it.
+      // The single-use annotation `mirror-ended` names a mirror, so it counts as used whichever Guest has used it.
       const entries = key === MIRROR_ENDED_ANNOTATION ? [...this.#entries.values()] : this.#entriesOf(guest);
       if (entries.some(({ spent }) => spent?.includes(releaseName(key, value)))) delete annotations[key];
     }
@@ -157,8 +157,8 @@ export class Ledger {
     this.#published = undefined;
     for (const [uid, guest] of this.#guests) {
       if (before.get(uid) === guest) continue;
-      // Save the Lease's renewal count after each move. A guest without volumes has no run number, so only that count
-      // reveals the restore of an etcd backup from before the move.
+      // Save the Lease's renewal count whenever a guest changes nodes. A guest without volumes has no run number, so
+      // only that count can reveal that an etcd restore has undone its move.
       if (before.get(uid)?.status?.nodeName !== guest.status?.nodeName) this.#changed();
       this.#enter(withRun(this.#entries.get(uid) ?? { uid }, guest));
       for (const entry of this.#entriesOf(guest)) this.#enter(withMirror(entry, guest));
@@ -174,8 +174,8 @@ export class Ledger {
 
   #changed(): void {
     this.#isChanged = true;
-    // Save the ledger again with the count of a Lease renewal that is sent after this change. The next renewal may
-    // already be in flight, so add two.
+    // The saved Lease renewal count must exceed the count in any etcd backup from before this ledger change. The next
+    // renewal may have been sent already, so wait for the one after it.
     this.#countToStore = this.#header.renewals + 2;
   }
 }

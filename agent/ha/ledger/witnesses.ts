@@ -8,7 +8,7 @@ export interface WitnessReport {
   readonly node: string;
   /** The Lease's `holder@leaseTransitions`, which `kubectl quorate confirm-off` writes to the ClusterNode. */
   readonly term: string;
-  /** The node's agent has renewed its Lease since this agent's own renewals began. */
+  /** Whether `node` has renewed its Lease since the local agent began, or resumed, renewing its own. */
   readonly isRenewed: boolean;
   readonly reportsRestore: boolean;
   /** The corosync ring id in the node's membership report. */
@@ -92,9 +92,10 @@ export class Witnesses {
   }
 
   /**
-   * Whether an etcd restore can be ruled out without a Lease renewal by the given node. It can if that node went down
-   * before this host, its Lease shows a corosync ring that it shared with this host during the check, or an
-   * administrator has confirmed it off or set `spec.quorumOverride`.
+   * Whether the check for an etcd restore need not wait for this node's Lease renewal, for one of these reasons:
+   * - The node went down before this host did.
+   * - Its Lease shows a corosync ring id that it shared with this host during the check.
+   * - An administrator has run `kubectl quorate confirm-off` for it, or set `spec.quorumOverride`.
    */
   #isExcused({ node: name, term, ringId }: WitnessReport): boolean {
     const { caches, clock, ledger } = this.#options;

@@ -110,7 +110,7 @@ function lifecycleOf(resource: AnyResource): Pick<LrmGuestView, "withoutHa" | "i
   return { withoutHa: strategy, ...(isSettled && { isSettled }) };
 }
 
-/** The guests that are bound to this node, for the order of their start. */
+/** Describes the guests that are bound to this node, so that the LRM can order their starts after a host boot. */
 export function boundHere(
   node: string,
   guests: readonly Guest[],

@@ -20,7 +20,7 @@ import type { ReportedMode } from "./step/index.ts";
 interface LrmAccess {
   readonly end: Pick<ShutdownEnd, "barred">;
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
-  /** Called after a renewal that came later than the Lease's duration. */
+  /** Called when the time between two renewals of the node's Lease has exceeded the Lease's duration. */
   readonly onGap: () => void;
 }
 
@@ -30,10 +30,10 @@ export class Heartbeat {
   readonly #lrm: LrmAccess;
   #lastBeat = Number.NEGATIVE_INFINITY;
   #lastReport = "";
-  /** The report in the Lease renewal that is in flight, so that it is not sent twice. */
+  /** The host state (`#reportOf`) in the Lease renewal in flight, so that it does not trigger a second renewal. */
   #pendingReport: string | undefined;
   #membership = "";
-  /** When corosync's membership last changed. Several times are kept, because any of them may be a node's loss. */
+  /** The times of corosync's recent membership changes. Any of them may be the moment at which a node was lost. */
   #changedAt: readonly number[] = [];
   /** When each silent corosync peer stopped responding. */
   #silentSince: readonly number[] = [];
@@ -50,19 +50,19 @@ export class Heartbeat {
   }
 
   /**
-   * Without quorum, a held Lease is renewed only if it was acquired since the last boot and `spec.ha.isolation` is not
-   * `Reset`. Other renewals would keep the CRM from fencing this host.
+   * Whether the agent may renew its Lease as the holder, which keeps the CRM from fencing this host. Without quorum, it
+   * may only if it already holds the Lease and `spec.ha.isolation` is not `Reset`.
    */
   #mayRenew({ quorate, isolation }: Observed): boolean {
     return quorate || (isolation !== "Reset" && this.#options.lease.isHeld);
   }
 
-  /** Whether a lost node's watchdog has just been due. To fence it, the CRM then needs renewals of this Lease. */
+  /** Whether a lost node's watchdog deadline has just passed, so the CRM needs this Lease renewed to fence it. */
   #isClosing(): boolean {
     return this.#closings(this.#options.clock.elapsedMs()).some((since) => since >= 0 && since < CLOSING_MS);
   }
 
-  /** Milliseconds since each deadline by which a lost node's watchdog must have reset it. Negative before it. */
+  /** Milliseconds since each deadline by which a lost node's watchdog must have fired; negative for future ones. */
   #closings(now: number): number[] {
     const { fenceMs, silenceMs } = this.#options.proofDelays();
     return [

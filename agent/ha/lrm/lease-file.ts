@@ -21,7 +21,7 @@ export class LeaseFile {
     this.#lease = `${namespace}/${lease}`;
   }
 
-  /** @returns undefined if nothing was stored since the host booted. @throws QuorateError LeaseFileUnreadable */
+  /** Reads the agent's last Lease write; undefined if there was none since boot. @throws LeaseFileUnreadable */
   async read(bootId: string): Promise<LeaseHistory | undefined> {
     const kept = await LEASE.read(this.#host, PATHS.lease);
     if (kept?.bootId !== bootId || kept.lease !== this.#lease) return undefined;

@@ -53,7 +53,7 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
    * @param isNewLoss whether this host had quorum since the last call
    */
   readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
-  /** Kills, in the background, local guests that verifiably also run on another node. Calls `expire` if that fails. */
+  /** Kills, in the background, local guests that also run on another node. On failure, `expire` resets the host. */
   readonly endStrays: (strays: readonly string[], expire: (why: string) => Promise<void>) => void;
   readonly keeper: {
     arm(): Promise<unknown>;
@@ -66,7 +66,7 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
   readonly onEvent: (event: LrmEvent, type: EventInput["type"]) => void;
   readonly parameters: () => LrmParameters;
   readonly renewIntervalMs: number;
-  /** How long the agent may act after sending a renewal. At most the Lease duration that fencing assumes. */
+  /** How long after sending a Lease renewal the LRM may act on guests. At most the duration that the CRM assumes. */
   readonly leaseMs: () => number;
   /**
    * The Cluster's `fenceDelay` and `silenceDelay`, if known: how long a lost node must be out of corosync's membership,

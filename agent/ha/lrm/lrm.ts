@@ -163,8 +163,8 @@ export class Lrm {
   }
 
   /**
-   * Whether the Lease was renewed recently enough to act. If it is missing or has another holder, the time of the last
-   * read counts instead, so that the LRM can react to its loss.
+   * Whether the node's Lease was renewed within its duration, so that the LRM may act. For a Lease that is missing or
+   * has another holder, the last read counts instead, so that the LRM can react to having lost the Lease.
    */
   #observationIsFresh(now: number): boolean {
     const { holder, renewedAt, readAt } = this.#options.lease.observation;
@@ -214,7 +214,7 @@ export class Lrm {
     return this.#state.epoch !== undefined && this.#listedEpoch === this.#state.epoch;
   }
 
-  /** Reloads the caches once after each acquisition of the Lease: guests may have moved away before it. */
+  /** Reloads the watch caches once per Lease acquisition: guests may have failed over while the Lease was not held. */
   #listOnce({ storeWentBack }: Observed): void {
     const { epoch } = this.#state;
     // After an etcd restore, reload the caches only once the controllers have corrected the restored objects.
@@ -252,8 +252,8 @@ export class Lrm {
         );
       case "releaseLease":
         if (effect.cause === "shutdown") this.#end.require(effect.type);
-        // Disarm the watchdog first: without quorum, it resets the host once the Lease is released. If disarming fails,
-        // both steps are retried.
+        // Disarm the watchdog before releasing the Lease: with neither quorum nor Lease renewals, the keeper would stop
+        // petting, and the host would reset. If disarming fails, both are retried.
         if (effect.cause === "isolation" && !(await this.#disarm())) return false;
         return this.#release(inputs, signal);
       case "renewLease":
@@ -335,7 +335,7 @@ export class Lrm {
     });
   }
 
-  /** Logs a failure instead of throwing it. @returns the result of `effort`: whether to step again at once */
+  /** Runs `effort`, and logs its error instead of throwing. @returns whether to call `lrmStep` again at once */
   async #attempt(what: string, effort: () => Promise<boolean>): Promise<boolean> {
     try {
       return await effort();

@@ -33,8 +33,8 @@ export interface Beat {
   /** Builds the Lease's annotations. Called right before the write, because they contain ages in milliseconds. */
   readonly annotations: () => Record<string, string>;
   /**
-   * Write only if the Lease has no holder. Set without quorum, when renewing a held Lease would keep the CRM from
-   * fencing this host. A host that has not joined yet can still publish its state this way.
+   * If set, the Lease is renewed only while it has no holder. A host without quorum, such as one that has not joined
+   * yet, can thus publish its state without keeping the CRM from fencing it.
    */
   readonly onlyIfFree?: boolean;
   /** Guests that were stopped for a host shutdown and cannot start here without the agent, so they may fail over. */
@@ -51,7 +51,7 @@ export interface NodeLeaseOptions extends Pick<NodeContext, "node" | "namespace"
    * The CRM cannot have taken the Lease meanwhile: it first waits until an armed watchdog must have reset the host.
    */
   readonly renewalGoodMs: () => number;
-  /** The host's persistent record, which reveals an etcd restore even after a reboot. */
+  /** Saves the Lease's renewal count on disk. A Lease with a lower count reveals an etcd restore. */
   readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
   /** Stores the last Lease write on the host, so that a restarted agent can detect a fence or an etcd restore. */
   readonly file: {
@@ -70,7 +70,7 @@ export interface LeaseObservation {
   readonly lost?: string;
   /** When this agent detected an etcd restore (RFC 3339). */
   readonly wentBackSince?: string;
-  /** `elapsedMs` just before the last successful write of this agent was sent. */
+  /** `Clock.elapsedMs` just before this agent sent its last successful write of the Lease. */
   readonly renewedAt?: number;
   /** `Clock.elapsedMs` just before the last successful read or write of the Lease was sent. */
   readonly readAt?: number;
@@ -121,7 +121,7 @@ export class NodeLease {
     return { holder: holder === "earlier" || !isKept ? "none" : holder, epoch, verdict, ...past, ...seen };
   }
 
-  /** Whether this host has held the Lease without interruption since acquiring it, with no etcd restore pending. */
+  /** Whether this host has held the Lease ever since acquiring it. False from an etcd restore until `resume`. */
   get isHeld(): boolean {
     const { holder, verdict, lost, wentBackSince } = this.observation;
     return holder === "self" && verdict === "known" && lost === undefined && wentBackSince === undefined;
@@ -320,7 +320,7 @@ export class NodeLease {
     const beat = Math.max(last, this.#facts(after).beat ?? 0);
     if (this.#past === undefined && !isOurs) return;
     const past = { epoch, beat, ...(lost === undefined ? {} : { lost }) };
-    // A Lease renewal takes effect even if saving it in the `LeaseFile` fails. An acquisition must be saved first.
+    // Update `#past` for a Lease renewal even if writing the `LeaseFile` fails. An acquisition counts only once saved.
     if (epoch === known && this.#past !== undefined) this.#past = past;
     await this.#keep(past);
   }

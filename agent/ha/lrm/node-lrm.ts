@@ -44,7 +44,7 @@ export interface NodeLrmOptions
   readonly onMode: (mode: ReportedMode, epoch: number | undefined) => void;
 }
 
-/** Connects the LRM with this node's Lease, its guests, the keeper, results and events. */
+/** Builds the `Lrm` loop, and connects it to this node's Lease, guests and keeper, and to the API server. */
 export class NodeLrm {
   readonly #lrm: Lrm;
   readonly #work: WorkTable;
@@ -70,7 +70,7 @@ export class NodeLrm {
       if (hasStarted) poke();
       else void guests.observe().then(poke, poke);
     });
-    // Read at each use: the cluster's timings and limits change while the agent runs.
+    // A function, because the Cluster's Lease duration can change while the agent runs.
     const leaseMs = () => caches.cluster()?.status?.timings?.leaseDuration?.milliseconds ?? 10_000;
     const lease = new NodeLease({
       ...options,
@@ -127,7 +127,7 @@ export class NodeLrm {
     });
   }
 
-  /** Records the LRM's latest inputs, and returns them. Synchronous, so that they are still current for the LRM. */
+  /** Records the LRM's latest inputs, and returns them. It must not await, or the LRM would act on stale inputs. */
   #observed(inputs: LrmInputs): LrmInputs {
     this.#last = inputs;
     void this.#shutdowns.observe(inputs.guests);
@@ -135,9 +135,9 @@ export class NodeLrm {
   }
 
   #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {
-    // A lone guest start proceeds at once. Concurrent starts wait briefly for more, so that all share API requests.
+    // Batch concurrent guest starts, up to `maxWorkers`, so that they share API requests. A lone start does not wait.
     const gather = barrier(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
-    // Concurrent guest starts share one Lease renewal. Any start's signal will do: all abort when the agent stops.
+    // Concurrent guest starts share one Lease renewal. Any start's AbortSignal will do: all fire when the agent stops.
     const renew = sharedCall((signal: AbortSignal) => this.#lrm.renewLeaseNow(signal));
     return {
       confirm: (...asked) => gather().then(() => gate.confirm(...asked)),
@@ -167,7 +167,7 @@ export class NodeLrm {
     return this.#lrm.renewLeaseNow(signal);
   }
 
-  /** Wakes the LRM's loop, unless `guest`, whose objects changed, concerns only other nodes. */
+  /** Wakes the LRM's loop. If `guest` is given, does so only if that guest concerns this node. */
   poke(guest?: string): void {
     if (guest === undefined || this.#concerns(guest)) this.#lrm.poke();
   }
@@ -197,7 +197,7 @@ export class NodeLrm {
     await this.#lrm.run(signal);
   }
 
-  /** Aborts running operations. Call it after `run` has returned. */
+  /** Aborts the guest starts, stops and moves in progress. Call it after `run` has returned. */
   close(): void {
     this.#work.stop();
     this.#strays.stop();
@@ -273,7 +273,7 @@ async function writeResult(
   const completed = { ...result, completionTime: rfc3339(clock.wallMs()) };
   const resource = caches.resource(guest);
   if (resource !== undefined) {
-    // After a live migration, the CRM may have rebound the guest without waiting for this result.
+    // Drop the command's result if the CRM has already bound the guest to another node, as after a live migration.
     if (resource.status?.nodeName !== node) return;
     await writeStatus({ client, node }, HA_RESOURCES, resource, { result: completed });
     return;

@@ -57,7 +57,7 @@ export class SelfShutdowns {
     this.#phases.delete(guest);
   }
 
-  /** Saves the state of the moving guests. A failed write does not fail a move: the next call retries it. */
+  /** Saves each moving guest's `Phase` on the host. A failed write is ignored, and repeated by the next call. */
   async #store(): Promise<void> {
     const moves = [...this.#phases].flatMap(([name, phase]) => (phase === "Ran" ? [] : { name, phase }));
     if (JSON.stringify(moves) === this.#stored) return;

@@ -1,4 +1,4 @@
-/** Retries the last actions of a shutdown, such as disarming and releasing the Lease: `lrmStep` emits them once. */
+/** Retries disarming the watchdog and releasing the Lease at a shutdown, since `lrmStep` requests each only once. */
 import type { Clock } from "../../../lib/clock.ts";
 
 type FinalAction = "disarmWatchdog" | "releaseLease" | "vacate";
@@ -6,7 +6,7 @@ type FinalAction = "disarmWatchdog" | "releaseLease" | "vacate";
 /** Prevents anything but the agent from starting the given guests, even after a reboot. */
 export interface StartBarring {
   set(guests: readonly string[]): Promise<void>;
-  /** Undoes `set`: lets systemd start these guests until the host reboots. */
+  /** Lets systemd start these guests again, until the host reboots. */
   lift(guests: readonly string[]): Promise<void>;
 }
 
@@ -20,7 +20,7 @@ export interface ShutdownEndOptions {
 interface ShutdownActions {
   readonly disarm: () => Promise<unknown>;
   readonly release: () => Promise<unknown>;
-  /** Publishes in the released Lease which guests cannot start on this host without its agent. */
+  /** Renews the node's released Lease, to publish the guests that are blocked from starting here (`vacated`). */
   readonly beat: () => Promise<void>;
   readonly guestsUnderHa: readonly string[];
 }
@@ -48,7 +48,7 @@ export class ShutdownEnd {
     return this.#pending.size === 0 || this.#options.clock.elapsedMs() - this.#exitedAt > PENDING_MS;
   }
 
-  /** The guests that cannot start on this host without its agent. */
+  /** The HA guests that the host shutdown has blocked from starting here until the agent is back. */
   get barred(): readonly string[] | undefined {
     return this.#barred;
   }

@@ -34,13 +34,13 @@ export interface StartGateOptions extends Pick<NodeContext, "node" | "namespace"
   readonly leaseMs: () => number;
 }
 
-/** After this agent begins renewing its Lease, guest starts wait this long at most for all members to renew too. */
+/** How long after this agent begins renewing its Lease guest starts wait for all corosync members to renew theirs. */
 const REPORT_WITHIN_MS = 30_000;
 
 /** Authorizes each guest start by uncached API reads, because the caches may predate a fence or an etcd restore. */
 export class StartGate {
   readonly #options: StartGateOptions;
-  /** Every Lease's heartbeat when this agent's renewals began or resumed: the baseline for detecting renewals. */
+  /** Each node's Lease heartbeat when this agent began or resumed renewing. A different value proves a renewal. */
   #began: { readonly beats: ReadonlyMap<string, string>; readonly at: number } | undefined;
   /** By guest: the last start attempt that was made before an etcd restore had been ruled out. */
   readonly #early = new Map<string, { readonly command: string; readonly at: number }>();
@@ -81,7 +81,7 @@ export class StartGate {
 
   /** The hosts whose next Lease renewal is awaited. A host that detects an etcd restore reports it in that renewal. */
   #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
-    // If `begin` or `forget` ran while the Leases were being read, `beats` is outdated, and no Lease counts as renewed.
+    // Count no Lease as renewed if the baseline heartbeats (`#began`) were replaced while the Leases were being read.
     const noted = beats === this.#began?.beats ? beats : undefined;
     return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, noted) })));
   }
@@ -98,9 +98,9 @@ export class StartGate {
     const since = clock.elapsedMs() - at;
     if (since >= Math.max(REPORT_WITHIN_MS, leaseMs())) return [];
     const now = new Map(leases.map(({ node, beat }) => [node, beat === undefined ? undefined : formatBeat(beat)]));
-    // Wait for every corosync member to renew, even one without a Lease: a restored etcd may predate its joining.
+    // Await a Lease renewal by every corosync member, even one with no Lease: an etcd restore may have removed it.
     const awaited = new Set(since < REPORT_WITHIN_MS ? members() : []);
-    // Also wait for hosts outside corosync's membership that hold their Lease: they may run guests while they renew it.
+    // Also await non-members that hold their Lease: renewing it lets a host run guests without corosync's quorum.
     for (const { node, holder } of since < leaseMs() ? leases : [])
       if (node !== own && isAgentOf(node, holder)) awaited.add(node);
     return [...awaited].filter((node) => now.get(node) === beats.get(node)).sort();

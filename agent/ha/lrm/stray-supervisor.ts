@@ -53,8 +53,8 @@ export class StraySupervisor {
     let other: string | undefined;
     try {
       const status = (await read(name))?.status;
-      // An HAResource from an etcd backup could name the wrong node, and get the only running instance killed. So check
-      // afterwards that this node's Lease in etcd is not older than the agent's last write to it.
+      // After an etcd restore, the HAResource could name the wrong node, and the guest's only instance would be killed.
+      // So trust the HAResource only if this node's Lease, read after it, shows no restore.
       if (await isPresent()) other = runsForCertainOn(node, factOf(status));
       if (other === undefined) since = undefined;
       else {

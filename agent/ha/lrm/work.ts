@@ -54,7 +54,7 @@ export class WorkTable {
     void this.#run(guest, uid, task);
   }
 
-  /** Ends the running move of this guest. It counts as failed, unless it is done by then. */
+  /** Aborts the guest's move to another node. The move is reported as failed, unless it completes first. */
   giveUp(guest: string): void {
     this.#moves.get(guest)?.abort(new Error("the move was cancelled"));
   }

@@ -15,7 +15,7 @@ export interface EndHostParts extends Pick<NodeContext, "host" | "clock" | "log"
 
 /** How long a host shutdown waits for the agent to stop or move the guests. The agent's own timeouts are shorter. */
 const AGENT_LIMIT_MS = 720_000;
-/** How long to wait for an agent that does not answer. It may have crashed or ended. */
+/** How long a host shutdown waits for an unresponsive agent, which may have crashed or exited. */
 const SILENT_MS = 30_000;
 /** How long to wait for an unresponsive agent if no guest runs and the watchdog is disarmed. */
 const SILENT_IDLE_MS = 4_000;
@@ -44,7 +44,7 @@ export async function endHost(parts: EndHostParts): Promise<void> {
   log.info("the host may go down");
 }
 
-/** @returns whether the agent has reported that it is done. */
+/** Waits for the agent to stop or move the guests for a host shutdown. @returns false on a timeout */
 async function agentDone({ host, clock, guests, keeper }: EndHostParts): Promise<boolean> {
   const began = clock.elapsedMs();
   const isIdle = async () => !(await keeper.status()).armed && (await guests.running()).length === 0;

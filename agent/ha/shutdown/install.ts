@@ -33,7 +33,7 @@ export async function hasShutdownEnded(host: Host): Promise<boolean> {
   return (state === "inactive" || state === "failed") && (await isUp(host));
 }
 
-/** Cleans up after a cancelled host shutdown: starting the unit deletes the file that announced it to the agent. */
+/** Restarts quorate-shutdown.service after a cancelled host shutdown, which deletes the shutdown request file. */
 export async function restartShutdownUnit(host: Host): Promise<void> {
   await restartUnit(host, SHUTDOWN_UNIT);
 }

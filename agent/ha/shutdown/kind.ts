@@ -4,7 +4,7 @@ export type HostShutdownKind = "reboot" | "power-off";
 
 const TIMEOUT_MS = 10_000;
 
-/** The targets of systemd for a shutdown. Rescue mode counts, too: without a network, guests can't run. */
+/** The systemd targets that count as a host shutdown. Rescue mode is one, because it leaves guests no network. */
 const TARGETS: Readonly<Record<string, HostShutdownKind>> = {
   "reboot.target": "reboot",
   "kexec.target": "reboot",
@@ -26,7 +26,7 @@ export function kindOfJobs(jobs: string): HostShutdownKind | undefined {
 }
 
 /**
- * Whether and how the host is shutting down. An unknown kind counts as power-off, so no guest waits for its return.
+ * Whether the host is rebooting or powering off. If in doubt, assumes power-off, so that no guest waits for a reboot.
  * @throws QuorateError if systemd does not respond
  */
 export async function shutdownKind(host: Host): Promise<HostShutdownKind | undefined> {

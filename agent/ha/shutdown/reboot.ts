@@ -12,7 +12,7 @@ export interface RebootParts extends Pick<NodeContext, "host" | "clock"> {
   readonly events: Pick<EventRecorder, "event">;
 }
 
-/** Reboot requests expire. An older one was restored from a backup or reapplied, and nobody waits for it. */
+/** How long a ClusterNode's reboot request is valid, so that an etcd restore or an old manifest reboots no host. */
 const VALID_MS = 60_000;
 
 /** Reboots the host when its ClusterNode requests that, unless guests run on it or quorum needs its vote. */

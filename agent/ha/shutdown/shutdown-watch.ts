@@ -15,7 +15,7 @@ const UNIT_CHECK_MS = 30_000;
 export class ShutdownWatch {
   readonly #options: ShutdownWatchOptions;
   #request: ShutdownRequest | undefined;
-  /** The agent learned of the host shutdown by a signal, so a missing request file does not mean a cancellation. */
+  /** Set if the agent noticed the host shutdown on SIGTERM. A missing request file then means no cancellation. */
   #signalled = false;
   #withdrawn = false;
   readonly #begun = new AbortController();
@@ -48,7 +48,7 @@ export class ShutdownWatch {
     };
   }
 
-  /** Registers a host shutdown that the agent learned of by a signal. Its kind is unknown, so power-off is assumed. */
+  /** Registers a host shutdown that the agent noticed on SIGTERM. Assumes a power-off rather than a reboot. */
   signal(): void {
     this.#signalled = true;
     this.#take({ kind: "power-off" });

@@ -1,5 +1,5 @@
 export const SHUTDOWN_UNIT = "quorate-shutdown.service";
-/** The name under which a systemd drop-in applies to all units with this prefix: machines and containers. */
+/** systemd applies drop-ins for this name to all `quorate-guest-*` units, which run machines and containers. */
 export const MACHINE_UNITS = "quorate-guest-.service";
 /** How long systemd waits for the shutdown unit: the agent's time limit, plus stopping the remaining guests. */
 export const STOP_LIMIT_SECONDS = 900;
@@ -23,7 +23,7 @@ const NEEDED = [
   "zfs.target",
   "zfs-mount.service",
   "zfs-fuse.service",
-  // systemd stops libvirt's virtual machines only after this target.
+  // libvirt's virtual machines are ordered to stop after this target, so they keep running as long as it is active.
   "virt-guest-shutdown.target",
   "libvirt-guests.service",
   "libvirtd.service",
@@ -53,7 +53,7 @@ WantedBy=multi-user.target
 `;
 }
 
-/** Machines are stopped only after the shutdown unit. Otherwise systemd would kill them like a power cut. */
+/** A drop-in that keeps systemd from killing machines at a host shutdown until quorate-shutdown.service has stopped. */
 export const MACHINE_DROP_IN = `[Unit]
 Before=${SHUTDOWN_UNIT}
 `;

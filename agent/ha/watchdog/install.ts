@@ -31,11 +31,11 @@ export interface InstallKeeperOptions {
   config: Partial<KeeperConfig> &
     Pick<KeeperConfig, "device" | "timeoutSeconds" | "proofMaxAgeMilliseconds" | "corosyncTimeoutMilliseconds">;
   clock?: Clock;
-  /** Forces a restart, because the running keeper uses an older configuration than the one on disk. */
+  /** If set, the keeper is restarted even without a change, because it has not loaded the current keeper.json. */
   isBehind?: boolean;
 }
 
-/** Host path of the symlink to the running release. */
+/** Host path of the symlink to the Quorate release that the keeper runs. */
 export const KEEPER_PROGRAM = `${PATHS.releases}/current`;
 const VERSIONS = `${PATHS.releases}/versions`;
 
@@ -153,7 +153,7 @@ export async function removeKeeper(host: Host): Promise<void> {
   await host.folders.remove(PATHS.releases);
 }
 
-/** Whether the state file records an armed watchdog in this boot. For use when the keeper cannot answer. */
+/** Whether the keeper's state file records an armed watchdog in this boot. Used when the keeper does not respond. */
 async function isLeftArmed(host: Host): Promise<boolean> {
   const state = stateFile(host.path(STATE_PATH)).load();
   return state?.armed === true && state.bootId === (await host.bootId());
@@ -199,8 +199,8 @@ function checkReplaceable(running: KeeperStatus): void {
 }
 
 /**
- * Starts the new keeper and waits until it responds and, if armed, has petted. A keeper that is still waiting until it
- * can trust corosync gets the full watchdog timeout, because a rollback would only restart that wait.
+ * Starts the new keeper and waits until it responds and, if armed, has petted the watchdog. A keeper that does not
+ * trust corosync's quorum yet gets the full watchdog timeout: reinstalling the old one would only restart that wait.
  */
 async function start(
   host: Host,
@@ -257,7 +257,7 @@ async function rollBack(
   }
 }
 
-/** Updates the `current` symlink for administrators and other units. It is relative, so it works under any root. */
+/** Points the `current` symlink at a Quorate release. The link is relative, so it also resolves from inside a pod. */
 async function pointCurrent(host: Host, version: string): Promise<void> {
   await host.folders.replaceLink(KEEPER_PROGRAM, `versions/${version}`);
 }

@@ -16,11 +16,11 @@ export interface KeeperSupervisorOptions extends Pick<NodeContext, "host" | "clo
   /** Whether the host is shutting down, in which case the keeper is not installed or updated. */
   readonly goesDown: () => boolean;
   /**
-   * Writes to the ClusterNode's status the longest timeout that this host's watchdog has or is about to get.
+   * Publishes this host's watchdog timeout (`longestTimeoutSeconds`) in the ClusterNode's status.
    * @returns the watchdog timeout that the Cluster allows after that write, in seconds. @throws QuorateError
    */
   readonly announce: () => Promise<number | undefined>;
-  /** Called when the watchdog becomes armed or ordered to expire, or is no longer so. */
+  /** Called when `armed` or `expiring` changes in the keeper's status. */
   readonly onChange: () => void;
 }
 
@@ -37,7 +37,7 @@ function isDeviceProblem(reason: string): boolean {
   return /^Watchdog|^(InvalidWatchdog|NoDescriptorStore|StateNotWritten)$/.test(reason);
 }
 
-/** Keeps the keeper of this host installed with the cluster's timings, and passes on the LRM's orders to it. */
+/** Installs this host's keeper with the Cluster's timings, and arms, disarms or expires the watchdog for the LRM. */
 export class KeeperSupervisor {
   readonly #options: KeeperSupervisorOptions;
   readonly #client: KeeperClient;
@@ -53,10 +53,10 @@ export class KeeperSupervisor {
   #leaves = false;
   /** The watchdog timeout in keeper.json, in seconds, as last read. */
   #configured: number | undefined;
-  /** A pending watchdog timeout in seconds, held from just before it is published until it is applied. */
+  /** A new watchdog timeout in seconds, from just before the ClusterNode's status shows it until the keeper has it. */
   #intended: number | undefined;
   #queue: Promise<unknown> = Promise.resolve();
-  /** Incremented before and after arming, so that a status reply that overlaps the arming is discarded. */
+  /** Incremented before and after arming the watchdog, to discard a keeper status that was read concurrently. */
   #orders = 0;
   #holder: { at: number; name: string | undefined } | undefined;
   #sleepForbidden: boolean | undefined;
@@ -84,10 +84,7 @@ export class KeeperSupervisor {
     return this.#status?.armed === true && this.#status.timeoutSeconds !== undefined;
   }
 
-  /**
-   * The longest time-out in seconds that the watchdog has or is about to get. 0 when it is certainly closed. Undefined
-   * while it is not known.
-   */
+  /** The longer of the watchdog's current and pending timeouts, in seconds. 0 if disarmed; undefined if unknown. */
   get longestTimeoutSeconds(): number | undefined {
     if (this.#intended === undefined && this.#status?.armed === false) return 0;
     const { timeoutSeconds, askedSeconds } = this.#status ?? {};
@@ -170,8 +167,8 @@ export class KeeperSupervisor {
 
   /**
    * Sends the keeper the expiry time of the Cluster's `spec.quorumOverride`, which lets a minority of hosts run guests.
-   * The keeper enforces that expiry even without the API server. It is cleared once corosync runs a configuration from
-   * after the override.
+   * The keeper enforces that expiry even without the API server. Clears the expiry time in the keeper once the override
+   * has ended and corosync has loaded a newer configuration.
    */
   async #syncOverride(): Promise<void> {
     const { caches, clock, corosync } = this.#options;
@@ -223,15 +220,16 @@ export class KeeperSupervisor {
     return mine;
   }
 
-  /** Reads the timeout from keeper.json. A previous agent may have written it without restarting the keeper. */
+  /** Reads the watchdog timeout from keeper.json, which may be newer than what the running keeper has loaded. */
   async #readConfigured(): Promise<void> {
     const text = await this.#options.host.readFile(CONFIG_PATH);
     this.#configured = text === undefined ? undefined : timeoutIn(text.toString());
   }
 
   /**
-   * Publishes a watchdog timeout before it is applied, then checks that the Cluster still allows it. So the CRM never
-   * assumes a faster reset than this host's. @throws QuorateError WatchdogTooLong, or the write's error
+   * Publishes a watchdog timeout in the ClusterNode's status before it is applied, then checks that the Cluster still
+   * allows it. So the CRM always waits long enough for this host's reset.
+   * @throws QuorateError WatchdogTooLong, or the status write's error
    */
   async #announce(seconds: number): Promise<void> {
     this.#intended = seconds;
@@ -250,8 +248,8 @@ export class KeeperSupervisor {
    */
   async renewing(renew: () => Promise<boolean>): Promise<void> {
     const livesByLease = this.#status?.armed === true && this.#status.leaseMaxAgeMs !== undefined;
-    // A disarmed keeper needs one Lease renewal too, or it announces to the other hosts that no agent has run here
-    // since boot.
+    // Report one Lease renewal even to a disarmed keeper. Otherwise it announces to the other hosts that no agent has
+    // run here since boot.
     const isOfUse = livesByLease || (this.#status?.armed === false && !this.#hasSentRenewal);
     const sentAtMs = isOfUse ? await this.#client.clock().catch(() => undefined) : undefined;
     if (!(await renew()) || sentAtMs === undefined) return;
@@ -294,7 +292,7 @@ export class KeeperSupervisor {
       this.#refuseWhenLeaving();
       await this.#forbidSleep(true);
       this.#orders += 1;
-      // Until the keeper answers, assume that it is armed.
+      // Forget the keeper's status: the watchdog may become armed even if the reply to `arm` is lost.
       this.#status = undefined;
       this.#status = await this.#client.arm();
     } catch (error) {
@@ -305,7 +303,7 @@ export class KeeperSupervisor {
     }
   }
 
-  /** Adds the process that holds the device to an EBUSY error. Cached, because it scans all processes. */
+  /** Adds to an EBUSY error which process has the watchdog device open. The slow scan of /proc is cached. */
   async #withHolder(error: QuorateError): Promise<QuorateError> {
     if (error.reason !== "WatchdogUnavailable" || !error.message.includes("EBUSY")) return error;
     const { host, clock, caches } = this.#options;
@@ -334,8 +332,8 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Disarms permanently before the node leaves the cluster, because stopping corosync would reset an armed host.
-   * @throws QuorateError if the watchdog cannot be confirmed closed
+   * Disarms the watchdog permanently before the node leaves the cluster, or stopping corosync would reset the host.
+   * @throws QuorateError if the watchdog may still be armed
    */
   async disarmToLeave(): Promise<void> {
     this.#leaves = true;
@@ -352,7 +350,7 @@ export class KeeperSupervisor {
 
   /**
    * Removes the keeper and all its files from a host that has left its cluster.
-   * @throws QuorateError while it is armed, or that is not known.
+   * @throws QuorateError if the watchdog may still be armed
    */
   async remove(): Promise<void> {
     this.#retired = true;

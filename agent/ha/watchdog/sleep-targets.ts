@@ -10,7 +10,7 @@ const TARGETS = [
 ];
 /** Systemd's runtime unit directory, which a reboot clears. */
 const FOLDER = "/run/systemd/system";
-/** A file with the targets that this program masked. Targets that a person masked stay masked. */
+/** A file that lists the systemd sleep targets masked by the agent, so that it never unmasks an administrator's. */
 const MARKS = PATHS.sleepMasks;
 const NOTHING = "/dev/null";
 
@@ -22,7 +22,7 @@ export async function forbidSleep(host: Host): Promise<void> {
     const path = `${FOLDER}/${target}`;
     if ((await host.folders.linkTarget(path)) === NOTHING) continue;
     masked.add(target);
-    // Record the mask before creating it, so that a crash cannot leave an untracked mask.
+    // List the systemd target in `MARKS` before masking it, so that `allowSleep` unmasks it even after an agent crash.
     await host.writeFileAtomic(MARKS, [...masked].join("\n"), { mode: 0o600 });
     if (!(await host.folders.addLink(path, NOTHING))) masked.delete(target);
   }

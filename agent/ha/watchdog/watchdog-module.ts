@@ -12,8 +12,8 @@ const COMMAND_TIMEOUT_MS = 30_000;
 const DEVICE_LIMIT_MS = 3000;
 
 /**
- * Makes sure that the host has a watchdog device. If there is none, it loads a driver, now and at every boot.
- * @param module the driver in the ClusterNode. Without one, softdog is used if the host has no watchdog.
+ * Loads a watchdog driver if the host has no watchdog device, and has it loaded at every boot.
+ * @param module the ClusterNode's `spec.watchdog.module`. If unset, softdog is used on a host without a watchdog.
  * @returns true when the driver was loaded by this call
  * @throws QuorateError WatchdogMissing
  */
@@ -49,8 +49,8 @@ export async function ensureWatchdogDevice(
 }
 
 /**
- * Checks for a softdog that only logs when it expires. The kernel does not show how the module was loaded, so the
- * configuration files are checked.
+ * Refuses a softdog with `soft_noboot`, which only logs instead of resetting the host. The kernel does not expose that
+ * parameter, so the kernel command line and the modprobe configuration are searched.
  */
 async function refuseSoftNoboot(host: Host, device: string): Promise<void> {
   // sysfs lists /dev/watchdog as watchdog0.

@@ -99,7 +99,7 @@ export function diskOf(
 ): { node: Record<string, unknown>; settings: object } {
   const [drive, file] = [nodeName(device), fileNode(disk, backends.ioUring)];
   const node = diskNode(drive, file);
-  // A failed write pauses the machine and is repeated, so a full pool damages no file system.
+  // With `werror: stop`, a full pool pauses the machine instead of causing I/O errors in the guest's file system.
   const common = { drive, serial: disk.volume.slice(0, 20), "write-cache": "on", werror: "stop" };
   return { node, settings: { ...diskModel(device, backends), ...common } };
 }

@@ -5,9 +5,9 @@ import { userOf } from "../machine/index.ts";
 const TIMEOUT_MS = 15_000;
 
 /**
- * Creates a private device file for the machine's user. Changing the owner of the host's own file is unsafe: udev
- * resets it, and the device number may later belong to another guest's volume.
- * @returns its path
+ * Creates a private device node for the Unix user of a machine's QEMU. A chown of the host's node in /dev is unsafe:
+ * udev resets the owner, and the device number may later belong to another guest's volume.
+ * @returns the new node's path
  */
 export async function makeDeviceNode(
   host: Host,

@@ -69,7 +69,7 @@ export class DiskSwitches implements DiskSwitcher {
     if (await this.#parts.isStopped(key)) return false;
     using qmp = await this.#connect(key);
     await dropMirrors(qmp, AbortSignal.timeout(CLEAN_UP_MS));
-    // With the copy jobs removed, the new file's block node still exists only if the machine has switched to it.
+    // Once QEMU's mirror jobs are gone, a block node on the new storage exists only if the machine switched to it.
     const nodes = await qmp.run<{ "node-name": string }[]>("query-named-block-nodes", { flat: true });
     return nodes.some((node) => node["node-name"] === fileName(id, 0));
   }
@@ -133,7 +133,7 @@ class Mirrors implements DiskMirrors {
     for (const [i, disk] of disks.entries()) {
       const { node, size } = this.#node(disk.volume);
       const opened = { ...disk, direct: disk.direct && node !== UEFI_VARIABLES_NODE };
-      // Define the new file's block node inline. QEMU then closes the file by itself when a later move replaces it.
+      // Nest the file's block node in its parent's options, so that QEMU closes it after the next storage move.
       const link = (path: string) => {
         const file = { ...fileNode({ ...opened, path }, ioUring), "node-name": fileName(this.#id, i) };
         return { ...diskNode(linkOf(node), file), size };

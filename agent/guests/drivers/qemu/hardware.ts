@@ -47,7 +47,7 @@ export interface HardwareFacts {
   readonly newUuid: () => string;
 }
 
-/** The hardware for the machine's next start. Recorded choices and addresses are kept while they still apply. */
+/** Chooses the virtual hardware for a machine's next start, keeping what is still valid in `status.hardware`. */
 export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardware {
   const { hardware: before, machineType, cpuModel } = guest.spec;
   const uuid = guest.spec.uuid?.toLowerCase() ?? (before === undefined ? facts.newUuid() : before.uuid);
@@ -202,7 +202,7 @@ function slots(bus: Address["bus"], first: number, last: number): Address[] {
   return Array.from({ length: last - first + 1 }, (_, i) => ({ bus, slot: first + i }));
 }
 
-/** This host's best machine type or CPU model (listed by `of`) that all nodes support, or else simply its best. */
+/** Picks the best machine type or CPU model (listed by `of`) that all nodes support. Falls back to this host's best. */
 function shared({ own, others }: HardwareFacts, of: (node: NodeMachines) => string[] | undefined): string | undefined {
   const offers = others.map((node) => node && of(node)).filter((offer) => offer !== undefined && offer.length > 0);
   const choices = of(own) ?? [];
@@ -215,7 +215,7 @@ function sharedFlags(model: string, { own, others }: HardwareFacts): string[] {
   return model === "host" ? [] : mitigationsIn(own.cpuFlags, ...withKvm.map((node) => node?.cpuFlags));
 }
 
-/** A node's CPU models. A KVM host ignores emulating nodes, which would force an old model on all machines. */
+/** A node's CPU models, best first. A KVM host ignores TCG nodes, which would force an old model on all machines. */
 function cpuModelsOf({ accelerator, cpuModels }: NodeMachines, own: NodeMachines): string[] {
   return own.accelerator === "KVM" && accelerator === "TCG" ? [] : bestFirst(cpuModels);
 }

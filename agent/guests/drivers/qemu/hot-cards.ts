@@ -41,7 +41,7 @@ export async function presentDevices(qmp: Qmp, kind: "network" | "volume"): Prom
   return devices.flatMap(({ name }) => (name.startsWith(`${kind}-`) ? name.slice(kind.length + 1) : []));
 }
 
-/** Plugs a card into the bridge and the VLAN of this network. */
+/** Reconnects a running machine's network card to another bridge or VLAN. */
 export async function moveCard(machine: Running, { name, bridge, vlan }: GuestNetwork): Promise<void> {
   const { host, qmp, record } = machine;
   const networks = (record.spec.networks ?? []).map((card) => {

@@ -80,7 +80,7 @@ async function dropDisk(machine: Running, device: GuestDevice, volume: string): 
   return true;
 }
 
-/** Adds a volume to a running machine's definition, in spec order. The first volume, the default boot disk, stays. */
+/** Adds a volume to a running machine's definition in spec order, but never first, which is the default boot disk. */
 function withVolume(record: Machine, guest: Machine, wanted: VolumeDefinition): Machine {
   if (deviceOf(record, wanted.volume) !== undefined) return record;
   const earlier = guest.volumes.slice(0, guest.volumes.indexOf(wanted)).map(({ volume }) => volume);

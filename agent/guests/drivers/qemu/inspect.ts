@@ -29,8 +29,8 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
     cards: tapsOf(started),
     fault: await replug(host, tapsOf(started)),
     blockNodes: () => presentNodes((name, args) => monitors.command(guest, name, args), { definition: started }),
-    // Whether qemu-guest-agent has its channel open. If not, QEMU would queue connections to agent.sock, along with the
-    // commands sent on them.
+    // Whether qemu-guest-agent in the guest has opened its virtio-serial port. Until then, QEMU queues connections to
+    // agent.sock, along with the commands sent on them.
     isAgentListening: async () => {
       type Channel = { filename: string; "frontend-open": boolean };
       const channels = (await monitors.command(guest, "query-chardev")) as Channel[];
@@ -40,8 +40,8 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
 }
 
 /**
- * Saves the current definition as the one that a running machine was started with, since earlier Quorate releases saved
- * none. Omits the networks unless all their tap devices are on the bridges that the spec names.
+ * Saves a definition for a machine that an earlier Quorate release started without saving one. The current spec stands
+ * in for it, but its networks are omitted unless every tap device is on the specified bridge.
  */
 async function recordOlder(host: Host, guest: Machine): Promise<Machine> {
   const joined = await Promise.all(tapsOf(guest).map((tap) => isJoined(host, tap)));

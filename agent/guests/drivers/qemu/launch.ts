@@ -23,7 +23,7 @@ import { planHardware } from "./hardware.ts";
 import { qemuArguments, type Setup } from "./qemu-args.ts";
 import { writeStarted } from "./started.ts";
 
-/** A file without which the unit does not start, so that no person or tool can bypass the agent's start checks. */
+/** The file that a machine's unit requires (`ConditionPathExists`), so that only the agent can start the unit. */
 export function permitFileOf(guest: GuestKey): string {
   return `${PATHS.startPermits}/${guestId(guest)}.permit`;
 }
@@ -40,7 +40,7 @@ export interface LaunchParts {
 
 /**
  * Prepares the host for a machine, and starts its systemd unit. All validation precedes `options.beforeLaunch`.
- * @returns in an incoming migration, the TPM state's device file, which swtpm opens later. swtpm's unit removes it
+ * @returns in an incoming migration, the device node of the TPM state, which must stay because swtpm opens it later
  */
 export async function launchMachine(
   given: Machine,

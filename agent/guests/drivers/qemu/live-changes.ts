@@ -31,7 +31,7 @@ import { attachDisk, detachDisk, planVolumes } from "./hot-disks.ts";
 import type { Monitors } from "./monitors.ts";
 import { readStarted, writeStarted } from "./started.ts";
 
-/** A change that has failed is retried after this long, or when the spec changes. */
+/** A failed device change of a running machine is retried after this long, or when the Guest's spec changes. */
 const RETRY_MS = 20_000;
 const PROBE_NODE = "cd-probe";
 
@@ -51,7 +51,7 @@ interface Outcome {
   readonly failed?: { readonly spec: string; readonly until: number; readonly fault: GuestFault } | undefined;
 }
 
-/** Applies changes of limits, network cards, disks and CDs to running machines, and saves what each then has. */
+/** Applies changed limits, network cards, disks and CDs to running machines, and updates their saved definitions. */
 export class LiveChanges implements HotPlug<MachineSpec> {
   readonly #parts: LiveChangesParts;
   readonly #limits: HostLimits;
@@ -75,7 +75,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
       this.#outcomes.delete(guestId(guest));
       return {};
     }
-    // Look up the CD images' paths first. That may be slow, and inside `whenUndisturbed` it would delay snapshots.
+    // Resolve the CD images' paths, which may be slow, before `whenUndisturbed` blocks snapshots of the machine.
     const paths = new Map(changedCds(record, guest).map((drive) => [drive.image, image(drive.image)]));
     await Promise.allSettled(paths.values());
     await whenUndisturbed(guest, async () => {
@@ -188,12 +188,12 @@ export class LiveChanges implements HotPlug<MachineSpec> {
   }
 }
 
-/** Whether the running machine supports hot-plug. Earlier releases ignored `hotPlug` at the start. */
+/** Whether the machine was started with hot-plug. Quorate releases without `followsSpec` ignored `spec.hotPlug`. */
 function hasHotPlug({ followsSpec, spec }: Machine): boolean {
   return followsSpec === true && spec.hotPlug === "Enabled";
 }
 
-/** Lists the volumes to hot-add and hot-remove. `HotVolumes`, which has access to the storages, does the rest. */
+/** Lists the volumes to hot-add and hot-remove. `HotVolumes` makes these changes, since they need the storages. */
 async function volumeChanges({ qmp, record }: Running, guest: Machine): Promise<Outcome> {
   if (record.spec.hotPlug !== "Enabled") return {};
   if (!hasHotPlug(record))

@@ -3,7 +3,7 @@ import type { GuestKey } from "../driver.ts";
 import { GuestAgent, MonitorAccess, QmpClient, type QmpConnection, type QmpEvent } from "../machine/index.ts";
 import { guestId, runtimeFolder } from "../names.ts";
 
-/** The QMP socket of a machine to which the agent stays connected. */
+/** Each machine's QMP socket for the agent's persistent connection. */
 export const HELD_MONITOR = "agent-qmp.sock";
 /**
  * The QMP socket for short connections, by administrators or by a host shutdown while the agent hangs. Machines of
@@ -24,7 +24,7 @@ export class Monitors extends MonitorAccess<QmpClient> {
       return await work(qmp);
     }
     return work(held).catch((error: unknown) => {
-      // Drop the connection, or commands would pile up behind the one that hangs.
+      // Drop the QMP connection after a timeout, or later commands would queue behind the unanswered one.
       if (classify(error).reason === "NoAnswer") this.forget(key);
       throw error;
     });
@@ -40,7 +40,7 @@ export class Monitors extends MonitorAccess<QmpClient> {
     return GuestAgent.connect(this.host.path(runtimeFolder(key)));
   }
 
-  /** Whether the machine has the QMP socket reserved for the agent. An administrator may occupy the shared one. */
+  /** Whether the machine has the agent's own QMP socket, which unlike `qmp.sock` no administrator occupies. */
   isReachable(key: GuestKey): Promise<boolean> {
     return this.#has(key, HELD_MONITOR);
   }

@@ -20,7 +20,7 @@ export interface Setup extends Backends {
   readonly uefi?: Uefi | undefined;
   /** The exact memory size, overriding the definition's size in whole MiB. */
   readonly memoryBytes?: number | undefined;
-  /** The machine waits for an incoming migration, and then for `cont`. */
+  /** If set, QEMU waits for an incoming live migration, and then stays paused until the QMP command `cont`. */
   readonly isIncoming?: boolean;
 }
 
@@ -31,8 +31,8 @@ const HYPER_V =
   "hv-relaxed,hv-vapic,hv-spinlocks=0x1fff,hv-vpindex,hv-runtime,hv-time,hv-synic,hv-stimer,hv-reset,hv-ipi";
 
 /**
- * QEMU's arguments for a machine. Sockets and logs are named relative to the folder it is started in. What a user wrote
- * only ever becomes an argument of its own or a value in JSON: it cannot add an option.
+ * Builds a machine's QEMU command line. Socket and log paths are relative to QEMU's working directory. User input
+ * appears only as a whole argument or a JSON value, so it cannot inject an option.
  */
 export function qemuArguments(guest: Machine, setup: Setup): string[] {
   const { uuid, generationId } = setup.hardware;

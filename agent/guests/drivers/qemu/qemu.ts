@@ -31,7 +31,7 @@ import { Monitors } from "./monitors.ts";
 import { readStarted, removeStarted, startedMachines } from "./started.ts";
 
 export interface QemuOptions extends MachineOptions {
-  /** The other nodes' reported capabilities; none by default. A new machine gets hardware that all can run. */
+  /** The other nodes' machine types and CPU models, so that a new machine gets hardware that every node can run. */
   readonly otherNodes?: () => readonly (NodeMachines | undefined)[];
   /** The code cache size of TCG, QEMU's CPU emulator: 32 to 512 MiB. Default: half the machine's memory. */
   readonly translationBufferMiB?: number;
@@ -74,7 +74,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     });
   }
 
-  /** How the machines' sandbox is weaker than intended, if it is. Undefined while nothing is known. */
+  /** The state of QEMU's sandbox on this host; `problem` describes any missing protection. Undefined while unknown. */
   get confinement(): { readonly problem?: string } | undefined {
     const view = this.#parts.confinement.told;
     const problems = [view?.problem, this.#parts.users.problem].filter((problem) => problem !== undefined);
@@ -87,7 +87,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     return running.map(machineProcess);
   }
 
-  /** Lists running machines, even if their Guest has changed drivers, and failed ones, whose fault must be reported. */
+  /** Lists the machines whose state must be polled: all that run on this host, and this node's failed ones. */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const running = (await this.running()).filter((key) => key.namespace === namespace).map((key) => key.name);
     const known = new Set(guests.map(({ metadata }) => metadata.name));

@@ -1,4 +1,4 @@
-/** What each running machine was started with. Its definition may have changed since. */
+/** Saves on the host the definition with which each machine runs, since its Guest's spec may change meanwhile. */
 import type { Host } from "../../../host/index.ts";
 import { PATHS, record, StateFile } from "../../../runtime/index.ts";
 import type { GuestKey } from "../driver.ts";

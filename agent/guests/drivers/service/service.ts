@@ -74,7 +74,7 @@ export class ServiceDriver implements GuestDriver {
     return this.#running(await markedServices(this.#host));
   }
 
-  /** Maps each of `units` that may still run to its guest. The name is empty if the unit has no marker file. */
+  /** Maps each systemd unit that may still run to its guest. The guest's name is empty if `#mark` has not saved it. */
   async #running(units: readonly string[]): Promise<GuestProcess[]> {
     const statuses = await this.#units.statuses(units);
     const running: GuestProcess[] = [];
@@ -175,8 +175,8 @@ export class ServiceDriver implements GuestDriver {
   }
 
   /**
-   * Writes a marker file, named after the unit and containing the Guest's `namespace/name`. It precedes the start and
-   * lasts until a reboot, so that the unit is found at a shutdown without an agent, or after its Guest is deleted.
+   * Saves which Guest a systemd unit belongs to, in a file that lasts until a reboot. Call it before starting the unit,
+   * so that the unit is found even after its Guest is deleted, or at a host shutdown without an agent.
    */
   async #mark(guest: GuestProcess): Promise<void> {
     const unit = serviceUnit(guest);

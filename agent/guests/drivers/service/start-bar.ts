@@ -2,7 +2,7 @@ import { type Host, installDropIn } from "../../../host/index.ts";
 import { mapSettled, PATHS } from "../../../runtime/index.ts";
 import { UNIT } from "./shape.ts";
 
-/** Lists the units that must wait for the agent after a boot. Without this file, none is blocked. */
+/** A file that lists the service guests' units. While it exists, systemd starts them only if `LIFTED` exists too. */
 const FILE = PATHS.startBar;
 /** While this file exists, service guests may start. The agent creates it after a boot; a shutdown removes it. */
 const LIFTED = PATHS.startBarLifted;
@@ -15,13 +15,13 @@ AssertPathExists=|!${FILE}
 `;
 
 /**
- * Keeps a person or systemd from starting service guests after a reboot until the agent is back, since they may have
- * failed over. The blocking drop-ins are installed in advance, because a host may crash. They need no daemon-reload:
- * systemd reads them at the next boot, and checks their paths at each start.
+ * Blocks service guests from starting after a reboot until the agent is back, since they may have failed over. Each
+ * unit gets a systemd drop-in with `AssertPathExists`, in advance, because the host may crash. No daemon-reload is
+ * needed: systemd reads the drop-in at the next boot.
  */
 export class StartBar {
   readonly #host: Host;
-  /** The units that are already set up to start in this boot, and to wait for the agent after the next. */
+  /** The units of the last successful `lift`, so that repeating the call writes no files. */
   #lifted: readonly string[] | undefined;
 
   constructor(host: Host) {
@@ -35,7 +35,7 @@ export class StartBar {
     await this.#host.removeFile(LIFTED);
   }
 
-  /** Lets all service guests start until the host reboots. After a reboot, `units` must wait for the agent. */
+  /** Lets all service guests start until the host reboots. After that, `units` cannot start until the next `lift`. */
   async lift(units: readonly string[]): Promise<void> {
     if (this.#lifted?.join() === units.join()) return;
     const inPlace = this.#lifted;
@@ -54,10 +54,10 @@ export class StartBar {
     const install = async (unit: string) => {
       const present = (await host.readFile(dropInOf(unit)))?.toString();
       if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
-      // An earlier Quorate release's drop-in would block the unit in this boot too. Replace it, and reload systemd.
+      // An earlier Quorate release's drop-in would block the unit despite `lift`. Replace it, and reload systemd.
       else if (present !== DROP_IN) await installDropIn(host, unit, DROP_IN_NAME, DROP_IN);
     };
-    // Write the drop-ins concurrently: each takes two fsyncs, and the LRM handles no command meanwhile.
+    // Write the systemd drop-ins concurrently: each takes two fsyncs, and the LRM's loop waits for all of them.
     const added = units.filter((unit) => !inPlace.includes(unit));
     while (added.length > 0) await mapSettled(added.splice(0, WRITES_AT_ONCE), install);
   }

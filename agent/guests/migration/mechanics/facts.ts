@@ -5,7 +5,7 @@ import { type Host, memoryUse } from "../../../host/index.ts";
 import type { Needs, Offer } from "../types.ts";
 import { type LiveParts, localVolumesOf, requireNamedNetworks, storageOf } from "./parts.ts";
 
-/** What a running guest requires of a migration target. A named CPU model is required by name, not by features. */
+/** Collects what a running guest requires of a live migration's target, such as its CPU model, memory and bridges. */
 export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
   const { host, namespace, drivers, machines, media } = parts;
   const { name } = guest.metadata;

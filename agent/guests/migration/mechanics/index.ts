@@ -1,2 +1,2 @@
-/** Transfers a running machine with QEMU, the storages and channels between agents. Never decides who runs it. */
+/** Transfers a live migration's disks and memory. Which node resumes the guest is decided in the parent folder. */
 export { HostMechanics } from "./mechanics.ts";

@@ -26,7 +26,7 @@ export class HostMechanics implements Mechanics {
   /** The outgoing migrations. This map and the following ones are keyed by guest name. */
   readonly #sending = new Map<string, Sending>();
   readonly #receivers = new Map<string, Receiver>();
-  /** The source node of each arriving guest. It may connect to commit or abort even while the API server is down. */
+  /** Each incoming migration's source node, which may send `handOver` or `abort` even while the API server is down. */
   readonly #awaited = new Map<string, string>();
   readonly #mutex = new KeyedMutex();
 
@@ -114,8 +114,8 @@ export class HostMechanics implements Mechanics {
   }
 
   /**
-   * Called on the source once the target runs the guest. Prepares replication back to this node. Until that has run
-   * once, a failover can use the local disks, which have all writes from before the migration.
+   * Called on a migration's source once the target runs the guest. Prepares replication back to this node. Until the
+   * first such replication run, a failover can use the local disks, which have all writes from before the migration.
    */
   #arrived(move: Move, sending: Sending): void {
     const { guest, copied: volumes, versions } = sending.sender;

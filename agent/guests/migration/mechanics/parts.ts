@@ -10,7 +10,7 @@ import type { Departures, GuestMedia } from "../../owner/index.ts";
 
 const FLUSH_EVERY_MS = 500;
 
-/** What both ends of a migration need of their node. */
+/** The agent components that the transfer of a live migration uses, on its source and on its target. */
 export interface LiveParts extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
   readonly guest: (name: string) => Guest | undefined;
   readonly storages: Pick<Storages, "of" | "localVolumes">;
@@ -36,9 +36,9 @@ export interface LiveParts extends Pick<NodeContext, "node" | "namespace" | "hos
 /** What a live migration's target needs to start a QEMU that matches the source's. */
 export interface Setup {
   readonly machine: RunningMachine;
-  /** By volume, the snapshot that the target has; QEMU sends only later writes. Other local volumes go in full. */
+  /** By volume, the snapshot already replicated to the target. QEMU sends later writes, and unlisted disks in full. */
   readonly versions: Readonly<Record<string, string>>;
-  /** The seed disk of cloud-init: gzip, base64. */
+  /** The content of the guest's cloud-init seed disk, gzipped and base64-encoded. */
   readonly seed?: string | undefined;
 }
 

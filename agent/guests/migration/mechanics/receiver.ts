@@ -93,7 +93,7 @@ export class Receiver {
     throw new QuorateError("Aborted", `no machine waits for migration ${this.move.uid} on ${this.#parts.node}`);
   }
 
-  /** Validates the machine that the source describes. Takes its unit, uid and vmid from the Guest object instead. */
+  /** Validates the machine definition from a migration's source, and sets its unit, uid and vmid from the Guest. */
   #ofThisGuest(machine: RunningMachine): RunningMachine {
     const guest = this.#guest;
     const numbers = [machine.memoryBytes, ...Object.values(machine.sizes), ...Object.values(machine.mtus)];

@@ -71,7 +71,7 @@ export class Sender {
     this.#cutover?.release();
   }
 
-  /** Logs the bytes sent and the time of each step. Call it after the downtime. */
+  /** Logs the migration's bytes sent and the timing of its steps. Call it only once the guest runs again. */
   logFigures(): void {
     const { guest, target } = this.#move;
     this.#parts.log.info({ guest, target, bytes: this.#bytes, afterMs: this.#afterMs }, "disks and memory are sent");
@@ -93,7 +93,7 @@ export class Sender {
     const seed = machine.sizes.seed === undefined ? undefined : await media.seeds.read(key.name);
     const setup: Setup = { machine, versions: this.versions, seed: seed && gzipSync(seed).toString("base64") };
     const [cached] = await Promise.all([this.#cachedDisks(machine), this.#options.prepare(setup)]);
-    // Flush ahead of the guest's pause, to shorten it. Errors are ignored: QEMU's own flush gets the same ones.
+    // Flush the disks early, to shorten the guest's pause. Ignore errors: QEMU's final flush reports them too.
     keepFlushed(this.#parts, cached, AbortSignal.any([signal, this.#paused.signal])).catch(() => {});
     reached("prepared");
     const longestPauseMs = downtimeMs + PAUSE_MARGIN_MS;
@@ -119,7 +119,7 @@ export class Sender {
     reached("sent");
   }
 
-  /** Locks out other replication, and gives the target a snapshot after which QEMU has tracked every write. */
+  /** Locks the guest, starts QEMU's tracking of disk writes, and then replicates a last snapshot to the target. */
   async #syncDisks(signal: AbortSignal, onLocked: () => void) {
     const { namespace, departures, drivers } = this.#parts;
     const key = { namespace, name: this.#move.guest };
@@ -146,7 +146,7 @@ export class Sender {
     return { source, cutover };
   }
 
-  /** Replicates a few times, until a run is short. That shortens the final run, which blocks all other replication. */
+  /** Repeats replication to the target until a run is short, so that the last run locks the guest only briefly. */
   async #sendBulk(machine: RunningMachine, signal: AbortSignal): Promise<void> {
     const { clock } = this.#parts;
     for (let run = 1; run <= MOST_RUNS; run++) {
@@ -190,7 +190,7 @@ export class Sender {
     this.versions = Object.fromEntries(snapshots);
   }
 
-  /** Estimates the transfer by the volumes that the target lacks. Incremental sizes are not known in advance. */
+  /** The used bytes of the volumes that have no copy on the migration's target, as an estimate of the data to send. */
   async #bytesWithoutCopy(): Promise<number> {
     const { replication, storages } = this.#parts;
     const volumes = storages.localVolumes(this.guest);
@@ -243,7 +243,7 @@ export class Sender {
   }
 }
 
-/** The transport type and network, without undefined keys, which would override the defaults. */
+/** Picks a migration's `type` and `network`. Unset ones are omitted, so that a spread does not erase defaults. */
 export function transportOf({ type, network }: Pick<Limits, "type" | "network">): Pick<Limits, "type" | "network"> {
   return { ...(type && { type }), ...(network && { network }) };
 }

@@ -1,6 +1,6 @@
 /**
- * Executes the CRM's commands, once per uid. Two states are enforced continuously: a `Started` guest runs, and a
- * `Stopped` guest does not. Without HA, this applies only to the run strategies `Always` and `Halted`.
+ * Executes each of the CRM's commands once. Beyond that, it keeps a `Started` guest running and a `Stopped` guest off,
+ * if the guest is under HA or has the run strategy `Always` or `Halted`.
  */
 
 import { isOnDemand } from "../../../../crds/index.ts";
@@ -124,12 +124,12 @@ function planCommand(asked: Case, world: World): Change | undefined {
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }
-  // A locked guest's command waits until the lock is removed.
+  // While a guest is locked, as by a backup, the CRM's command waits, unless it would only start a running guest.
   const isLocked = world.policy.heedsLocks && lock !== undefined && !(state === "Started" && running === true);
   return isLocked ? undefined : carryOut(asked, world, ended);
 }
 
-/** Emits one event for a guest in Error. Recording the command as `ended` prevents repeats. */
+/** Emits an event for a guest in the state `Error`. Marks its command as ended, so the event is not repeated. */
 function reportError({ id, guest }: Case): Change {
   const { uid } = guest.command;
   return { events: [lrmEvent("notify.error-state", id, {})], ended: { guest: id, uid, outcome: "TryAgain" } };
@@ -147,7 +147,7 @@ function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Cha
   // watchdog to have ended the guest.
   if (running === true) return ended === undefined && isGuarded ? answer(id, command.uid, "Ok", world) : undefined;
   if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;
-  // systemd starts nothing during a host shutdown, and the failure would use up one of the guest's restarts.
+  // Start no guest during a host shutdown: systemd would refuse, and the failure would count against `maxRestarts`.
   if (world.policy.guestsEndWithHost && hostGoesDown(world)) return undefined;
   return isGuarded ? start(asked) : refuseUnguarded(id, command.uid, world);
 }
@@ -173,8 +173,8 @@ function refuseUnguarded(id: string, uid: string, world: World): Change | undefi
 function stopOnce(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   if (guest.running !== false) return stop(asked);
-  // Delay the stop's result briefly until the watchdog is armed. The CRM trusts the watchdog to reset a lost host only
-  // if the guest's last result was reported while it was armed.
+  // Wait briefly for the watchdog to be armed before reporting that the guest has stopped. If this host is lost, the
+  // CRM relies on a watchdog reset only if the guest's last command result has `armed` set.
   const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || hasArmingTimedOut(world);
   return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
 }

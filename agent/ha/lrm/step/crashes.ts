@@ -1,6 +1,6 @@
 /**
- * Guests that fail after a successful start. Each is started again here up to `maxRestarts` times. Then its start
- * command is answered with `Failed`, and the CRM continues as after a failed start.
+ * Restarts a crashed guest on this node, up to `maxRestarts` times. After that, the LRM reports the guest's start
+ * command as `Failed`, which the CRM handles like any failed start.
  */
 import { isOnDemand } from "../../../../crds/index.ts";
 import { named } from "../../../../lib/named.ts";

@@ -28,7 +28,7 @@ export function takeEndedWork(world: World): readonly Change[] {
 /** Cap on the backoff of a refused guest start. Below `REFUSAL_MS`, so that Guest.status keeps showing the reason. */
 const LONGEST_BACKOFF_MS = 15_000;
 
-/** Computes the backoff of starts that a mirror blocks. Each delay equals the time blocked so far, up to a cap. */
+/** When to retry mirrored guests that may not start at this site yet. The delay is the wait so far, up to a cap. */
 function backoffs({ view, state, now }: World): LrmState["held"] {
   const held = Object.keys(view.guests).flatMap((guest) => {
     const [work, before] = [named(view.work, guest), named(state.held ?? {}, guest)];

@@ -9,7 +9,7 @@ import { lrmEvent } from "./events.ts";
 import type { Milliseconds } from "./types.ts";
 import { begunWork, guardedWorkRuns, holdsLease, mayRun, runningHere, type World } from "./world.ts";
 
-/** Time for a host without quorum to stop its guests and replicate them. If one still runs then, the host resets. */
+/** Time limit for a host without quorum to stop and replicate its guests. If a guest still runs, the host resets. */
 const ENDS_WITHIN: Milliseconds = 120_000;
 
 export function relinquishGuests(world: World): readonly Change[] {

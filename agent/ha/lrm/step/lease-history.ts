@@ -30,10 +30,10 @@ export function judgeLease(past: LeaseHistory | undefined, seen: LeaseSeen | und
   if (seen === undefined) return "missing";
   if (past === undefined) return "known";
   if (seen.epoch < past.epoch) return "wentBack";
-  // A higher `leaseTransitions` with this host as the holder comes from its own write, whose response was lost.
+  // If `leaseTransitions` rose and this host is the holder, it acquired the Lease but missed the API server's reply.
   if (seen.epoch > past.epoch) return seen.holder === "self" ? "known" : "taken";
-  // Each acquisition raises `leaseTransitions`. So another holder with the same value as this host's must have taken
-  // the Lease after an etcd restore had lowered it.
+  // The holder changed although `leaseTransitions` did not. So an etcd restore lowered that counter, and the new
+  // holder's acquisition raised it again.
   if (seen.holder === "crm" || seen.holder === "other") return "taken";
   return seen.beat === undefined || seen.beat < past.beat ? "wentBack" : "known";
 }

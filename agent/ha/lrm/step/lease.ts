@@ -18,7 +18,7 @@ export function holdLease(world: World): readonly Change[] {
   if (wentBack === true) return [forgetEpoch(world)];
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
-  // A deleted Lease does not mean that the host was fenced. Operations only wait until it is acquired again.
+  // A deleted Lease does not mean that the host was fenced. Guests keep running, and the agent reacquires the Lease.
   const isNew = holder === "missing" || (state.epoch !== undefined && epoch > state.epoch);
   if (isNew && view.storeReadable) return [forgetEpoch(world), ...acquire(world)];
   return state.epoch === undefined ? acquire(world) : keep(world);
@@ -33,7 +33,7 @@ function isTaken(world: World): boolean {
   return holder === "crm" || holder === "other" || (epoch > held && taken !== false);
 }
 
-/** Handles a taken Lease: the host counts as fenced, and must reset if an HA guest may still run. */
+/** Handles the loss of the node's Lease to another holder. If an HA guest may still run here, the host must reset. */
 function loseLease(world: World): readonly Change[] {
   const { holder, epoch } = world.view.lease;
   const { epoch: held } = world.state;
@@ -45,7 +45,7 @@ function loseLease(world: World): readonly Change[] {
 
 function expire(why: string, world: World): readonly Change[] {
   const { watchdog, sameRound } = world.view;
-  // Only an armed watchdog can expire. Otherwise an event asks the administrator to reset the host.
+  // A disarmed watchdog cannot reset the host, so in that case an event asks the administrator to do it.
   const guests = mayRun(world).length;
   const isUnguarded = !watchdog.armed && !sameRound;
   const unguarded = isUnguarded ? [lrmEvent("lease.lost-unarmed", undefined, { guests, repeats: true })] : [];
@@ -85,8 +85,8 @@ function keep(world: World): readonly Change[] {
 }
 
 /**
- * Releases the Lease of a host that has left its cluster. The host has no quorum, so its agent may renew the Lease only
- * while it has no holder. From those renewals, the controllers learn that corosync is off here.
+ * Releases the Lease of a host that has left its cluster. Lacking quorum, the agent may renew only a Lease without a
+ * holder, and it needs renewals to report to the controllers that corosync has stopped.
  */
 function giveBack({ view }: World): readonly Change[] {
   if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];
@@ -117,8 +117,8 @@ export function countIdleRounds(world: World): readonly Change[] {
 }
 
 /**
- * Closes the watchdog when the cluster is disarmed, or the agent has been idle for long enough.
- * @returns undefined if the agent stays active. Any other result means that no HA operation may start.
+ * Disarms the watchdog when the Cluster has `spec.ha.disarm`, or this node has had no active HA guest for long enough.
+ * @returns undefined if the LRM stays active. Any other result means that no operation on an HA guest may begin.
  */
 export function releaseWhenDue(world: World): readonly Change[] | undefined {
   const { view, state, parameters, policy } = world;
@@ -139,8 +139,8 @@ function hasGuarded(world: World): boolean {
 }
 
 /**
- * Whether the watchdog may be disarmed: if this host were lost, the CRM would not assume that a reset has ended any of
- * its running guests. It does not for a guest in `Freeze` or `Error`, or whose current command has no result yet.
+ * Whether the watchdog may be disarmed because the CRM does not rely on it to end any HA guest that runs here. The CRM
+ * relies on it once a guest's current command has a result, unless the guest is in `Freeze` or `Error`.
  */
 function crmKnows({ view, state, policy }: World): boolean {
   if (!policy.closesWhenCrmKnows) return true;
@@ -158,8 +158,8 @@ function guards({ policy, state, view }: World): boolean {
 }
 
 /**
- * Disarms the watchdog. Also releases the Lease if the agent exits with no HA guest running, which a free Lease proves
- * to the CRM. Disarming comes first, or the host could still be reset after the release.
+ * Disarms the watchdog. Also releases the Lease if the agent exits with no HA guest running; the CRM takes a free Lease
+ * as proof that none runs. Disarming comes first, or the watchdog could reset the host after the release.
  */
 export function release(cause: "disarm" | "idle" | "shutdown", world: World): readonly Change[] {
   const isKept = world.policy.leaseIsHeartbeat && (cause !== "shutdown" || mayRun(world).length > 0);

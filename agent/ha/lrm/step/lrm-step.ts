@@ -98,7 +98,7 @@ function beginRound({ view, state }: World): readonly Change[] {
   ];
 }
 
-/** Forgets results of guests that have left this node. */
+/** Drops the command results of guests that have left this node. */
 function stillHere(done: LrmState["done"], { guests }: LrmView): LrmState["done"] {
   const entries = Object.entries(done);
   const kept = entries.filter(([id]) => named(guests, id) !== undefined);

@@ -98,7 +98,7 @@ function ownLease({ node, own, leases }: StartFacts): StartVerdict | undefined {
   return undefined;
 }
 
-/** Refuses the start if another agent's Lease lists the guest, however old that Lease is, until its node is fenced. */
+/** Refuses to start a guest that an unfenced node lists as running in its Lease, even if that Lease has expired. */
 function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | undefined {
   for (const lease of leases) {
     if (lease.node === node || !isAgentOf(lease.node, lease.holder)) continue;
@@ -110,7 +110,7 @@ function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | unde
   return undefined;
 }
 
-/** Refuses a start until the other nodes renew their Leases: one from an etcd backup may omit a running guest. */
+/** Refuses guest starts until the other nodes renew their Leases: a Lease from an etcd backup may omit a guest. */
 function refuseUntilNodesReport({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
   if (unheard.length === 0) return undefined;
   return no("NotHeardYet", `${unheard.join(", ")} has not renewed its Lease since ${node} began to renew its own`);

@@ -3,21 +3,21 @@
  * always uses `QUORATE_LRM_POLICY`, where all are true.
  */
 export interface LrmPolicy {
-  /** Even an idle agent holds its Lease. It releases it only when it exits and no HA guest runs here. */
+  /** If true, even an idle agent holds its Lease, and releases it only on exit with no HA guest running. */
   readonly leaseIsHeartbeat: boolean;
-  /** The watchdog stays armed as long as guests may run here. */
+  /** If true, an idle LRM keeps the watchdog armed while an HA guest may still run on this host. */
   readonly guardsWhatMayRun: boolean;
-  /** The watchdog stays armed while the CRM would count on a reset to end this node's guests if it were lost. */
+  /** If true, the watchdog stays armed while the CRM relies on it to end this host's guests (see `crmKnows`). */
   readonly closesWhenCrmKnows: boolean;
-  /** A start or a command result waits up to `watchdogPatience` for the watchdog to be armed. */
+  /** If true, guest starts and command results wait up to `watchdogPatience` for the watchdog to be armed. */
   readonly waitsForWatchdog: boolean;
-  /** A temporarily refused start is neither reported as a result nor counted as an attempt. */
+  /** If true, a temporarily refused guest start is neither reported to the CRM nor counted as a failed attempt. */
   readonly refusalIsNoAnswer: boolean;
-  /** A command waits, instead of failing, while the cached Guest is not yet bound to this node. */
+  /** If true, a CRM command waits, instead of failing, while the cached Guest is not yet bound to this node. */
   readonly waitsForBinding: boolean;
-  /** No operation starts on a locked guest. */
+  /** If true, a guest is not started, stopped or moved while it is locked, as by a backup. */
   readonly heedsLocks: boolean;
-  /** A host shutdown stops the host's guests and starts no others. */
+  /** If true, a host shutdown stops the host's guests and starts no others. */
   readonly guestsEndWithHost: boolean;
 }
 

@@ -6,7 +6,7 @@ export interface PeerMembership {
   readonly node: string;
   /** The heartbeat annotation of the node's Lease, which changes with every renewal. */
   readonly beat: string;
-  /** Whether that node's quorate membership includes this host. Absent without quorum or a readable report. */
+  /** Whether `node` reports this host as a corosync member. Absent if `node` lacks quorum or a readable report. */
   readonly membership?: "with this host" | "without this host";
 }
 
@@ -21,7 +21,7 @@ export interface Replacement {
   readonly readAt: Milliseconds;
 }
 
-/** How long after a renewal the corosync membership in another node's Lease is trusted: two intervals and a margin. */
+/** How long the corosync membership in another node's Lease is trusted: two renewal intervals and a margin. */
 const FRESH: Milliseconds = 5_000;
 /**
  * How long the other hosts must have quorum without this host before it stops its guests. When a network partition
@@ -33,7 +33,7 @@ const AFTER_A_CUT: Milliseconds = 4_000;
 /** Minimum wait before stopping the guests if the local corosync does not respond: it may only be restarting. */
 const AFTER_SILENCE: Milliseconds = 10_000;
 
-/** Tracks since when other nodes report quorum without this host. @param before unset right after losing quorum */
+/** Tracks since when other nodes report quorum without this host. @param before the previous result, if any */
 export function observePeers(
   before: Replacement | undefined,
   reports: readonly PeerMembership[],

@@ -82,7 +82,7 @@ export function shutDown(world: World): readonly Change[] {
   return runningHere(world.view).every(isKept) ? [...release("shutdown", world), EXIT] : [EXIT];
 }
 
-/** Whether the shutdown stops the guests. With `freeze` (no failover), they survive only an agent restart. */
+/** Whether a shutdown stops the guests. With the plan `freeze`, a host shutdown does, but an agent restart does not. */
 function stopsGuests(plan: ShutdownPlan, { view }: World): boolean {
   return plan === "stop" || (plan === "freeze" && view.shutdown?.kind !== "agent-restart");
 }
@@ -133,8 +133,8 @@ function leavingWithoutHa({ view }: World): number {
 
 /**
  * Ends a host shutdown. If all HA guests have stopped, disarms the watchdog and releases the Lease.
- * @param keepsLease set if the guests are to wait for this host's return, but the CRM has not paused their HA. It would
- * fail them over if the Lease were released
+ * @param keepsLease prevents the release, which would make the CRM fail the guests over. Set if they are to wait for
+ * this host's return, but are not in `Freeze` yet
  */
 function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   const { view, state, before, now } = world;

@@ -26,7 +26,7 @@ export interface LrmGuestView {
   };
   /** The run strategy of a guest without HA, which needs no watchdog and never causes a reset. Absent under HA. */
   readonly withoutHa?: WithoutHa;
-  /** For a guest without HA: its command requests nothing, or already has a result. */
+  /** Set for a guest without HA if the CRM's command for it requests nothing, or already has a result. */
   readonly isSettled?: true;
   /** No eligible failover node has a copy of the guest's data. */
   readonly hasNoCopy?: true;
@@ -106,15 +106,15 @@ export interface LrmView {
   readonly storeReadable: boolean;
   readonly lease: {
     /**
-     * The holder as last read. `self`: this boot of this host. `crm`: the CRM. `none`: free, or held by an earlier boot
-     * of this host. `missing`: the Lease does not exist.
+     * The Lease's holder as last read. `self`: this host since its last boot. `none`: nobody, or this host before its
+     * last boot. `missing`: the Lease does not exist.
      */
     readonly holder: "self" | "crm" | "other" | "none" | "missing";
     /** The Lease's `leaseTransitions` as last read, which rises with each acquisition. */
     readonly epoch: number;
     /**
-     * Whether another holder took the Lease since this host last wrote it, even if it is free again. If absent, any
-     * rise of its `leaseTransitions` counts as that.
+     * Whether another holder took the Lease since this host last wrote it, even if it is free again. If this field is
+     * absent, the Lease counts as taken whenever its `leaseTransitions` rises.
      */
     readonly taken?: boolean;
     /** The Lease was taken while guests may have run here. The host counts as fenced until it reboots. */
@@ -149,12 +149,12 @@ export interface LrmView {
   readonly maintenance: boolean;
   /** The host has left its cluster, and runs no guest of it. Absent: false. */
   readonly hasLeft?: boolean;
-  /** The other hosts have quorum without this one, and `spec.ha.isolation` says to stop the guests for a failover. */
+  /** Set if the other hosts have quorum without this one, and `spec.ha.isolation` requires stopping its guests. */
   readonly replaced?: boolean;
   /** This agent, or its host, is asked to stop. */
   readonly shutdown?: { readonly kind: ShutdownKind; readonly policy: ShutdownPolicy };
   readonly reportedMode?: ReportedMode;
-  /** `lrmStep` is called again within one tick of the LRM's loop. No counter advances, and no guest is retried. */
+  /** True on repeated `lrmStep` calls within one tick of the LRM's loop. They count no round, and retry no command. */
   readonly sameRound: boolean;
 }
 
@@ -170,7 +170,7 @@ export interface LrmState {
   readonly startRetries: Readonly<Record<string, number>>;
   /** Crash counters, by guest. */
   readonly runs?: Readonly<Record<string, LrmRuns>>;
-  /** By guest: the backoff of a start that a mirror blocks. */
+  /** The retry backoff of each mirrored guest that may not start at this site yet. */
   readonly held?: Readonly<Record<string, { readonly since: Milliseconds; readonly until: Milliseconds }>>;
   readonly idleRounds: number;
   readonly lastRoundAt: Milliseconds;
@@ -185,7 +185,7 @@ export interface LrmState {
   readonly shutdownHeardAt?: Milliseconds;
   /** A host shutdown has timed out waiting for the CRM to move the guests or pause their HA, and stops them. */
   readonly shutdownGivenUp?: true;
-  /** When a host shutdown had finished all stops but still saw guests running. It then waits for a fresher poll. */
+  /** When a host shutdown's last guest stop ended, if a guest was still reported as running then. */
   readonly shutdownStoppedAt?: Milliseconds;
   /** Set while this isolated host stops its guests for a failover: since when, and which it has tried to stop. */
   readonly isolation?: {
@@ -205,7 +205,7 @@ export type LrmEffect =
   | { readonly type: "renewLease" }
   | { readonly type: "releaseLease"; readonly cause: "disarm" | "idle" | "shutdown" | "leave" | "isolation" }
   | { readonly type: "armWatchdog" }
-  /** Close the watchdog cleanly. Only if no HA guest runs here, or HA is paused for a restart or disarmed. */
+  /** Disarm the watchdog. Requested only if no HA guest runs here, or under `Freeze` or `spec.ha.disarm`. */
   | { readonly type: "disarmWatchdog"; readonly cause: "disarm" | "idle" | "shutdown" }
   /** Stop petting the watchdog so that the host resets, as when its Lease was taken while guests run. */
   | { readonly type: "expireWatchdog"; readonly why: string }
@@ -237,11 +237,11 @@ export type LrmEffect =
       readonly armed: boolean;
       readonly message?: string;
     }
-  /** Remove the guest's finished start, stop or move, whose result has been processed. */
+  /** Remove the guest's finished start, stop or move from `LrmView.work`, since `lrmStep` has handled its result. */
   | { readonly type: "forgetWork"; readonly guest: string }
   /** Write ClusterNode.status.lrm and the Lease's mode annotation. */
   | { readonly type: "setMode"; readonly mode: ReportedMode }
-  /** The orderly shutdown is complete, so the process may exit and the host may go down. */
+  /** The LRM has finished its shutdown work, so the agent may exit and a host shutdown may proceed. */
   | { readonly type: "exit" };
 
 export interface LrmEvent {
@@ -259,7 +259,7 @@ export interface LrmParameters {
   readonly policy: LrmPolicy;
   readonly maxWorkers: number;
   readonly maxMoves: number;
-  /** The unit of time in which `idleRounds` is counted. With 0, each tick of the LRM's loop is one round. */
+  /** The length of the rounds that `idleRounds` counts before the watchdog is disarmed. 0: one tick of the loop. */
   readonly roundLength: Milliseconds;
   /** How many intervals of `roundLength` must pass without active HA guests before the watchdog is disarmed. */
   readonly idleRounds: number;
