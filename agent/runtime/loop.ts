@@ -2,7 +2,7 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 
-/** If the next tick is closer than this, the loop waits for the one after it. */
+/** The minimum pause between iterations of a loop. An iteration that would be due sooner is skipped. */
 const LEAST_PAUSE_MS = 20;
 
 /**

@@ -2,8 +2,8 @@ const STATE = "/var/lib/quorate";
 const RUN = "/run/quorate";
 
 /**
- * The files and folders that the agent owns on a host. They are stored formats: add, but never move one. The keeper's
- * are in agent/keeper/unit.ts, and other programs' paths are declared where they are used.
+ * The files and folders that the agent owns on a host. Never change a path: other releases must find the same files.
+ * The keeper's paths are in agent/keeper/unit.ts, and other programs' paths are declared where they are used.
  */
 export const PATHS = {
   agentConfig: "/etc/quorate/agent.json",

@@ -16,13 +16,16 @@ interface ReconcilerOptions extends Pick<WorkQueueOptions, "name" | "reconcile" 
   readonly fingerprints: () => ReadonlyMap<string, string>;
   /** Whether a change of this key's fingerprint aborts its running reconcile. */
   readonly cancels?: (key: string) => boolean;
-  /** Retried until it succeeds, before any key is reconciled. */
+  /** Setup that runs before the first reconcile, and is retried until it succeeds. */
   readonly prepare?: () => Promise<unknown>;
   /** Subscribes to changes outside the agent's caches that can affect `fingerprints`. */
   readonly subscribe?: (onChange: () => void) => void;
 }
 
-/** Reconciles each key whose fingerprint changes, until `signal` aborts. Idle while `caches.isAdopted()` is false. */
+/**
+ * Calls `reconcile` for each key whose entry in `fingerprints` changes, until `signal` aborts. Idle unless the corosync
+ * ConfigMap exists and belongs to the current Cluster object.
+ */
 export async function runReconciler(
   { caches, clock, log }: ReconcilerParts,
   { name, transfersData = false, reconcile, fingerprints, cancels, prepare, subscribe }: ReconcilerOptions,
@@ -48,7 +51,7 @@ export async function runReconciler(
     reconcile: async (key, stopping) => (caches.isAdopted() ? reconcile(key, stopping) : undefined),
   });
   let isDue = false;
-  // A relist notifies once per object, so coalesce the notifications into one comparison.
+  // A watch cache's relist notifies once per object, so compare the fingerprints only once for the whole burst.
   const onChange = () => {
     if (isDue) return;
     isDue = true;

@@ -58,7 +58,7 @@ export function optional<T>(schema: Schema<T>): Optional<T> {
   return Object.assign(schemaOf<T>(schema.json), { isOptional: true as const });
 }
 
-/** An object with these fields. Create it once, not per message: ajv retains every schema that it compiles. */
+/** The schema of an object with these fields. Create it once, not per message: Ajv retains each compiled schema. */
 export function record<F extends Fields>(fields: F): Schema<Shape<F>> {
   const entries = Object.entries(fields);
   return schemaOf({
@@ -94,7 +94,7 @@ function compile(json: JsonSchema): ValidateFunction {
   return ajv.compile(json);
 }
 
-/** Copies the declared fields. Ajv's `removeAdditional` would mutate the message, which several schemas read. */
+/** Copies only the fields that the schema declares. Ajv's `removeAdditional` would mutate the shared original. */
 function namedParts({ properties, items }: JsonSchema, value: unknown): unknown {
   if (items !== undefined) return (value as readonly unknown[]).map((each) => namedParts(items, each));
   if (properties === undefined) return value;

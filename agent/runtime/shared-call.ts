@@ -1,6 +1,6 @@
 /**
- * Lets concurrent callers share one call of the work. A result is never older than the request for it: callers that
- * arrive during a call share the next one, which gets the arguments of the first of them.
+ * Wraps `work` so that concurrent callers share one call. Callers that arrive during a call share the next one, so no
+ * result predates its request. A shared call uses its first caller's arguments.
  */
 export function sharedCall<A extends unknown[], T>(work: (...args: A) => Promise<T>): (...args: A) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();

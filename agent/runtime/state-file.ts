@@ -19,7 +19,7 @@ export class StateFile<T> {
     this.#onDamage = onDamage;
   }
 
-  /** Undefined if the file does not exist. I/O errors are always thrown, regardless of the `DamagePolicy`. */
+  /** Reads the state file, if it exists. The `DamagePolicy` covers only invalid content: I/O errors always throw. */
   async read(host: Pick<Host, "readFile">, path: string): Promise<T | undefined> {
     const text = await host.readFile(path);
     if (text === undefined) return undefined;

@@ -6,7 +6,7 @@ import { applyStatus, ConflictError, executeApply, identityOf } from "../../lib/
 interface WriteOptions {
   /** This field manager's status fields as last observed. If they equal the new ones, nothing is written. */
   readonly current?: unknown;
-  /** The server-side apply field manager. Default: `agentManager(node)`, to which a value like `/x` is appended. */
+  /** The server-side apply field manager. Default: `quorate-agent-<node>`. A value like `/x` is a suffix for that. */
   readonly manager?: string;
   /** Fail with a conflict unless the object still has this revision. */
   readonly resourceVersion?: string | undefined;
@@ -14,8 +14,8 @@ interface WriteOptions {
 }
 
 /**
- * Applies all status fields that the manager owns, and removes omitted ones. The API server ignores the uid in a status
- * apply, so only `resourceVersion` guards against a recreated object. @returns the updated object
+ * Writes a status by server-side apply, which removes the field manager's omitted fields. The API server ignores the
+ * uid in a status apply, so only `resourceVersion` guards against a recreated object. @returns the updated object
  */
 export async function writeStatus<T extends KubeObject & { status?: unknown }>(
   { client, node }: { readonly client: Pick<KubeApi, "apply" | "applyStatus">; readonly node: string },

@@ -5,7 +5,7 @@ export interface WatchParts
   extends Required<Pick<WatchCacheOptions<KubeObject>, "client" | "namespace" | "clock" | "log">>,
     Pick<WatchCacheOptions<KubeObject>, "random"> {}
 
-/** The agent's cache of one kind in its cluster's namespace. */
+/** Creates a watch cache for the Kubernetes objects of one kind in the agent's namespace. */
 export function watchOf<T extends KubeObject>(
   { client, namespace, clock, log, random }: WatchParts,
   type: ResourceType<T>,

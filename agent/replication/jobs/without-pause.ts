@@ -1,7 +1,7 @@
 import type { ReleaseHold } from "../../guests/drivers/index.ts";
 import type { ReplicationParts } from "./request.ts";
 
-/** A replication run tries up to three times to take its snapshots. Only the last try pauses the guest outright. */
+/** How many snapshot attempts of a replication run only delay the guest's writes. Later attempts pause the guest. */
 const TRIES_WITHOUT_PAUSE = 2;
 
 /**

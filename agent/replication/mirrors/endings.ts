@@ -8,7 +8,7 @@ import { heldOf, isOwn } from "./roles.ts";
 import { SeenGuests } from "./seen-guests.ts";
 import { driverOf } from "./volumes.ts";
 
-/** Delay before a deleted GuestMirror's snapshots are removed. If its Mirror recreates it, they avoid a full resend. */
+/** How long a deleted GuestMirror's snapshots are kept, so that a recreated GuestMirror needs no full transfer. */
 const GRACE_MS = 30_000;
 
 /**

@@ -73,7 +73,7 @@ const statement = record({
 const guestReport = record({
   name: textThat((value) => checkedLabel("guest name", value) === value),
   id: textThat((value) => checkedUid(value) === value),
-  /** A hash of the site's state of this mirrored guest, to skip resending it. Absent if it has no state yet. */
+  /** A hash of the responding site's GuestMirror state, to skip resending it. Absent if there is no state yet. */
   digest: optional(text),
   /** The site's state of this mirrored guest. Omitted if the requester already has it, or the response is full. */
   statement: optional(statement),
@@ -163,7 +163,7 @@ export class Exchange {
     };
     for (const mirror of before) {
       const { metadata, spec } = mirror;
-      // If this response is the first to lack the GuestMirror, poll again to ask whether the guest runs at the peer.
+      // If the peer has just stopped listing this GuestMirror, poll again to ask whether the guest still runs there.
       if (!this.#lastReports.has(metadata.name) && !ended.includes(spec.id)) again = true;
       else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
@@ -242,7 +242,10 @@ export class Exchange {
   }
 }
 
-/** `GuestMirror.status.peer` if the peer has no such GuestMirror. Keeps the Guest's manifest, for a promotion here. */
+/**
+ * The value of `GuestMirror.status.peer` when the peer lacks the GuestMirror. It keeps the Guest manifest that the peer
+ * last sent, so that this site can still be promoted.
+ */
 function withoutRecord(running: boolean, { definition, settings, mirrorName }: Partial<PeerStatement> = {}): Statement {
   return {
     epoch: 0,

@@ -279,7 +279,7 @@ export class NodeMirrors {
 
   #target(mirror: GuestMirror): ReplicationTarget {
     const { peerName } = mirror.spec;
-    // Until the peer names a receiving node, send to any connected one. Its error shows why the peer is not ready.
+    // Until the peer names a receiving node, try any connected node: its refusal explains why the peer is not ready.
     const node = mirror.status?.peer?.nodeName ?? this.#links.of(peerName)[0]?.node;
     if (node !== undefined) return this.#links.target(mirror, node);
     const why = this.#links.failureOf(peerName)?.message ?? "see its status";

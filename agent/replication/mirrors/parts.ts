@@ -31,6 +31,6 @@ export interface MirrorParts extends MirrorOptions {
   readonly peer: (name: string) => ClusterPeer | undefined;
   /** The Guest of the mirror at this site. */
   readonly guestOf: (mirror: GuestMirror) => Guest | undefined;
-  /** Whether the caches are fresh enough to act on. */
+  /** Whether the agent's caches of Kubernetes objects are fresh enough to act on. */
   readonly isInTouch: () => boolean;
 }

@@ -64,7 +64,7 @@ export class Quota {
       discard: async () => {
         this.#streams.delete(counted);
         await receiving.discard();
-        // A stream over quota must not keep its partial data for resuming. Opening a fresh receive drops them.
+        // `discard` keeps a resumable stream's data. If it exceeded the quota, drop them by opening a fresh receive.
         const { resumes: _, ...fromScratch } = stream;
         if (isRefused) await (await replication.receive(volume, fromScratch)).discard();
       },
@@ -72,7 +72,7 @@ export class Quota {
   }
 }
 
-/** The bytes that these volumes use on this node. Includes recovery points, because a peer can cause those. */
+/** The bytes that the volumes use on this node, including recovery points, which a peer's rollbacks can create. */
 export async function usedBy(
   volumes: readonly Pick<SizedVolume, "vmid" | "volume" | "storage">[],
   parts: MirrorParts,

@@ -95,8 +95,8 @@ export class Receiver {
       const carryOut = () => answer(local, sender.peer, connection, served, { receives: this.#receives });
       return this.#keepingMarks(local, volume, state, carryOut);
     };
-    // After a failover at the peer, two of its hosts may send. The mutex keeps one from removing the base to which the
-    // other has rolled back. A `receive` is exempt: it only adds data, and may take hours.
+    // Serialize a guest's requests: after a failover at the peer, two of its hosts may send, and one could delete the
+    // snapshot to which the other has rolled back. A `receive` is exempt: it only adds data, and may take hours.
     return async (request) =>
       request.op === "receive"
         ? respond(request)
@@ -142,7 +142,7 @@ export class Receiver {
     );
   }
 
-  /** Translates a volume's state for the sender. @param vmid the guest's vmid at the sender */
+  /** A volume's state as the sending peer sees it: with the peer's `vmid`, and without this site's node names. */
   #shown(whole: VolumeState, vmid: number): Result<"describe">[number] {
     const { id, stamp: _own, cursors: _cursors, guest: _guest, ...state } = whole;
     const { nodes, mayHave } = this.#parts.replication.retentionScope(id.vmid);
@@ -227,8 +227,8 @@ export class Receiver {
     const snapshots = states.flatMap((state) => state.versions);
     const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
-    // Pick a new run number only for an epoch's first snapshot. `Guest.status.run.number` is raised to match the
-    // received stamps, so adding one each time would make it grow with every snapshot.
+    // Only the first snapshot received in an epoch gets a new guest run number. `Guest.status.run.number` follows the
+    // received stamps, so it would otherwise grow with every snapshot.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = received;

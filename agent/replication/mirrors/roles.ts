@@ -56,8 +56,8 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
 }
 
 /**
- * Demotes a guest whose restore was interrupted. Its partly restored disks must not become the newest copy, so they are
- * rolled back to the last complete snapshot, and their content is kept as recovery points.
+ * Turns a guest's disks into standby copies after an interrupted snapshot or backup restore. Half-restored data must
+ * not become the newest copy, so they go to recovery points, and the disks roll back to the last complete snapshot.
  */
 async function abandonRestore(vmid: number, held: readonly HeldData[], parts: MirrorParts): Promise<void> {
   // Ignore the snapshots that the interrupted disk restore took (job id `<vmid>-0`). It takes them one volume at a
@@ -86,18 +86,21 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
   await parts.host.removeFile(journalFile(vmid));
 }
 
-/** Writes the mirror's epoch into a snapshot stamp of each copy that has only lower epochs. */
+/** Stores the mirror's epoch on each copy, in a snapshot's stamp, unless the copy has this epoch or a later one. */
 export async function recordEpoch(copies: readonly HeldData[], epoch: number, parts: MirrorParts): Promise<void> {
   for (const { volume, state } of copies) {
     const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
-    // Prefer the mirror's own last snapshot: the peer's next send may remove later ones, and an epoch stored on them.
+    // Store the epoch on the mirror's last snapshot if possible: the peer's next transfer may remove later snapshots.
     const snapshot = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
     if (snapshot?.stamp !== undefined && epochOn([state]) < epoch)
       await driverOf(parts, volume).replication.stamp(volume, { ...snapshot.stamp, epoch }, snapshot);
   }
 }
 
-/** Turns the standby copies into the guest's disks. A new snapshot carries the epoch, so that jobs replicate it. */
+/**
+ * Turns the standby copies into the guest's disks. The mirror's epoch is stored in a new snapshot, so that
+ * ReplicationJobs carry it to the other nodes.
+ */
 export async function activate(volumes: readonly GuestVolume[], epoch: number, parts: MirrorParts): Promise<void> {
   const { clock, node, log, replication: ofNode } = parts;
   // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.

@@ -44,7 +44,7 @@ const sentBytes = counter(
 
 export interface SenderOptions {
   readonly target: (mirror: GuestMirror) => ReplicationTarget;
-  /** A value, such as the number of connections to the peer, whose change retries a failed mirror run at once. */
+  /** When the returned value (such as the number of peer connections) changes, a failed mirror run retries at once. */
   readonly news: (mirror: GuestMirror) => unknown;
   readonly onEnd: () => void;
   readonly onSent: (vmid: number) => void;
@@ -65,9 +65,9 @@ export class Sender {
   readonly #options: SenderOptions;
   readonly #tasks: TaskRunner;
   readonly #done = new Map<string, CompletedRun>();
-  /** By guest: `runKeyOf` its GuestMirror when the mirror run began. The run is cancelled if that key changes. */
+  /** By guest: the result of `runKeyOf` when its mirror run began. The run is cancelled if that result changes. */
   readonly #runKeys = new Map<string, string>();
-  /** Guests that were stopped or restored since their last mirror run began, with the monotonic time of that. */
+  /** By guest: when (monotonic time) an extra mirror run was requested, after a stop or a restore of its disks. */
   readonly #last = new Map<string, number>();
 
   constructor(parts: MirrorParts, options: SenderOptions) {
@@ -139,7 +139,7 @@ export class Sender {
     return this.#tasks.cancelAll();
   }
 
-  /** Whether this node sends the guest. It must be bound here and have last run here, so its data are the newest. */
+  /** Whether this node sends the guest's volumes to the peer. The guest must be bound here, and have last run here. */
   #isSource({ metadata, status }: GuestMirror, guest: Guest): boolean {
     const { node } = this.#parts;
     const { nodeName, lastNodeName, volumes = [], vmid } = guest.status ?? {};

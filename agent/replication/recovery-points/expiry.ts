@@ -7,7 +7,7 @@ const DAY_MS = 86_400_000;
 export const NOTICE_MS = DAY_MS;
 
 export interface ExpiryCandidate extends Pick<StoredRecoveryPoint, "name" | "keptAt" | "bytes"> {
-  /** The recovery point never expires. `maxPoolPercent` ignores its size, which would make others expire early. */
+  /** Exempts the recovery point from expiry, and from the total size that `maxPoolPercent` limits. */
   readonly isExempt: boolean;
 }
 
@@ -18,7 +18,10 @@ export function endByAge({ keptAt }: Pick<StoredRecoveryPoint, "keptAt">, { maxA
   return keptAt + maxAgeDays * DAY_MS;
 }
 
-/** The recovery points due an expiry warning, by name: any near `maxAgeDays`, and the oldest over `maxPoolPercent`. */
+/**
+ * The recovery points that need an expiry warning, by name: any near `maxAgeDays`, and the oldest ones if the total
+ * size exceeds `maxPoolPercent`.
+ */
 export function inExcess(
   recoveryPoints: readonly ExpiryCandidate[],
   limits: RecoveryPointLimits,

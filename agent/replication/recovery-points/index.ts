@@ -1,5 +1,5 @@
 /**
- * Publishes this host's recovery points as RecoveryPoint objects, and inspects, restores or discards them. This folder
- * destroys one only on a user's request, or a day after an expiry warning.
+ * Publishes this host's recovery points as RecoveryPoint objects, and inspects, restores or discards them. This module
+ * destroys a recovery point only on a user's request, or a day after an expiry warning.
  */
 export { RecoveryPoints } from "./recovery-points.ts";

@@ -25,7 +25,7 @@ export type DriverWithRecoveryPoints = StorageDriver & { readonly recoveryPoints
 export interface Found {
   readonly storage: DriverWithRecoveryPoints;
   readonly stored: StoredRecoveryPoint;
-  /** Undefined if the Guest does not exist. */
+  /** The Guest whose data the recovery point holds, if that Guest exists. */
   readonly guest: Guest | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface Point extends Found {
   readonly hasVolume: boolean;
   /** The point belongs to a standby copy, which needs no Guest at this site. */
   readonly isOfStandby: boolean;
-  /** The point is younger than the minimum retention of its guest's ClusterPeer. */
+  /** The recovery point is a mirrored guest's, and is still covered by the ClusterPeer's `minimumRetention`. */
   readonly isRetained?: boolean;
   /** The name of a Guest that still has to copy this point into a new volume (`source.recoveryPointName`). */
   readonly readerName?: string | undefined;
@@ -91,8 +91,8 @@ export function newObject(
 }
 
 /**
- * Whether the spec is unchanged since the object's creation. Such a spec comes from the agent or from a backup, not
- * from a user's decision, so it must not cause data loss.
+ * Whether the RecoveryPoint's spec is unchanged since its creation. Such a spec comes from the agent or from a backup
+ * of Kubernetes objects, not from a user's decision, so it must not cause data loss.
  */
 export function isUnedited({ metadata }: RecoveryPoint): boolean {
   return metadata.generation === 1;

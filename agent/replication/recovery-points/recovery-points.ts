@@ -55,7 +55,7 @@ export interface RecoveryPointsOptions extends PromoteParts, Pick<NodeContext, "
 
 const EVERY_MS = 600_000;
 const AFTER_FAILURE_MS = 30_000;
-/** A folder with one file for each point with `expiry: Never`, so that the setting survives the loss of the object. */
+/** A folder with a marker file for each RecoveryPoint with `expiry: Never`, in case Kubernetes loses the object. */
 const PINS = PATHS.pinned;
 
 const keptBytes = gauge("quorate_recovery_point_bytes", "Bytes that only the RecoveryPoints on this node use.", [
@@ -246,8 +246,8 @@ export class RecoveryPoints {
   }
 
   /**
-   * Restores a recovery point onto its volume (`spec.state: Promoted`). Tries once per request, noting that in the
-   * status first: retrying until the guest happens to stop would replace its disk unexpectedly.
+   * Restores a recovery point onto its volume (`spec.state: Promoted`), at most once per spec generation. Retrying
+   * until the guest happens to stop would replace its disk unexpectedly.
    */
   async #promoteOnce(point: Point, end: Expiry, signal: AbortSignal): Promise<Outcome> {
     const { metadata, status } = point.object;
@@ -312,7 +312,7 @@ export class RecoveryPoints {
     this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
   }
 
-  /** By RecoveryPoint name: a guest of this node with an unfilled volume whose `source.recoveryPointName` names it. */
+  /** Maps a RecoveryPoint's name to a guest of this node that has yet to copy it into a new volume. */
   #readers(): Map<string, string> {
     const { caches, node } = this.#options;
     const readers = new Map<string, string>();

@@ -30,7 +30,7 @@ export interface Reading {
   readonly restores: string;
 }
 
-/** A copy's job and newest snapshot before synchronous writes are applied to it, saved for rolling it back. */
+/** The snapshot and replication job to which a copy returns, if the synchronous writes applied to it are undone. */
 export interface Base extends SnapshotRef {
   readonly volume: string;
   readonly job: JobId;
@@ -45,7 +45,7 @@ export interface SyncCopy extends Session, Reading {
   readonly run: number;
   readonly volumes: readonly VolumeRef[];
   readonly isConfirmed: boolean;
-  /** Why `InSync` in the Guest's status may be stale: an etcd restore, or a host reboot that may have hidden one. */
+  /** Why `InSync` in the Guest's status may be stale: etcd was restored, or may have been while this host rebooted. */
   readonly doubt?: "Reboot" | "Restore";
   /** This node has seen `InSync` in the Guest's status, so the synchronous copy is complete and crash-consistent. */
   readonly wasInSync?: boolean;
@@ -99,7 +99,7 @@ export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp
 }
 
 export class SyncCopies {
-  /** By guest: when (monotonic time) applying its synchronous writes ran out of space. That blocks starts here. */
+  /** By guest: when (monotonic time) applying its synchronous writes ran out of space, which blocks its start here. */
   readonly noSpaceAt = new Map<string, number>();
   readonly #options: Pick<NodeContext, "host" | "namespace">;
   #all = new Map<string, SyncCopy>();

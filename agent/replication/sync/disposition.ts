@@ -22,18 +22,18 @@ export function dispositionOf(
   // The synchronous writes are already in this node's volumes, so discarding the synchronous copy loses no data.
   if (copy.isPromoted && (guest === undefined || lastNodeName === node)) return "Discard";
   const laterRuns = (run?.number ?? 0) - copy.run;
-  // The synchronous copy became the guest's disks here, and no start has followed, so they may have its newest data.
+  // The synchronous copy became the guest's disks here. If the guest has not started since, they may be the newest.
   if (copy.isPromoted && laterRuns <= 0) return nodeName === copy.source ? "AskSource" : "Wait";
   if (copy.isPromoted) return nodeName === node ? "Wait" : "SetAside";
-  // If a volume is no longer a copy, a migration has brought newer data than the synchronous copy has. A mirror's
-  // promotion cannot be the cause, because it saves the synchronous copy first.
+  // If a volume here has become the guest's disk, a migration has brought newer data than the synchronous copy has. A
+  // mirror's promotion also turns copies into disks, but saves the synchronous copy first.
   if (volumes.some(({ exists, replicaOf }) => exists && replicaOf === undefined)) return "Discard";
   if (haveAllOfRun(volumes, copy.run)) return "Discard";
-  // The guest is moving to this node, so leave the copies alone: a live migration may be writing to them. A recreated
-  // Guest can also match here; its start turns the synchronous copy into recovery points.
+  // The guest is moving to this node, so leave the copies alone: a live migration may be writing to them. If the Guest
+  // was recreated instead, its start turns the synchronous copy into recovery points.
   if (lastNodeName === node) return "Wait";
-  // After two later guest runs, the guest may have failed over to an older copy and then moved back to the source node.
-  // The disks there would lack the synchronous copy's writes, so keep those as recovery points.
+  // If the guest has started twice since the synchronous copy was written, it may have failed over to an older copy and
+  // moved back. The source node's disks would then lack the synchronous writes, so keep those as recovery points.
   return lastNodeName === copy.source && laterRuns <= 1 ? "AskSource" : "SetAside";
 }
 

@@ -4,7 +4,7 @@ import { HostSyncSource, HostSyncTarget, type SyncExport } from "./mechanics/ind
 import type { SyncMechanics, SyncParts } from "./parts.ts";
 
 const REQUEST = record({ guest: text, id: text });
-/** Sent in place of a migration's name to open a channel for synchronous replication. Older agents reject it. */
+/** Synchronous replication opens a migration channel to the target's agent under this name. Older agents reject it. */
 const CHANNEL = "synchronous";
 
 export function hostMechanics(parts: SyncParts): SyncMechanics {

@@ -20,7 +20,7 @@ function explain({ node, namespace }: SyncParts, { guest, id }: SyncCopy, lackin
   return `${node} lacks ${lacking} to save the synchronous copy of Guest "${guest}", whose last writes may exist nowhere else. ${remedy}, or discard those writes: ${command}`;
 }
 
-/** Whether a ClusterNode annotation asks to discard this synchronous copy, which is still waiting to be saved. */
+/** Whether the ClusterNode's `quorate.dev/discard-sync-copy` annotation names this unsaved synchronous copy. */
 export function isGivenUp({ caches }: SyncParts, { id, use, isPromoted }: SyncCopy): boolean {
   return use !== undefined && !isPromoted && caches.self()?.metadata.annotations?.[DISCARD_SYNC_COPY_ANNOTATION] === id;
 }

@@ -13,13 +13,13 @@ import { Target } from "./target.ts";
 
 const AFTER_ERROR_MS = 1_000;
 
-/** Schedules both ends of synchronous replication on this node. No guest waits for another. */
+/** Runs the sending and receiving ends of synchronous replication on this node, independently for each guest. */
 export class NodeSync {
   readonly #parts: SyncParts;
   readonly #mechanics: SyncMechanics;
   readonly #target: Target;
   readonly #sources = new Map<string, Source>();
-  /** By guest that may have a synchronous copy here: a fingerprint of its status, and the time, at the last check. */
+  /** The guests that may have a synchronous copy here, with their last checked status and the time of that check. */
   readonly #cloned = new Map<string, { readonly record: string; readonly at: number } | undefined>();
   /** The running reconciles, including their backoff after an error, keyed by `source <guest>` or `target <guest>`. */
   readonly #busy = new Map<string, Promise<void>>();
@@ -52,7 +52,7 @@ export class NodeSync {
     if (copy && (volume === undefined || covers(copy, volume))) await this.#target.save(copy.guest);
   }
 
-  /** Refuses to remove a copy while its clone has synchronous writes, which can be recovered only through the copy. */
+  /** Refuses to remove a volume's copy while a synchronous copy is cloned from it: saving the clone needs both. */
   async #beforeRemoval(ref: VolumeRef, job: string): Promise<void> {
     const { node, storages, syncCopies } = this.#parts;
     const copy = await syncCopies.ofVmid(ref.vmid);
@@ -108,7 +108,7 @@ export class NodeSync {
     }
   }
 
-  /** Waits for running work, after the signal of `tick` has aborted. Guests keep replicating without the agent. */
+  /** Awaits running reconciles when the agent stops; abort the signal of `tick` first. Guests keep replicating. */
   async close(): Promise<void> {
     await Promise.all(this.#busy.values());
     this.#mechanics.source.close();

@@ -17,7 +17,7 @@ export function sendRun(parts: SyncParts, guest: Guest, job: ReplicationJob, sig
 }
 
 /**
- * Sends a snapshot to the synchronous target before the guest moves, since the move invalidates the synchronous copy.
+ * Sends a snapshot to the synchronous target before the guest changes nodes, which invalidates the synchronous copy.
  * Skipped if the guest is stopped and its disks are intact. @throws if the transfer fails
  */
 export async function runBeforeMove(parts: SyncParts, name: string, signal: AbortSignal): Promise<void> {

@@ -22,7 +22,7 @@ import { type Action, awaitsVolume, hasMajorityContact, type Leave, type SourceV
 const PAUSE_MS = 5_000;
 /** The delay before reconnecting to a synchronous target that keeps failing, since each failure stalls the guest. */
 const LONG_PAUSE_MS = 30_000;
-/** How long synchronous replication stays off for a volume's hot-plug. Then it restarts without the new volume. */
+/** The longest time that synchronous replication stays off so that a new volume can be hot-plugged. */
 const HOT_PLUG_MS = 15_000;
 const QUICK_JOINS = 6;
 const QUICK_LEAVES = 3;
@@ -30,7 +30,7 @@ const CAUGHT_UP_MS = 5_000;
 const STATE_EVERY_MS = 2_000;
 const LOCK = { operation: "Synchronous" } as const;
 
-/** When this agent first saw a guest's current connection to its synchronous target, and when that failed. */
+/** A guest's current connection to its synchronous target, with the times when it was first seen and when it failed. */
 interface ObservedSession {
   readonly id: string;
   readonly since: number;
@@ -91,7 +91,7 @@ export class Source {
     await this.#execute(sourceStep(view), view, signal);
   }
 
-  /** Aborts the target's initial catch-up if the job was removed or replaced, or its `onTargetFailure` has changed. */
+  /** Aborts the synchronous target's catch-up if the ReplicationJob is gone, or its `onTargetFailure` has changed. */
   applyJob(): void {
     const { job, outdated } = this.#joining ?? {};
     const now = job && syncJobOf(this.#name, this.#parts.caches.jobs());
@@ -134,8 +134,8 @@ export class Source {
     const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
     const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
     const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
-    // Ignore the Activation lock (a mirror's promotion) during synchronous replication. The two never overlap, so the
-    // lock is only the precaution that a restarted agent takes until it has loaded the GuestMirrors.
+    // Ignore the `Activation` lock during synchronous replication. It stands for a mirror's promotion, which cannot be
+    // running now: a restarted agent merely assumes one until it has loaded the GuestMirrors.
     const busy = session && locks.isHeld(this.#name, "Activation") ? undefined : locks.whyBusy(this.#name, LOCK);
     const changeMs = caches.cluster()?.status?.timings?.membershipChange?.milliseconds ?? Infinity;
     return {
@@ -192,8 +192,8 @@ export class Source {
   }
 
   /**
-   * Throws if the local disks are unreadable: the synchronous copy is then the only current data, and must stay InSync.
-   * It releases the guest's lock, so that a waiting operation fails instead of hanging.
+   * Throws if the guest's local disks are unreadable: the synchronous copy is then the only current data, and must stay
+   * InSync. Before throwing, releases the guest's lock, so that a waiting operation fails instead of hanging.
    */
   async #requireDisks(guest: Guest, session: SourceStatus | undefined): Promise<void> {
     if (syncInForce(guest)?.state !== "InSync") return;
@@ -262,7 +262,7 @@ export class Source {
     } catch (error) {
       const reason = signal.aborted ? "OtherOperation" : "JoinFailed";
       if (!signal.aborted) this.#failedJoins++;
-      // The Guest's status never showed this attempt as InSync, so the target can be detached before OutOfSync is set.
+      // The target never became InSync in the Guest's status, so it is safe to detach it before setting OutOfSync.
       await source.leave({ guest: this.#name, id });
       await this.#leave(await this.#read(), undefined, { type: "Leave", reason, message: classify(error).message });
     }
@@ -305,7 +305,7 @@ export class Source {
     return this.#parts.client.get(GUESTS, { namespace: this.#parts.namespace, name: this.#name });
   }
 
-  /** Patches `Guest.status.synchronous`, unless the Guest has changed. The next reconcile then decides again. */
+  /** Patches `Guest.status.synchronous`. Fails with a conflict if the Guest has changed since it was read. */
   async #record(guest: Guest, change: SyncRecord | null): Promise<void> {
     const synchronous = change && { reason: null, message: null, ...change };
     await patchStatus(this.#parts, GUESTS, guest, { synchronous }, guest.metadata);

@@ -27,7 +27,7 @@ const PING_NOTICED_MS = 600;
 export interface SourceView {
   readonly node: string;
   readonly guest: Guest | undefined;
-  /** The guest's synchronous job, if it sends from here. */
+  /** The guest's synchronous ReplicationJob, if this node is its source. */
   readonly job: ReplicationJob | undefined;
   readonly session: SourceStatus | undefined;
   /** The names of the volumes that must be replicated synchronously. */
@@ -38,7 +38,7 @@ export interface SourceView {
   readonly isHeld: boolean;
   /** Describes an operation on the guest, such as a migration, for which synchronous replication must stop. */
   readonly conflict: string | undefined;
-  /** This node has quorum and, if the synchronous target has failed, contact with a corosync majority since then. */
+  /** This node has quorum. If the synchronous target has failed, a corosync majority has since pinged this node. */
   readonly hasMajority: boolean;
   /** A replication run to the target has just succeeded, and it began after any failure of synchronous writes. */
   readonly isCaughtUp: boolean;
@@ -79,7 +79,7 @@ export function sourceStep(view: SourceView): Action {
   if (session !== undefined) {
     if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
     const { reservedRun = 0, synchronous } = guest?.status ?? {};
-    // A live migration raises `status.reservedRun` before it requests the guest's lock, so detect it by that field.
+    // Detect a live migration by `Guest.status.reservedRun`, which rises before the migration locks the guest.
     const isMigrating = session.state === "Joined" && reservedRun > (synchronous?.reservedRun ?? Infinity);
     if (isMigrating || synchronous?.reason === "OtherOperation")
       return leave("OtherOperation", "a migration has begun");
@@ -143,12 +143,12 @@ function needsRenewal(view: SourceView): boolean {
   return shownReason(view) === SYNC_REASONS.unconfirmed || view.sessionAgeMs >= RENEW_MS;
 }
 
-/** Whether a volume awaits hot-plug. No guest lock indicates this while the new volume is first being replicated. */
+/** Whether a volume awaits hot-plug. This includes its initial replication, which the guest's locks do not reveal. */
 export function awaitsVolume(guest: Guest): boolean {
   return volumesOf(guest).some(({ name }) => pendingVolumes(guest).has(name));
 }
 
-/** Whether the guest must pause when synchronous replication ends. Not if it has stopped or restarted meanwhile. */
+/** Whether `onTargetFailure: Pause` applies: the guest has not stopped or restarted since it began replicating. */
 function pauses({ guest, job, running }: SourceView): boolean {
   const isSameRun = guest !== undefined && guest.status?.synchronous?.run === currentRun(guest);
   return job?.spec.onTargetFailure === "Pause" && running !== false && isSameRun;

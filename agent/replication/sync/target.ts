@@ -95,7 +95,7 @@ export class Target {
     return this.#mutex.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
       if (found === undefined || found.copy.isPromoted) return;
-      // Wait, to avoid a name clash: recovery points are named by the second, and the caller may create another one.
+      // Recovery point names have one-second resolution. Wait, so that the caller's next one gets a different name.
       if (!(await this.#end(found, await this.#inspect(found.copy.volumes)))) await this.#parts.clock.sleep(1_000);
     });
   }
@@ -137,7 +137,7 @@ export class Target {
     const stamps = volumes.filter(({ id }) => used.includes(id.volume)).map(({ versions }) => versions.at(-1)?.stamp);
     const [newest] = stamps;
     if (newest === undefined || newest.run !== record.run || stamps.every((each) => each?.final)) return undefined;
-    // A copy that is confirmed as in sync has every write of the guest run, so it gets the stamp of the original disk.
+    // A confirmed synchronous copy has all of the guest's writes, so it is stamped like the source node's disk.
     return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
   }
 
@@ -183,7 +183,7 @@ export class Target {
     const isOrderly =
       guest !== undefined && continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
     const heldMs = await this.#heldBySource({ guest, copy });
-    // The Guest is deleted, so the source node may never report its disks. Save the writes as recovery points now.
+    // The source node may never report a deleted Guest's disks, so save the synchronous writes as recovery points now.
     if (heldMs === undefined && guest === undefined) return setAside();
     if (heldMs === undefined || (!isOrderly && heldMs < SOURCE_HOLDS_MS)) return { guest, copy };
     return copy.isPromoted || !continues ? setAside() : void (await this.#discard(name));

@@ -38,7 +38,7 @@ export const STATES = {
 export type Operation = keyof typeof OPERATIONS;
 export type State = keyof typeof STATES;
 
-/** What happens to a lock request while another operation holds the guest. `Aborts` cancels that one, and waits. */
+/** What a lock request does if another operation holds the guest's lock. `Aborts`: cancels the holder, then waits. */
 export type Conflict = "Runs" | "Waits" | "Refused" | "Aborts";
 
 type Row = Partial<Record<Exclude<Conflict, "Runs">, readonly Operation[]>>;
@@ -99,7 +99,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
     Refused: ["Start", "Lineage"],
   },
   MigrationTransfer: { Refused: [...RESTORES, "MigrationTransfer", "Removal", "VolumeChange"], Aborts: ["Promotion"] },
-  // From `MigrationMemory` on, snapshots and backups wait: the migration's target would not receive new snapshots.
+  // Snapshots and backups wait during a migration's late phases: its target node would not receive new snapshots.
   MigrationMemory: ONLY_RUNS,
   MigrationShutdown: ONLY_RUNS,
   MigrationCutover: {
@@ -112,7 +112,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
   },
   Removal: { Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal"] },
   Rewind: { Waits: ["BackupUpload"] },
-  // Replication and mirrors continue during a volume change: a new volume is attached only after they have copied it.
+  // Replication and mirror runs may overlap a volume change: they must copy a new volume before it is hot-plugged.
   VolumeChange: {
     Waits: ["Snapshot", "Backup", "Restore", ...MIGRATION, "Promotion", "VolumeChange"],
     Refused: ["Start"],

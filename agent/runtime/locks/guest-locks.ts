@@ -11,7 +11,7 @@ export interface LockRequest extends Holder {
 }
 
 export interface GuestLock extends Disposable {
-  /** Aborts with the caller's signal, or when another operation needs the guest. The lock is held until released. */
+  /** Aborts with the caller's signal, or when another operation preempts this one. The holder must still `release`. */
   readonly signal: AbortSignal;
   /** Releases the lock. May be called more than once. */
   readonly release: () => void;
@@ -92,7 +92,7 @@ export class GuestLocks {
     if (holder !== undefined) throw refusal(guest, holder);
   }
 
-  /** Acquires the lock only if it is free. Aborts conflicting synchronous replication, which never ends by itself. */
+  /** Locks the guest without waiting, if possible. Aborts conflicting synchronous replication, which never finishes. */
   tryAcquire(guest: string, request: LockRequest, signal?: AbortSignal): GuestLock | undefined {
     if (this.#blocker(guest, request) === undefined) return this.#add(guest, request, signal).lock;
     const endless = (this.#entries.get(guest) ?? []).filter((each) => each.request.operation === "Synchronous");
@@ -179,7 +179,7 @@ export class GuestLocks {
   }
 
   /**
-   * The first guest state, lock holder or earlier request that blocks `request`.
+   * What blocks `request`: a state of the guest (such as being a standby), a lock holder, or an earlier request.
    * @param conflict considers only blockers with this effect, such as `Refused`
    */
   #blocker(guest: string, request: LockRequest, conflict?: Conflict, own?: Entry): Holder | undefined {

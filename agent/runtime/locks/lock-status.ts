@@ -39,14 +39,14 @@ const SHOWN: readonly (readonly [Holder["operation"], string])[] = [
 /** Publishes the locks of this node's guests in their status, for information only. */
 export class LockStatus {
   readonly #options: LockStatusOptions;
-  /** The locks seen by the previous `report`, as messages. Only a lock that is seen twice is published. */
+  /** The messages of the guest locks held at the previous `report`. They keep brief locks out of the Guest's status. */
   #previous = new Set<string>();
 
   constructor(options: LockStatusOptions) {
     this.#options = options;
   }
 
-  /** Shows each lock that lasts for two calls in its Guest's status, and clears stale ones. Called every second. */
+  /** Updates the lock in each Guest's status. Called every second; a lock is shown once two calls in a row see it. */
   async report(): Promise<void> {
     const { node, caches } = this.#options;
     const previous = this.#previous;

@@ -14,7 +14,7 @@ export class TransferSlots {
   readonly #waiting = new Set<() => void>();
   readonly #schedulers = new Set<() => void>();
 
-  /** @param limit the Cluster's `maxParallelRuns` */
+  /** @param limit returns the maximum number of concurrent transfers: the Cluster's `maxParallelRuns` */
   constructor(limit: () => number) {
     this.#limit = limit;
   }
@@ -55,8 +55,8 @@ export class TransferSlots {
   }
 
   /**
-   * Whether a transfer may start. Full copies and migrations leave one slot for incremental replication. During a
-   * migration, one incremental run may exceed the limit. Sending a stopped guest's last writes always may.
+   * Whether a transfer may start. Full transfers and migrations leave one slot for incremental replication. The slot
+   * limit may be exceeded by one incremental run during a migration, and always to send a stopped guest's last writes.
    */
   isFree(kind: TransferKind): boolean {
     const count = (of: TransferKind) => [...this.#taken].filter((entry) => entry.kind === of).length;

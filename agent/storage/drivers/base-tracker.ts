@@ -54,8 +54,8 @@ export function isNeeded(
 }
 
 /**
- * Marks every snapshot as a possible base of any node. Used when a guest starts from this copy, because this node's
- * knowledge of the other copies may be outdated.
+ * Protects all snapshots from pruning, as possible incremental bases of any node. Used when a guest starts from a copy,
+ * because that copy's record of which snapshots the other nodes have may be outdated.
  */
 export function marksOfTakeOver(snapshots: readonly Snapshot[]): CopyMark[] {
   return snapshots.map(({ id }) => ({ node: ANY_NODE, id }));
@@ -115,16 +115,16 @@ export class BaseTracker {
     this.#run = run;
   }
 
-  /** Protects a snapshot from deletion, as with `zfs hold`, because the job sends it or uses it as its base. */
+  /** Protects a snapshot that the replication job sends or uses as its base from deletion, as with `zfs hold`. */
   async holdBase(name: string): Promise<void> {
     const { storage, volume, job } = this.#run;
     await storage.hold(volume, job, [name]);
   }
 
   /**
-   * Adds the target node to `newestOn` of each snapshot that its copy may end with, so that they are not pruned and
-   * other jobs send them too. Call it before sending, since an acknowledgement may be lost. Removes the node from
-   * snapshots after `base` that failed replication runs never delivered.
+   * Protects from pruning each snapshot that may end up as the target's newest, by adding the target to its `newestOn`.
+   * Call it before sending, since an acknowledgement may be lost. Also removes the target from `newestOn` of snapshots
+   * after `base`, which failed replication runs never delivered.
    * @param whole the name of the newest snapshot that the target has for all volumes. This volume may be ahead of it,
    * if a replication run failed at a later volume
    */
@@ -168,7 +168,7 @@ export class BaseTracker {
     return [...marks, { node: source, id: newest.id }];
   }
 
-  /** The source volume's state once the target's copy is known to end with the given snapshot. Stores nothing. */
+  /** Returns `source` with the given snapshot recorded as the replication target's newest. Writes nothing to disk. */
   afterArrival(source: VolumeState, { id }: Snapshot): VolumeState {
     const changes = markUpdates(source.versions, [{ node: this.#run.target, id }]);
     const next = new Map(changes.map(({ version, newestOn }) => [version, { ...version, newestOn }]));
@@ -204,8 +204,8 @@ export class BaseTracker {
   }
 
   /**
-   * Removes stale deletion locks (holds) from the named snapshots: those of deleted jobs, and this job's on snapshots
-   * that it did not take. @param jobs the guest's existing jobs, if known
+   * Releases stale deletion locks (holds) on the named snapshots. A hold is stale if its job was deleted, or if this
+   * job put it on another job's snapshot. @param jobs the guest's existing replication jobs, if known
    */
   async releaseStale(names: readonly string[], jobs: readonly JobId[] | undefined): Promise<void> {
     const { storage, volume, job: own } = this.#run;

@@ -9,7 +9,7 @@ import type { Stamp } from "./stamp.ts";
 
 export interface StorageChange {
   readonly storage: string;
-  /** The affected guest. Absent if a recovery point changed, or any volume may have. */
+  /** The guest whose volumes changed. Absent for a change of a recovery point, or one that may affect any volume. */
   readonly vmid?: number | undefined;
   /** Set if only snapshots were added, removed or stamped. `stamp`, if present, belongs to the newest snapshot. */
   readonly snapshots?: { readonly stamp?: Stamp | undefined };
@@ -21,7 +21,7 @@ type Change = Omit<StorageChange, "storage">;
  * whether a volume is a copy nor the data that a guest would start from.
  */
 type Effect<M> = M extends (...args: infer A) => Promise<unknown> ? ((...args: A) => Change) | null : null;
-/** For each member of T, the StorageChange that it causes. A new driver method does not compile without an entry. */
+/** The StorageChange that each method of a driver interface causes. The compiler requires an entry for each. */
 type Effects<T> = { readonly [K in keyof T]-?: Effect<T[K]> };
 
 const all = <K extends string, E>(effect: E, ...names: K[]) =>

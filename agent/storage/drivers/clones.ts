@@ -15,8 +15,8 @@ export interface SyncClones {
    */
   create(id: VolumeId): Promise<ActiveVolume & { readonly version: string; readonly scratch: string }>;
   /**
-   * Durably writes the synchronous clone's content to the copy, provisionally: `IncomingCopies.keep` then makes it the
-   * guest's disk. Writes to the clone must have stopped. Errors: `DataMissing`, `StaleData`
+   * Durably writes the synchronous clone's content to the copy. This can be undone until `IncomingCopies.keep` makes
+   * the copy the guest's disk. Writes to the clone must have stopped. Errors: `DataMissing`, `StaleData`
    */
   stage(id: VolumeId): Promise<void>;
   remove(id: VolumeId): Promise<void>;

@@ -26,7 +26,7 @@ export async function ensureDiskFile(
     await host.run("cp", ["--sparse=always", "--reflink=auto", "--", image, partial], { timeoutMs: COPY_TIMEOUT_MS });
   }
   await host.run("truncate", ["-s", String(sizeBytes), "--", partial], { timeoutMs: TIMEOUT_MS });
-  // Only root can access the new disk. The guest's own user gets access when the guest starts.
+  // Restrict the new disk to root. The guest's Unix user is granted access when the guest starts.
   await host.run("chmod", ["0600", "--", partial], { timeoutMs: TIMEOUT_MS });
   await host.run("sync", ["--", partial], { timeoutMs: COPY_TIMEOUT_MS });
   await host.run("mv", ["-n", "-T", "--", partial, disk], { timeoutMs: TIMEOUT_MS });
@@ -40,7 +40,7 @@ export async function growDiskFile(host: Host, disk: string, sizeBytes: number):
   const bytes = await fileSize(host, disk);
   if (bytes === undefined) throw new QuorateError("DataMissing", `${disk} cannot grow: it is not on this host`);
   if (bytes >= sizeBytes) return false;
-  // ">" means "at least", so a concurrent call with a larger size is not undone.
+  // For `truncate`, ">" means "at least", so this never shrinks a disk that a concurrent call has grown further.
   await host.run("truncate", ["--no-create", "-s", `>${sizeBytes}`, "--", disk], { timeoutMs: TIMEOUT_MS });
   await host.run("sync", ["--", disk], { timeoutMs: COPY_TIMEOUT_MS });
   return true;
@@ -75,12 +75,12 @@ export async function requireFit(
   }
 }
 
-/** Atomically replaces a disk file with a copy of `source`. A guest that has it open would write to the old file. */
+/** Atomically replaces a disk file with a copy of `source`. The guest must be stopped, or it would use the old file. */
 export async function replaceDiskFile(host: Host, disk: string, source: string): Promise<void> {
   const partial = `${dirname(disk)}/.${DISK_FILE}.partial`;
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
   try {
-    // A zvol reports no holes, so `cp` must detect zeros. It also copies the device's mode, which `chmod` corrects.
+    // A zvol reports no holes, so `cp` must detect zeros. `cp` also copies the zvol's permissions, hence the `chmod`.
     const sparse = isZvol(source) ? "--sparse=always" : "--sparse=auto";
     await run("cp", "--remove-destination", sparse, "--reflink=auto", "--", source, partial);
     if (isZvol(source)) await run("chmod", "0600", "--", partial);
@@ -154,7 +154,7 @@ export async function runOnFile(
 
 /** Whether root on the host can write the file now: false on a read-only file system. */
 export async function isWritable(host: Host, path: string, isFolder = false): Promise<boolean> {
-  // Opening for appending changes nothing, and fails where writing would.
+  // Test write access by appending zero bytes with `dd`, which leaves the file unchanged.
   const append = ["if=/dev/null", `of=${path}`, "conv=notrunc,nocreat", "oflag=append", "status=none"];
   return host.run(isFolder ? "test" : "dd", isFolder ? ["-w", path] : append, { timeoutMs: TIMEOUT_MS }).then(
     () => true,

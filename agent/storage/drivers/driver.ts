@@ -28,7 +28,7 @@ export interface NewVolume {
   readonly image?: string;
   /** Allows a copy-on-write clone of the cached `image`, instead of a full copy of it. */
   readonly mayClone?: boolean;
-  /** The uid of the Guest object. */
+  /** The uid of the Guest that will own the new volume. */
   readonly guest?: string;
   /** Creates a container's file system with these settings. If absent, the volume is a disk. */
   readonly fileSystem?: FileSystem | undefined;
@@ -41,9 +41,10 @@ export interface ExistingDisk {
 }
 
 /**
- * Lets `inspect` run fewer commands. `Batched`: concurrent calls share one command, which starts after all of them.
- * `Recent`: a cached listing will do, because the caller has just inspected or received the volumes. It reflects only
- * this agent's changes since then, and `writtenBytes` may be stale.
+ * Lets `StorageDriver.inspect` run fewer commands.
+ * - `Batched`: concurrent calls share one command, which starts after the last of them.
+ * - `Recent`: allows a cached result, for a caller that has just inspected or received the volumes. The cache misses
+ *   changes made outside this agent, and its `writtenBytes` may be stale.
  */
 export type Inspection = "Batched" | "Recent";
 
@@ -64,7 +65,7 @@ export interface StorageDriver {
   readonly shared: boolean;
   /** Absent if the storage cannot take or send snapshots. */
   readonly replication?: ReplicationStorage;
-  /** If absent, the diverged data that replication preserves on this storage get no RecoveryPoint objects. */
+  /** Manages the storage's recovery points. If absent, they get no RecoveryPoint objects. */
   readonly recoveryPoints?: RecoveryPointStorage;
   /** Receives disks during live migration. If absent, live migration requires the storage to be shared. */
   readonly incoming?: IncomingCopies;
@@ -72,7 +73,7 @@ export interface StorageDriver {
   readonly clones?: SyncClones;
   /** Absent if the storage does not support GuestSnapshots, guest clones and FailoverTests. */
   readonly snapshots?: SnapshotAccess;
-  /** Absent if the agent runs no self-test on the storage. */
+  /** The scratch area for the storage's self-test. If absent, the agent does not test the storage. */
   readonly trialArea?: TrialArea;
 
   /**

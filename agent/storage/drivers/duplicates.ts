@@ -8,8 +8,8 @@ import type { ReplicationStorage } from "./replication-storage.ts";
 import type { Snapshot, SnapshotRef } from "./snapshot.ts";
 
 /**
- * Whether the stamps indicate that all snapshots after `base` have its content. This is only a hint: stamps do not
- * record a guest that was started outside Quorate.
+ * Whether the stamps indicate that the guest wrote nothing after the snapshot `base`, so that later snapshots duplicate
+ * it. This is only a hint: stamps miss a guest that was started outside Quorate.
  */
 export function seemsDuplicated(state: VolumeState, base: Snapshot): boolean {
   const later = after(state, base);

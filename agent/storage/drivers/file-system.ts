@@ -11,7 +11,7 @@ import { type IdMap, type Root, rangesOf, unpack } from "./unpack.ts";
 export interface FileSystem {
   /** The container's uid and gid mapping. Absent for a privileged container. */
   readonly idMap?: IdMap | undefined;
-  /** Set for a container's root volume. Used only when filling it from an archive. */
+  /** Options for unpacking an archive into a container's root volume. Absent for other volumes. */
   readonly root?: Root & { readonly isNewSystem: boolean };
 }
 
@@ -27,8 +27,8 @@ const USUAL_RANGE = { hostId: 100_000, count: 65_536 };
 const EXACTLY = ["-aHAXSx", "--numeric-ids", "--checksum", "--modify-window=-1"];
 
 /**
- * Fills an empty file system from an image, and flushes it to disk.
- * @param image a tar archive with container ids as owners, or a folder with host ids
+ * Fills an empty container volume from an image, and flushes it to disk.
+ * @param image a tar archive with uids and gids as the container sees them, or a folder with them as the host does
  * @throws QuorateError ImageMissing, ImageRefused, ImageTooLarge
  */
 export async function fillFileSystem(
@@ -62,8 +62,8 @@ export async function fillFileSystem(
 }
 
 /**
- * Checks that the top folder's owner fits the container's id map. Unmapped files would belong to `nobody` inside it.
- * @throws QuorateError ImageRefused
+ * Checks that the container's uid map covers the owner of `folder`. Otherwise the container would see its files as
+ * owned by `nobody`. @throws QuorateError ImageRefused
  */
 export async function requireOwners(host: Host, folder: string, { idMap }: FileSystem): Promise<void> {
   const owner = Number(await runOnFile(host, "stat", ["-c", "%u"], folder));
@@ -94,8 +94,8 @@ export function copyAcross(
   const onOutput = (text: string) => {
     for (const [, bytes] of text.matchAll(/\r +(\d+) +\d+%/g)) onProgress(Number(bytes));
   };
-  // Nested subvolumes become plain folders. Exclude btrfs.* attributes, which only btrfs accepts, and system.*, because
-  // any filter disables rsync's default exclusion of them.
+  // Copy nested subvolumes as plain folders. Exclude the xattrs btrfs.*, which only btrfs accepts, and system.*, which
+  // rsync skips by default only if no xattr filter is given.
   const flags = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
   return rsync(host, source, folder, [...flags, "--info=progress2", "--no-human-readable"], { signal, onOutput });
 }
@@ -109,7 +109,7 @@ async function rsync(
 ): Promise<void> {
   const run = (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...options });
-  // rsync creates hard links but never breaks existing ones, so remove all multiply linked files first.
+  // rsync never breaks existing hard links, so first delete the destination's hard-linked files. It recreates them.
   await run("find", folder, "-xdev", "!", "-type", "d", "-links", "+1", "-exec", "rm", "-f", "--", "{}", "+");
   await run("rsync", ...EXACTLY, ...flags, "--delete-before", "--", `${source}/`, `${folder}/`);
   await run("sync", "--file-system", "--", folder);

@@ -1,11 +1,9 @@
 import { QuorateError } from "../../../lib/errors.ts";
 
 /**
- * Checks the owner of a volume. A vmid or a name may be used again, for example after a guest was deleted. So each
- * volume stores the uid of its Guest object, and is not used for any other.
- *
- * @param has the uid in the volume; undefined if an earlier version made the volume
- * @param adopt the command that gives the volume to the guest
+ * Checks that a volume belongs to the Guest with the uid `guest`. A vmid or name is no proof, as both can be reused.
+ * @param has the Guest uid stored on the volume; undefined if an older release created the volume
+ * @param adopt for the error message: the command that reassigns the volume to this Guest
  * @throws QuorateError OtherGuest
  */
 export function requireGuest(volume: string, has: string | undefined, guest: string | undefined, adopt: string): void {

@@ -16,7 +16,7 @@ export async function localHealth(
   if (use === "Suspended") return use;
   if (use === undefined || use.type !== (type ?? use.type)) return "Missing";
   noteFree?.(use.freeBytes);
-  // A file system turns read-only after an error.
+  // Treat a read-only file system as failed: the kernel makes it read-only after an error.
   if (!use.isWritable) return "Suspended";
   return use.freeBytes < FULL_BELOW_BYTES ? "Full" : "Available";
 }

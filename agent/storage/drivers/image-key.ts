@@ -3,7 +3,7 @@ import type { Host } from "../../host/index.ts";
 import { runOnFile } from "./disk-file.ts";
 import type { NewVolume } from "./driver.ts";
 
-/** The cache key of an image: new volumes with equal keys can be clones of one import. `bytes` is its file size. */
+/** An image's cache key and file size. New volumes with the same key can be cloned from the same cached image. */
 export async function imageKey(
   host: Host,
   { image, sizeBytes, fileSystem }: NewVolume & { readonly image: string },

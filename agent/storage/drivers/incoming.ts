@@ -21,8 +21,8 @@ export interface IncomingCopies {
    */
   open(id: VolumeId, snapshot: string): Promise<ActiveVolume>;
   /**
-   * After a successful migration, makes the disk the guest's own disk on this node, even while it is in use. Does
-   * nothing unless the copy is still in the state that `open` set up.
+   * After a successful live migration, turns the copy into the guest's own disk, even while it is in use. Does nothing
+   * unless the copy is still open for that migration's writes.
    */
   keep(id: VolumeId, stamp: Stamp | undefined): Promise<void>;
   /** After a failed migration, reverts the copy to its snapshot. Does nothing if `open` was not called on it. */

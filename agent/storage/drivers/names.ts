@@ -17,7 +17,7 @@ export interface VolumeRef extends VolumeId {
  * looks up the vmid, which the on-disk name contains, from the uid.
  */
 export interface GuestVolume extends VolumeRef {
-  /** The uid of the Guest object. */
+  /** The uid of the Guest that owns the volume. */
   readonly guest?: string;
 }
 
@@ -89,7 +89,7 @@ export function compactTime(wallMs: number): string {
   return `${new Date(wallMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, "")}Z`;
 }
 
-/** The `compactTime` at the end of a name, in milliseconds since the epoch. NaN: there is none. */
+/** Parses a time like `20261121T000000Z` at the end of a name into Unix milliseconds. NaN if there is none. */
 export function timeInName(name: string): number {
   const [, ...parts] = /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/.exec(name) ?? [];
   return Date.parse(`${parts.slice(0, 3).join("-")}T${parts.slice(3).join(":")}Z`);
@@ -135,7 +135,7 @@ export function isRetainedId(job: JobId | undefined): boolean {
   return job !== undefined && /[a-z]$/.test(job);
 }
 
-/** Whether the id is for GuestSnapshots. On every node, only deleting the object destroys such a snapshot. */
+/** Whether the job id stands for GuestSnapshots. No node destroys such a snapshot until its object is deleted. */
 export function isUserId(job: JobId | undefined): boolean {
   return job?.endsWith("-user") === true;
 }

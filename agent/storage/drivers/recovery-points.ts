@@ -4,7 +4,7 @@ import { compactTime, timeInName, type VolumeId, volumeName, volumeOf } from "./
 
 /** A recovery point: data that a guest's volume no longer has. It shares unchanged blocks with the volume. */
 export interface StoredRecoveryPoint extends RecoveryPointName {
-  /** The uid of the Guest object. */
+  /** The uid of the Guest whose data the recovery point holds. */
   readonly guest?: string | undefined;
   readonly cause: RecoveryPointCause;
   /** The space used exclusively by the recovery point. */

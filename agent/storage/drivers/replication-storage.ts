@@ -24,13 +24,13 @@ export interface SendStep {
   readonly removesEmpty?: true;
 }
 
-/** Describes the stream that a receiver expects, by snapshot ids. The names are in the stream itself. */
+/** The send stream that a receiver expects. `from` and `to` are snapshot ids; the stream itself has the name. */
 export interface ExpectedStream {
   readonly from?: string;
   readonly to: string;
   /** Overrides the stream's snapshot name. That name contains the vmid, which differs between a mirror's sites. */
   readonly name?: string;
-  /** The stream resumes an interrupted receive. If unset, partially received data is discarded. */
+  /** Resumes an interrupted receive. If unset, that receive's partial data is discarded. */
   readonly resumes?: true;
   /** First removes snapshots that other tools took of the copy after `from`, if they are known to be empty. */
   readonly removesEmpty?: true;
@@ -55,18 +55,18 @@ export interface Receiving {
   /** How many leading bytes of the stream the caller must collect for validation by `check`. */
   readonly headBytes: number;
   /**
-   * Validates the first `headBytes` of the stream (or all, if shorter) before they reach the command, because the
-   * source may be compromised. Throws `StreamRefused` unless `send` could have produced it for the requested snapshot.
+   * Validates the stream's first `headBytes` (or all, if shorter) before the receive command gets them: the source node
+   * may be compromised. Throws `StreamRefused` unless `send` could have produced them for the requested snapshot.
    */
   check(head: Buffer): void;
   /** Validates each chunk of the stream after its header. The buffer is reused, so copy what you keep. */
   checkMore?(piece: Buffer): void;
   /**
-   * Call this after the receive command has succeeded. Verifies that the snapshot exists (`StreamBroken`), protects it
-   * from deletion, and stores the metadata. After a full stream, the volume gets its final name only then.
+   * Completes a successful receive: protects the new snapshot from deletion, stores the metadata, and moves a new copy
+   * from its staging name to its final one. Throws `StreamBroken` if the snapshot is missing.
    */
   commit(arrival: ReceiveMetadata): Promise<void>;
-  /** Removes the received data, unless the stream can be resumed. */
+  /** Cleans up after a failed receive. The partial data is kept if the stream can be resumed. */
   discard(): Promise<void>;
 }
 
@@ -93,20 +93,20 @@ export interface ReplicationStorage {
    */
   stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void>;
 
-  /** Turns an unused disk into this job's copy. Errors: `TargetModified` if it is known to have data after `newest`. */
+  /** Turns a guest's idle disk into `job`'s copy. Throws `TargetModified` on known writes after snapshot `newest`. */
   becomeCopy(id: VolumeId, job: JobId, newest: SnapshotRef): Promise<void>;
 
   /**
    * Reports for each disk whether it is unchanged since its newest snapshot, counting all writes before this call. The
    * number of commands does not grow with the disks. Without this method, disks always count as changed.
-   * @param how `Fresh` bypasses caches. Use it if the result may declare a copy to have the guest's last writes
+   * @param how `Fresh` bypasses caches. Use it before concluding that a copy has the guest's last writes
    */
   observe?(ids: readonly VolumeId[], how?: "Fresh"): Promise<Observed[]>;
 
   /** Whether two snapshots are known to have the same content. Without this method, they count as different. */
   isSame?(id: VolumeId, earlier: SnapshotRef, later: SnapshotRef): Promise<boolean>;
 
-  /** The command that writes the step's stream to standard output. Intermediate snapshots are not included. */
+  /** The command, such as `zfs send`, that writes snapshot `step.to` to stdout, without intermediate snapshots. */
   send(id: VolumeId, step: SendStep): Command;
 
   /**
@@ -170,7 +170,7 @@ export interface ReplicationStorage {
 
   /**
    * Completes a `rollBackWithRecoveryPoint` whose interruption left the copy under a temporary name.
-   * @returns whether there was one
+   * @returns whether a rollback needed completing
    */
   finishRecoveryPoint(id: VolumeId): Promise<boolean>;
 
@@ -186,7 +186,7 @@ export interface ReplicationStorage {
   /** Space used by a volume, its snapshots and any partially received stream. Needed to receive mirrors. */
   usedBytes?(id: VolumeId): Promise<number>;
 
-  /** The stream position in a resume token, for detecting progress. Without this method, tokens are compared. */
+  /** The stream position in a resume token, to detect progress between retries. Default: the whole token. */
   positionOf?(token: string): string;
 
   /** Gives a failed send or receive command a specific reason, such as NoSpace, if its output is recognized. */

@@ -1,4 +1,4 @@
-/** Interrupts backups that block a volume's rename. To rename it, zfs-fuse must unmount the clones that they read. */
+/** Interrupts backups that block a volume's rename: zfs-fuse must unmount the snapshot clones that backups read. */
 import { classify } from "../../../lib/errors.ts";
 import type { StorageDriver } from "./driver.ts";
 import type { VolumeId } from "./names.ts";
@@ -6,7 +6,7 @@ import type { VolumeId } from "./names.ts";
 /** Interrupts the readers of a guest's snapshots, until the result is disposed. Undefined if there are none. */
 export type InterruptReaders = (vmid: number) => Promise<Disposable | undefined>;
 
-/** Wraps a driver so that a volume rename that fails as busy is retried after interrupting the snapshot readers. */
+/** Wraps a driver: if a volume is too busy to rename, interrupts the backups that read its snapshots, and retries. */
 export function withRewind(driver: StorageDriver, interrupt: InterruptReaders): StorageDriver {
   const repeated =
     <A extends unknown[], R>(change: (id: VolumeId, ...args: A) => Promise<R>) =>

@@ -8,7 +8,7 @@ import { zfsScratch } from "./zfs/index.ts";
 
 type Storage = Pick<ClusterStorage, "name" | "dataset" | "path" | "keyFile">;
 
-/** Creates an empty, root-only folder for a guest's temporary files, replacing its last one. @returns its path */
+/** Creates an empty, root-only folder for a guest's temporary files, deleting any old one. @returns the path */
 export async function openScratch(host: Host, storage: Storage, vmid: number): Promise<string> {
   await removeScratch(host, storage, vmid);
   const folder = folderOf(storage, vmid);

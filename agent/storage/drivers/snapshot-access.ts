@@ -3,8 +3,8 @@ import type { VolumeId } from "./names.ts";
 /** Reads, restores and clones the snapshots of a volume. Each operation can be interrupted and repeated. */
 export interface SnapshotAccess {
   /**
-   * Exposes a snapshot of a disk or copy until `close`. `user` names the reader, such as "restore". If it already has a
-   * snapshot of this volume open, that one is returned instead.
+   * Exposes a snapshot of a disk or copy until `close`. `user` names the reader, such as "restore". If that reader
+   * already has a snapshot of this volume open, the open snapshot is returned instead.
    * @returns a host path, which must not be written to. Errors: `DataMissing`, `NotOurs`
    */
   open(id: VolumeId, snapshot: string, user: string): Promise<string>;
@@ -27,7 +27,7 @@ export interface RestoreOrder {
   readonly version: string;
   /** The disk's path, as returned by `StorageDriver.activate`. */
   readonly disk: string;
-  /** Names the recovery point for the overwritten data (epoch ms). Reuse it on retries, to avoid a second point. */
+  /** The time (Unix ms) in the name of the recovery point for the overwritten data. Retries must pass the same time. */
   readonly keptAt: number;
   readonly signal: AbortSignal;
 }

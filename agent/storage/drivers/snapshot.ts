@@ -33,13 +33,13 @@ export type SnapshotRef = Pick<Snapshot, "id" | "name" | "isCursor">;
 /** Wildcard in a snapshot's `newestOn` list: any node may need the snapshot. Never a valid node name. */
 export const ANY_NODE = "*";
 
-/** Protects the snapshot `id` from pruning, as the newest in `node`'s copy. Without `id`, `node` needs no snapshot. */
+/** Records snapshot `id` as the newest on `node`, so that it is not pruned. Omit `id` to clear the node's records. */
 export interface CopyMark {
   readonly node: string;
   readonly id?: string;
   /**
-   * Adds `id` to the snapshots protected for `node` instead of replacing them, because its copy may end with any of
-   * them. Implied for `ANY_NODE`.
+   * Also keeps the snapshots already protected for `node`, for when it is unknown which of them is that node's newest.
+   * Implied for `ANY_NODE`.
    */
   readonly also?: true;
 }

@@ -34,7 +34,7 @@ export function stampOfRun(run: number, wallMs: number, continues?: number): Sta
 
 /**
  * The stamp for a disk with writes beyond its last snapshot, left by a failed live migration or by synchronous
- * replication. `sequence` counts seconds, so adding `secondsSince` ranks it above snapshots taken in that time.
+ * replication. It ranks above the snapshots taken up to `secondsSince` after that one, as `sequence` counts seconds.
  */
 export function stampOfSalvaged({ run, sequence }: Stamp, dataTime: string, secondsSince = 0): Stamp {
   return { run, sequence: Math.min(sequence + secondsSince + 1, MAX_SEQUENCE), dataTime };
@@ -55,12 +55,12 @@ export function nextStamp(
   const own = disks[0]?.stamp;
   if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
     return undefined;
-  // The disks were activated from a copy and the guest has not run on them, so the copy's stamp still applies.
+  // A nonzero sequence marks a former copy on which the guest has not run yet. Its data are unchanged, as is its stamp.
   if (own.sequence > 0) return own;
   const { run } = own;
   const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
-  // Make the stamp's sequence at least the guest run's age in seconds. The highest local sequence plus one may be too
-  // low: a deleted ReplicationJob's later snapshots may survive only on its target node.
+  // Make the sequence at least the guest run's age in seconds, so that it also exceeds that of snapshots which are gone
+  // here. A deleted ReplicationJob's snapshots may survive only on its target node.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
   const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
   return { run, sequence, ...(atRest && { final: true }), dataTime: rfc3339(wallMs) };

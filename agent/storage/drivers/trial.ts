@@ -35,8 +35,8 @@ export function recordPath({ type, dataset, path, volumeFormat = "File", keyFile
 
 /**
  * Runs a storage's self-test, and stores the result on the host.
- * @param versions a digest of the software versions, stored if the test passes. If absent, an earlier one is kept
- * @returns undefined if the driver has no self-test, or `Busy` while another one runs on the host
+ * @param versions a digest of the software versions, stored if the test passes. Default: the digest already stored
+ * @returns undefined if the driver has no self-test, or `Busy` while another self-test runs on the host
  */
 export async function tryStorage(
   host: Host,
@@ -68,7 +68,7 @@ export async function forgetTrial(host: Host, path: string): Promise<void> {
   try {
     if (found !== undefined && found.passedWith === undefined) await open(host, found.storage)?.trialArea?.remove();
   } finally {
-    // Remove the result file even if the scratch volumes cannot be removed: the pool may be permanently lost.
+    // Remove the self-test's result file even if its scratch volumes remain: their pool may be permanently lost.
     await host.removeFile(path);
   }
 }

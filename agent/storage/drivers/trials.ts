@@ -9,7 +9,7 @@ export interface StorageTrialsOptions extends Pick<NodeAgentOptions, "node" | "h
   readonly cluster: () => Cluster | undefined;
 }
 
-/** Files that identify the kernel and ZFS. The build is included: Debian may update a kernel within a release. */
+/** Files with the kernel and ZFS versions. `uname -r` alone is not enough: Debian may keep it across kernel updates. */
 const VERSION_FILES = ["/proc/sys/kernel/osrelease", "/proc/sys/kernel/version", "/sys/module/zfs/version"];
 const FIRST_RETRY_MS = 15_000;
 const LAST_RETRY_MS = 300_000;

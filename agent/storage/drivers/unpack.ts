@@ -48,7 +48,7 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
       maxOutput: 2 ** 28,
     });
   const { stdout: listing } = await tar("--list", "--verbose", "--acls");
-  // An archive has its ACLs as text, or only as extended attributes. With --acls, tar would remove the latter.
+  // Extract with `--acls` only if the archive stores ACLs as text. That flag makes tar drop ACLs stored only as xattrs.
   const hasTextAcls = /^\S{10}\+/m.test(listing);
   const { selection, names } = contentOf(listing, root !== undefined);
   const { stderr, exitCode } = await tar(...EXTRACT, ...(hasTextAcls ? ["--acls"] : []), ...selection);

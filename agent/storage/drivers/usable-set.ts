@@ -17,7 +17,7 @@ export function usableSet(states: readonly VolumeState[], wanted: number): Whole
   return wholeSets(states, wanted).sort((a, b) => b.volumes.length - a.volumes.length)[0];
 }
 
-/** The newest snapshot that reached all volumes of its replication run. For when the guest's volumes are unknown. */
+/** The newest snapshot that all volumes of its replication run have. Unlike `usableSet`, it needs no volume count. */
 export function latestSet(states: readonly VolumeState[]): WholeSet | undefined {
   const sets = wholeSets(states, states.length);
   // Clocks can step back, so compare snapshots by their order on a common volume. Creation times are the fallback.
@@ -37,7 +37,7 @@ function wholeSets(states: readonly VolumeState[], wanted: number): WholeSet[] {
     ({ name }) => name,
   );
   const volumesOf = (name: string) => having.get(name)?.map(({ state }) => state) ?? [];
-  // How many volumes must have a snapshot for it to be complete, if its stamp has no count (as just after a receive).
+  // How many volumes must have a snapshot for it to be complete, if `stamp.volumes` is unset (as just after a receive).
   const unstamped = (job: string) => (isRetainedId(job) ? wanted : states.length);
   const isWhole = ({ name, job, stamp }: Snapshot) =>
     job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? unstamped(job), wanted);

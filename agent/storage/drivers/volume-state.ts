@@ -13,7 +13,7 @@ export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw" | "LargeBlocks
 export interface VolumeState {
   readonly id: VolumeId;
   readonly exists: boolean;
-  /** The snapshots, in creation order on this node. The field keeps this name because agents exchange it. */
+  /** The volume's snapshots, in creation order on this node. The field name is part of the protocol between agents. */
   readonly versions: readonly Snapshot[];
   /**
    * Identifies this volume among all that had the same name on this node. A recreated copy has another value. Absent if
@@ -29,12 +29,12 @@ export interface VolumeState {
    * failover. Later snapshots that exist only on other nodes contain writes that the guest has left behind.
    */
   readonly tookOverAt?: number;
-  /** The guest run that writes or wrote this disk, or the stamp of the copy it was activated from. Unset on copies. */
+  /** The stamp of a guest's own disk; unset on copies. A former copy keeps its stamp until the guest runs on it. */
   readonly stamp?: Stamp | undefined;
   /** The volume is a container's file system rather than a disk. */
   readonly isFileSystem?: true;
   readonly referencedBytes?: number;
-  /** The storage encrypts the volume. Only a raw stream of it is encrypted. */
+  /** The volume is encrypted at rest. Sending decrypts it, unless the stream is raw (`zfs send -w`). */
   readonly encrypted?: true;
   /** Bytes written since the newest snapshot, if the storage reports it. */
   readonly writtenBytes?: number;

@@ -66,8 +66,8 @@ function startSet(held: readonly HeldVolume[], guest: Guest | undefined): Volume
 }
 
 /**
- * Corrects the DiskInventory entries on a live migration's source node. Its disks were rolled back to become copies,
- * but a failover can restore their last writes from recovery points, so the entries show that newer state.
+ * Corrects the DiskInventory entries on a live migration's source node, whose disks were rolled back to become copies.
+ * The entries show the data from before the rollback, because a failover can restore them from recovery points.
  * @param recoveryPoints the names of the recovery points on this node
  */
 export function withHandover(
@@ -76,8 +76,8 @@ export function withHandover(
   { volumes, dataTime }: HandoverRecord,
   recoveryPoints: readonly string[],
 ): readonly DiskReport[] {
-  // Whether the copy is still at the snapshot to which the outgoing migration rolled it back. Compares the reported
-  // stamp, which is unaffected by a partial replication run from the guest's new node, or an interrupted guest start.
+  // Whether the copy is still at the snapshot to which the outgoing migration rolled it back. Uses the stamp of its
+  // DiskInventory entry, which ignores snapshots left by a partial replication run or an interrupted guest start.
   const isAt = (volume: string, snapshot: string) => {
     const { versions } = held.find(({ state }) => state.id.volume === volume)?.state ?? {};
     const { stamp } = versions?.find(({ id }) => id === snapshot) ?? {};

@@ -34,7 +34,7 @@ export interface InventoryOptions extends NodeContext {
   readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
-/** How often new snapshots of a copy update the DiskInventory. Capped at a third of the guest's `maxDataAgeSeconds`. */
+/** The interval for publishing a copy's new snapshots in the DiskInventory. At most a third of `maxDataAgeSeconds`. */
 const ADVANCE_MS = 60_000;
 /** For this long after a corosync membership change, new snapshots are published at once: a failover may follow. */
 const ALERT_MS = 60_000;
@@ -214,7 +214,7 @@ export class Inventory {
       try {
         await Promise.all(this.#local().map(({ observer, driver }) => observer.read(driver, false)));
         const disks = await this.#reports(caches.guests());
-        // Skip the status write if copies have only received newer snapshots. Those are published every ADVANCE_MS.
+        // Skip the DiskInventory update if copies have only received new snapshots, which are published periodically.
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
         if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
         this.#disks = disks;

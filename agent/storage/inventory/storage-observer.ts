@@ -30,8 +30,8 @@ export class StorageObserver {
   #found: StorageState | undefined;
   #unwellSince: number | undefined;
   /**
-   * The result of the last health check, and since when it has been the same. Unset after a check that throws or hangs,
-   * because that does not prove that guests cannot write.
+   * The result of the storage's last health check, and when that result first appeared. Unset after a check that throws
+   * or hangs, because guests may still be able to write.
    */
   #answer: { readonly state: StorageState; readonly time: string } | undefined;
   #checkedAt = -Infinity;
@@ -46,7 +46,7 @@ export class StorageObserver {
     this.#clock = clock;
   }
 
-  /** Whether the storage was available and listed at the last read, so that `volumes` is reliable. */
+  /** Whether the last read found the storage available and could list its volumes, so that `volumes` is reliable. */
   get isWell(): boolean {
     return this.#found === "Available" && this.#isListed;
   }
@@ -134,7 +134,7 @@ export class StorageObserver {
         if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
         this.#isListed = true;
       } catch (error) {
-        // Listing volumes can fail on a merely busy pool. Reporting the storage as failed would stop its guests.
+        // Tolerate a failed volume listing: the pool may just be busy, and reporting it as failed would stop guests.
         if (driver.health === undefined || classify(error).reason === "StorageMissing") throw error;
         this.#isListed = false;
       }

@@ -29,7 +29,7 @@ const PAUSE_LIMIT_MS = 10_000;
  * That shortens the last transfer, during which the guest's ReplicationJobs are blocked.
  */
 const [QUICK_RUN_MS, MOST_ROUNDS] = [10_000, 4];
-/** How often replicating the new disks is tried, and the pause between tries, before the move discards them. */
+/** How often a volume move tries to replicate its new disks before it gives up, and the pause between tries. */
 const [TRIES, RETRY_MS] = [6, 20_000];
 const STOP_WITHIN_MS = 600_000;
 
@@ -152,14 +152,14 @@ export class Attempt {
     for (const { pair, snapshots } of this.#sources) {
       if (this.hasSharedTarget) await this.#confirm();
       this.#disks.push(await copier.create(pair, snapshots, this.#copying(pair, "Copying")));
-      // Give the new disk the old one's stamp. Snapshots get a stamp only if all of the guest's disks agree on it.
+      // Give the new disk the old disk's stamp: snapshots are stamped only if all of a guest's disks have the same one.
       const run = currentRun(this.#guest);
       const [own] = await driverOf(this.#parts, pair.from).inspect([pair.from]);
       const stamp = own?.stamp ?? (run === undefined ? undefined : stampOfRun(run, clock.wallMs()));
       await driverOf(this.#parts, pair.to).replication?.stamp(pair.to, stamp);
     }
-    // The disks that the agent copies itself. QEMU's block mirror gets only disks without snapshots: it rewrites every
-    // block, so the new disk would share none with its snapshots.
+    // The disks that the agent copies instead of QEMU. They include all disks with snapshots: QEMU's block mirror
+    // rewrites every block, so the new disk would share no blocks with its snapshots.
     const synced = this.#sources.filter(({ snapshots }) => mirrors === undefined || snapshots.length > 0);
     await mirrors?.hold(
       synced.map(({ pair }) => pair.from.volume),
@@ -187,7 +187,7 @@ export class Attempt {
   }
 
   /**
-   * Replicates the disks on the new storages to the targets of the guest's jobs, which keep replicating the old disks.
+   * Sends a volume move's new disks to the guest's replication targets. The old disks are still replicated meanwhile.
    * @param isBehind the guest writes to the old disks, and no QEMU block mirror forwards those writes to the new ones
    */
   async #seed(isBehind = false): Promise<void> {
@@ -206,7 +206,7 @@ export class Attempt {
         this.#show("Replicating");
         using _slot = await slots.take("Full", signal);
         await this.#converge();
-        // Update the new disks from the old ones first. Their snapshots get the current time, so must not be outdated.
+        // Copy the guest's latest writes to the new disks first, as their snapshots are stamped with the current time.
         if (isBehind) await this.#sync(this.#sources, "Snapshot", "Copying").then(() => this.#show("Replicating"));
         // If an earlier volume move left a diverged copy on the target node, turn that copy into a recovery point.
         const settings = { setAsideOnNodeName: targetOf(job) };
@@ -220,7 +220,7 @@ export class Attempt {
     }
   }
 
-  /** Requests a container's restart, and copies its last changes once it stops. The guest's lock delays the start. */
+  /** Requests a container's restart, and copies its last writes to the new storage before it may start again. */
   async #syncStopped(): Promise<void> {
     const { clock, guests } = this.#parts;
     const { name, namespace } = this.#definition;
@@ -244,14 +244,14 @@ export class Attempt {
     }
   }
 
-  /** Takes the guest's `VolumeSwitch` lock, and sends each replication target one snapshot of old and new disks. */
+  /** Locks the guest for its switch to the new storages, and replicates a common snapshot of its old and new disks. */
   async #lastRuns(): Promise<void> {
     const { node, replication, storages } = this.#parts;
     await this.#untilOnlyRuns();
     await this.#confirm();
     await this.#untilOnlyRuns(() => this.#lock.convert({ operation: "VolumeSwitch" }));
     this.#show("Switching");
-    // Unlike `#confirm`, this accepts failed ReplicationJobs: taking the lock may just have aborted their runs.
+    // Reread the Guest without checking its ReplicationJobs: the `VolumeSwitch` lock may just have aborted their runs.
     const view = await confirmedView(this.#parts, this.#guest);
     const [{ guest }, moved] = [view, this.#replicated(view)];
     const present = storages.replicatedVolumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node);
@@ -259,7 +259,7 @@ export class Attempt {
     this.#targets = copyingJobs(view).map(targetOf);
     for (const job of moved.length === 0 ? [] : copyingJobs(view)) {
       await this.#converge();
-      // Send the new disks first: a target that has received this snapshot of the old disks then has the new ones too.
+      // Send the new storages' disks first, so that no target node has this snapshot for only the old disks.
       await replication.sendMoved(job, guest, { volumes: [...moved, ...present] }, own, this.#lock.signal);
     }
   }
@@ -317,7 +317,7 @@ export class Attempt {
       } catch (error) {
         await this.#lock.convert({ operation: "VolumeMove" });
         if (attempt === TRIES || signal.aborted || classify(error).class === "user") throw error;
-        // `progress` throws if a QEMU block mirror has failed. That ends the retries, which could not repair it.
+        // Stop retrying if a QEMU block mirror has failed, which no retry can repair. `progress` throws in that case.
         await this.#mirrors?.progress();
         moveReports.obstacle(name, classify(error));
         await clock.sleep(RETRY_MS, signal);

@@ -4,7 +4,7 @@ import { written } from "../../peer/index.ts";
 import { childFailure, watchChild, withinStall } from "../../replication/jobs/index.ts";
 import type { Command, Receiving } from "../drivers/index.ts";
 
-/** Pipes a stream from one storage of the host into another. Both commands have ended when it returns or fails. */
+/** Pipes one local storage's send command into another's receive command. Always waits until both have exited. */
 export async function pipeStream(
   host: Host,
   send: Command,
@@ -42,8 +42,8 @@ export async function pipeStream(
 }
 
 /**
- * Passes the stream through the receiver's checks, from which btrfs also learns the snapshot's name. A stream that ends
- * within its header yields nothing; the sender reports that failure.
+ * Yields a send stream's chunks after `receiving` has validated them, which also gives the btrfs driver the snapshot's
+ * name. A stream that ends within its header yields nothing; the send command reports that failure.
  */
 async function* checked(pieces: AsyncIterable<Buffer> | Buffer[], receiving: Receiving): AsyncGenerator<Buffer> {
   let head: Buffer | undefined = Buffer.alloc(0);

@@ -95,7 +95,7 @@ export class HostCopier implements DiskCopier {
     if (!(await this.#state(to)).exists) await this.#driver(to).replication?.remove(to, jobOf(to));
   }
 
-  /** Sends the named snapshots to the new storage, where the volume is a copy until it is activated. */
+  /** Sends the named snapshots to a volume move's new storage, where they form a read-only copy until `activate`. */
   async #sendSnapshots(pair: DiskPair, state: VolumeState, names: readonly string[], options: CopyOptions) {
     const { from, to, fileSystem } = pair;
     const [source, target] = [this.#driver(from), this.#driver(to)];

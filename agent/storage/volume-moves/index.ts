@@ -1,6 +1,6 @@
 /**
- * Moves volumes to the storages that their Guests name. The old disks stay in use until the new ones and their copies
- * are complete, and a journal on the host determines which are valid after a crash.
+ * Moves a volume to another storage when its `storageName` in the Guest changes. The old disk stays in use until the
+ * new one is complete and replicated. After a crash, a journal on the host determines which disk is valid.
  */
 export type { CopyOptions, DiskCopier, DiskPair } from "./disk-copier.ts";
 export { HostCopier } from "./host-copier.ts";

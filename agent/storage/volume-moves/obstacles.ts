@@ -31,7 +31,7 @@ export function waiting(why: string): Obstacle {
   return { reason: "Waiting", message: `the move waits: ${why}` };
 }
 
-/** What blocks these moves, if anything. Such an obstacle also cancels a move in progress. */
+/** What keeps the volumes from moving to their new storages, if anything. It also cancels a move in progress. */
 export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstacle | undefined {
   const { node, guest, record } = view;
   const refusal = moves.flatMap((move) => whyNotMovable(guest, move, view) ?? [])[0];

@@ -48,8 +48,8 @@ export function storageInStatus({ status }: Guest, volume: string): string | und
 }
 
 /**
- * Relabels a disk that a move left behind with the uid of a recreated Guest, if it has a uid from `status.adoptedFrom`.
- * Recreating the Guest relabels only the disks on its current storages.
+ * Transfers a disk that a volume move left behind from an earlier Guest uid (`status.adoptedFrom`) to the current one.
+ * When a Guest is recreated, only the disks on its current storages get the new uid.
  */
 export async function adoptLeftover(
   parts: MoveParts,

@@ -72,8 +72,8 @@ export class MoveReports {
   }
 
   /**
-   * The moves for `status.volumeMoves`. One that the user reverted while the guest is already switching disks stays
-   * listed. Otherwise other nodes would delete their copies of the new disk.
+   * The entries for `Guest.status.volumeMoves`. If the user reverts a move while the guest is already switching disks,
+   * the move stays listed. Otherwise other nodes would delete their copies of the new disk.
    */
   #movesOf(guest: Guest): VolumeMove[] {
     const [wanted, progress] = [volumeMoves(guest), this.#progress.get(guest.metadata.name)];

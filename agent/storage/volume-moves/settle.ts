@@ -28,8 +28,8 @@ export async function decide(parts: MoveParts, journals: Journals, found: Journa
 }
 
 /**
- * Ends a volume move: removes the disks that are not in use, then the journal. After a successful move, both stay until
- * the Guest's status names the new storages. @param journal as returned by `decide`
+ * Ends a volume move: removes the disks that are not in use, then the journal. After a successful move, it removes
+ * nothing until the Guest's status names the new storages. @param journal as returned by `decide`
  */
 export async function finish(parts: MoveParts, journals: Journals, journal: Journal): Promise<void> {
   const { client, namespace, caches, guests, log } = parts;
@@ -44,7 +44,7 @@ export async function finish(parts: MoveParts, journals: Journals, journal: Jour
     await guests.reportNow(name);
     const guest = await client.get(GUESTS, { namespace, name });
     if (isShown(guest)) return resume(parts, journal);
-    // If the guest was deleted or has failed over to the old storage, the move is void. Both disks are kept.
+    // Abandon the volume move if the guest was deleted or has failed over to the old storage. Keep old and new disks.
     const isVoid = guest?.metadata.uid !== journal.guestUid || (guest.status?.run?.number ?? 0) > journal.run;
     if (!isVoid) return;
     await resume(parts, journal);
@@ -66,7 +66,7 @@ async function resume({ drivers }: MoveParts, { process, mirrorId, phase, pairs 
   if (mirrorId !== undefined) await drivers.switcher(process)?.resume(process, Object.fromEntries(storages));
 }
 
-/** Removes an aborted move's new disks, unless another node has finished the move and replaced them with copies. */
+/** Removes an aborted volume move's new disks, unless another node has completed the move and replicated over them. */
 async function destroyNewDisks(
   parts: MoveParts,
   { pairs, guestUid, run }: Journal,

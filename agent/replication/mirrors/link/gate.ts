@@ -78,7 +78,7 @@ export class Gate {
       this.#given = given;
       this.#trust = trustOf(peers, ca);
       const { roots } = this.#trust;
-      // Always pass `ca`, even if empty: without it, Node trusts the public CAs.
+      // Always set the TLS option `ca`, even to an empty list: without it, Node.js trusts the public CAs.
       const settings = (of: readonly Root[]) => ({
         ...own,
         ...TLS_SETTINGS,

@@ -7,7 +7,10 @@ const ANSWER_WITHIN_MS = 30_000;
 /** Limit on a peer's concurrent requests, each of which may cause a request to the API server. */
 const MOST_OPEN_QUESTIONS = 32;
 
-/** `ask` or `answer` holds the request's number. A message with neither is from a later release, and is ignored. */
+/**
+ * A message between sites. `ask` numbers a request, and `answer` repeats that number in the response. A message with
+ * neither is from a later release, and is ignored.
+ */
 const envelope = record({ ask: optional(number), answer: optional(number), op: optional(text) });
 
 /** Handles a peer's request. @param body not validated yet */

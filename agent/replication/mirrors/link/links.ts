@@ -14,7 +14,7 @@ const VERSION = 1;
 const OPENING_WITHIN_MS = 10_000;
 const DIAL_AGAIN_MS = 2_000;
 const LINK_POLL_MS = 100;
-/** A connection closed within this time counts as a rejected certificate, which shows only after the handshake. */
+/** A peer that closes a connection this soon after the TLS handshake is assumed to reject this agent's certificate. */
 const REFUSED_WITHIN_MS = 2_000;
 
 /**
@@ -99,7 +99,7 @@ export class Links {
    */
   async open(peer: string, node: string, signal: AbortSignal | undefined): Promise<Connection> {
     const links = await this.#linksTo(peer, node, signal);
-    // Among inbound links use the newest, because older ones may belong to an agent that has exited.
+    // Prefer an outbound connection, then the newest inbound one: older ones may be from an agent that has exited.
     const link = links.find(({ address }) => address !== undefined) ?? links.at(-1);
     if (link === undefined) {
       const why =

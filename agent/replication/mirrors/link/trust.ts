@@ -6,7 +6,7 @@ export interface Peer {
   readonly name: string;
   /** The peer's CA certificates, in PEM format. */
   readonly trustRoots: readonly string[];
-  /** Each is `host`, `host:port` or `[address]:port`. */
+  /** The addresses of the peer's agents, each as `host`, `host:port` or `[address]:port`. */
   readonly addresses: readonly string[];
 }
 

@@ -3,7 +3,7 @@ import type { NodeContext } from "../../../context.ts";
 import type { Guests } from "../../../guests/drivers/index.ts";
 import { inspectVolumes, type Storages, type VolumeRef, type VolumeState } from "../../../storage/drivers/index.ts";
 
-/** The dependencies of both ends of synchronous replication's data path. */
+/** The dependencies of `HostSyncSource` and `HostSyncTarget`. */
 export interface SyncParts extends Pick<NodeContext, "namespace" | "host"> {
   readonly storages: Pick<Storages, "of">;
   readonly drivers: Pick<Guests, "sync">;

@@ -65,7 +65,7 @@ export class HostSyncTarget implements SyncTarget {
       copies.forEach(newestOfCopy);
       const stamps = Object.fromEntries(copies.map((copy) => [copy.id.volume, stampOf(copy)]));
       await this.#takeOver(await this.#save({ ...journal, stamps, state: "Closed" })).catch(async (error: unknown) => {
-        // Undo the partial writes to the copies, which would keep the pool full for other guests.
+        // If applying the synchronous writes to the copies has filled the pool, undo it: other guests need the space.
         if (classify(error).reason === "NoSpace") await this.#unstage(guest).catch(() => {});
         throw error;
       });

@@ -1,7 +1,7 @@
 /**
- * The host operations for synchronous replication. They move bytes and decide nothing: a guest never continues without
- * its target unless told to. All state is on the host, so each method works after an agent restart, and all but `join`
- * and `prepare` can be repeated. A host has at most one sending and one receiving end for each guest.
+ * The host operations for synchronous replication. Only the caller decides whether a guest continues without its target
+ * node. All state is on the host, so each method works after an agent restart, and all but `join` and `prepare` can be
+ * repeated. A host has at most one sending and one receiving end for each guest.
  */
 import type { Stamp, VolumeRef, VolumeState } from "../../../storage/drivers/index.ts";
 
@@ -23,7 +23,7 @@ export interface SyncExport {
 }
 
 export interface JoinOptions {
-  /** The replicated disks, without UEFI variables and TPM state. The machine must have each of them. */
+  /** The disks to replicate synchronously, without UEFI variables and TPM state. Each must be attached in QEMU. */
   readonly disks: readonly VolumeRef[];
   /** Performs an ordinary replication run with new snapshots, and resolves when the target has them. Called once. */
   readonly replicate: () => Promise<void>;
@@ -65,17 +65,20 @@ export interface SyncSource {
    */
   leave(session: Session, options?: { readonly hold?: boolean }): Promise<void>;
   /**
-   * Pauses the guest until `release`, so that it makes no unreplicated writes. Its next reconcile retries a failure.
+   * Pauses the guest until `release`, to prevent unreplicated writes. The guest's reconcile retries a failed pause.
    * @throws QuorateError Locked during a live migration
    */
   hold(guest: string): Promise<void>;
   /** The guests that synchronous replication keeps paused until `release` is called. */
   held(): Promise<string[]>;
-  /** Resumes a guest that was paused to wait for its target. Throws `Locked` until an interrupted `leave` is redone. */
+  /**
+   * Resumes a guest that was paused to wait for its synchronous target.
+   * @throws QuorateError Locked if detaching the target (`leave`) was interrupted, and must be repeated first
+   */
   release(guest: string): Promise<void>;
   /**
-   * A checksum of the guest's UEFI variables and TPM state. Empty without them, or without synchronous replication.
-   * @param uid of the current Guest object, which may have been recreated since the guest started
+   * A checksum of the guest's UEFI variables and TPM state. Empty if it has none, or is not replicating synchronously.
+   * @param uid the uid of the current Guest object, which may have been recreated since the guest started
    */
   stateFingerprint(guest: string, uid: string | undefined): Promise<string>;
   /** Called when the agent exits. Synchronous replication continues without the agent. */

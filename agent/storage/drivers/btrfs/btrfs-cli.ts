@@ -49,7 +49,7 @@ export class BtrfsCli {
       const subvolumes = await this.#subvolumesIn(path, reach);
       if (subvolumes.length > 0) await this.#run("btrfs", "subvolume", "delete", ...subvolumes);
     };
-    // Searching for nested subvolumes is slow with many files, and they are rare, so try without it first.
+    // Nested subvolumes are rare and slow to find, so search for them only if deleting the outer ones fails.
     await remove("Outermost").catch(() => remove("All"));
     await this.host.folders.remove(path);
   }
@@ -148,8 +148,8 @@ export class BtrfsCli {
     scratch: string,
     { isReadOnly = false, isFileSystem = false }: { isReadOnly?: boolean; isFileSystem?: boolean | undefined } = {},
   ): Promise<number> {
-    // The `btrfs send` commands that do not count as writes. A disk file's owner, mode and times are not guest data.
-    // For a container's files they are, except for times in the writable subvolume, which even reads change.
+    // The `btrfs send` commands that do not count as writes. A disk file's owner, mode and times are not guest data. In
+    // a container volume, only the writable subvolume's file times are ignored, because even reads change them.
     const ignored = [
       "",
       "snapshot",

@@ -34,8 +34,8 @@ export class BtrfsIncoming implements IncomingCopies {
   }
 
   /**
-   * Makes the migrated disk the guest's disk. Updates `volume.json` before the rename, because cleanup removes the
-   * `live` subvolume of a copy. Between the two steps the volume has no disk, so the guest cannot start.
+   * Makes a live-migrated disk the guest's disk, by renaming the subvolume `incoming` to `live`. Updates `volume.json`
+   * first, because cleanup removes a copy's `live`. Between the two steps, the guest has no disk and cannot start.
    */
   async keep(id: VolumeId, stamp: Stamp | undefined): Promise<void> {
     const { volume, incoming } = this.#of(id);

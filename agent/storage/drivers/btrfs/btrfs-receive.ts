@@ -7,8 +7,8 @@ import { StreamCheck } from "./btrfs-stream.ts";
 import { BtrfsVolume, requireKind, type VolumeRecord, volumesIn, withMarks, withSnapshot } from "./btrfs-volume.ts";
 
 /**
- * Prepares to receive one stream. An interrupted receive leaves a partial, writable subvolume under the snapshot's
- * name. So the command is confined to a staging folder, and the snapshot joins its volume only once verified complete.
+ * Prepares a `btrfs receive` into a staging folder. The snapshot is added to its volume only once verified, because an
+ * interrupted receive leaves a partial, writable subvolume under the snapshot's name.
  */
 export async function receive(
   btrfs: BtrfsCli,
@@ -91,7 +91,7 @@ async function confinedReceive(btrfs: BtrfsCli, inbox: string): Promise<Command>
   return { command: "unshare", args: ["--mount", "--propagation", "slave", "--", ...script] };
 }
 
-/** Throws if the volume has data after the snapshot `base`. Btrfs would accept the stream, and that data be lost. */
+/** Throws if the volume has data newer than the snapshot `base`. Receiving onto `base` would silently lose them. */
 export async function requireEndsWith(
   btrfs: BtrfsCli,
   volume: BtrfsVolume,

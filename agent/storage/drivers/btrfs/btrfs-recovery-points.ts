@@ -137,7 +137,7 @@ export class BtrfsRecoveryPoints implements RecoveryPointStorage {
     if (record === undefined) return;
     if (await holdsForeignData(host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that Quorate did not make; move that away`);
-    // An interrupted `retire` may have left a recovery point of this volume. Remove it: the volume has all its data.
+    // Remove any recovery point left by an interrupted call of this method. The volume still has the same data.
     for (const { name, cause, incarnation } of await this.list())
       if (cause === "Moved" && incarnation === record.incarnation) await this.destroy(name);
     await volume.change((same) => same);

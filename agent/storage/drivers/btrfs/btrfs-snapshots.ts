@@ -8,7 +8,7 @@ import type { BtrfsCli } from "./btrfs-cli.ts";
 import type { BtrfsRecoveryPoints } from "./btrfs-recovery-points.ts";
 import { BtrfsVolume, contentOf, STAGING } from "./btrfs-volume.ts";
 
-/** Exposes a snapshot through a further snapshot of it, which stays readable if the original is deleted. */
+/** Snapshot access on btrfs. Each reader gets a clone, which stays readable if the snapshot is deleted. */
 export class BtrfsSnapshots implements SnapshotAccess {
   readonly #btrfs: BtrfsCli;
   readonly #path: string;

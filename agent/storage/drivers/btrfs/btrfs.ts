@@ -27,7 +27,7 @@ import {
   withMarks,
 } from "./btrfs-volume.ts";
 
-/** Volumes on a btrfs. A copy has only read-only snapshots. `activate` makes a writable one of the newest. */
+/** The btrfs driver. A copy has only read-only snapshots, until `activate` makes a writable clone of the newest. */
 export class BtrfsStorage implements StorageDriver {
   readonly type = "Btrfs";
   readonly shared = false;

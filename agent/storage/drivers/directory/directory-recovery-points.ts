@@ -69,7 +69,7 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
     while (await isThere(recoveryPointName(id, keptAt))) keptAt += 1000;
     try {
       await run("ln", "-sfT", "--", this.#node, `${folder}/${NODE_LINK}`);
-      // Revoke access from the guest's user, whose virtual machine may still be running.
+      // Close the folder to the Unix user of the guest's QEMU, which may still be running.
       await run("chmod", "0700", "--", folder);
       await run("mv", "-T", "--", folder, this.#of(recoveryPointName(id, keptAt)));
     } catch (error) {

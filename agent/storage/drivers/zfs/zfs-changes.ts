@@ -7,8 +7,8 @@ const [OBJECT, FREE_OBJECTS, WRITE, FREE, END, SPILL] = [1, 2, 3, 4, 5, 7];
 const [FILE, FOLDER, ZVOL] = [19, 20, 23];
 
 /**
- * Parses the changed ranges from a plain `zfs send -i` stream. It merges the ranges of all files: a volume normally has
- * one, and further files only cause an overestimate.
+ * Parses a disk's changed byte ranges from a plain `zfs send -i` stream. If the dataset has files besides the disk,
+ * their ranges are included, which only causes an overestimate.
  */
 export function* zfsChanges(): ChangeParser {
   const begin = yield RECORD_BYTES;

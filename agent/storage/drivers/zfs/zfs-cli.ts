@@ -26,7 +26,7 @@ const MAX_OUTPUT = 256 * 1024 * 1024;
 export const REPLICA_PROPERTY = "dev.quorate:replica";
 /** On a dataset: the uid of the Guest object whose volume it is. */
 export const GUEST_PROPERTY = "dev.quorate:guest";
-/** On a snapshot: the comma-separated nodes whose copy ends with it. */
+/** On a snapshot: the comma-separated names of the nodes on which it is the copy's newest snapshot. */
 export const NEWEST_ON_PROPERTY = "dev.quorate:newest-on";
 /** On a dataset: the `createtxg` of the snapshot at which this copy became the guest's disk. */
 export const TOOK_OVER_PROPERTY = "dev.quorate:took-over-at";
@@ -40,9 +40,9 @@ export const REPLACED_PROPERTY = "dev.quorate:replaced";
 
 /** On a recovery point: it was created so that a user can inspect a copy. */
 export const INSPECTED_PROPERTY = "dev.quorate:inspected";
-/** Labels a disk that a storage move left behind. The value is its recovery point name, set before the rename. */
+/** On a volume's old dataset after a storage move: the recovery point name to which it is then renamed. */
 export const MOVED_PROPERTY = "dev.quorate:moved";
-/** `false` asks snapshot tools to leave a dataset alone. */
+/** If this property is `false`, tools such as zfs-auto-snapshot skip the dataset. */
 export const AUTO_SNAPSHOT_PROPERTY = "com.sun:auto-snapshot";
 
 /** The pool features that each optional replication capability needs; see zpool-features(7). */
@@ -81,7 +81,7 @@ export class ZfsCli {
   static readonly #all = new WeakMap<Host, ZfsCli>();
   readonly listings = new ZfsListings(systemClock);
   readonly #host: Host;
-  /** Cached capabilities, by pool name. */
+  /** The cached replication capabilities of each pool, such as resumable streams, by pool name. */
   readonly #abilities = new Map<string, readonly Ability[]>();
   readonly #listBatched = batched((datasets: string[]) => this.list([...new Set(datasets)]));
   readonly #mounts = new KeyedMutex();
@@ -121,19 +121,19 @@ export class ZfsCli {
     return this.listings.change(args.slice(-1), () => this.#change(args), apply);
   }
 
-  /** Runs a channel program, which must return the string `success`. OpenZFS only. */
+  /** Runs a Lua script with `zfs program`, and throws unless it returns the value of `success`. OpenZFS only. */
   async program(pool: string, source: string, args: readonly string[], success: string): Promise<void> {
     const { stdout } = await this.#run(["program", "-j", pool, "-", ...args], CHANGE_TIMEOUT_MS, [0], "zfs", source);
     if (!stdout.includes(JSON.stringify(success))) throw new QuorateError("CommandFailed", `zfs program: ${stdout}`);
   }
 
   /**
-   * Runs a modifying command, with retries if the dataset is busy. Userland ZFS notices closes late, so there all
-   * commands are retried. On OpenZFS, only unmount and `destroy -r` are: udev briefly opens each new device.
+   * Runs a modifying `zfs` command, with retries if the dataset is busy. On zfs-fuse, which notices closed files late,
+   * any command is retried. On OpenZFS, only unmount and `destroy -r` are: udev briefly opens each new device.
    */
   async #change(args: string[]): Promise<void> {
     const run = () => this.#run(args, CHANGE_TIMEOUT_MS);
-    // Two concurrent mounts can hang all file systems of userland ZFS.
+    // Serialize mounting commands on zfs-fuse, where two concurrent mounts can hang all of its file systems.
     const isSerial = MOUNTING.includes(args[0] ?? "") && !(await this.features()).openZfs;
     for (let attempt = 1; ; attempt++) {
       try {
@@ -245,7 +245,7 @@ export class ZfsCli {
   async list(datasets: readonly string[], how?: Inspection): Promise<Listing> {
     const recent = how === "Recent" ? datasets.flatMap((dataset) => this.listings.recent(dataset) ?? []) : [];
     if (recent.length === datasets.length) return new Map(recent.flatMap((listing) => [...listing]));
-    // If the shared `zfs get` fails, retry alone, so that another caller's damaged volume does not fail this call.
+    // If a batched `zfs get` fails, retry with only these datasets: another caller's volume may be the damaged one.
     if (how === "Batched")
       return this.#listBatched(poolOf(datasets[0] ?? ""), datasets).catch(() => this.list(datasets));
     return this.listings.record(datasets, () => this.properties(datasets));
@@ -283,7 +283,7 @@ export class ZfsCli {
     const args = ["get", "-H", "-p", ...depth, "-o", "name,property,value,source", wanted, ...datasets];
     const { stdout, stderr, exitCode } = await this.#run(args, QUERY_TIMEOUT_MS, [0, 1]);
     const complaints = stderr.split("\n").filter((line) => line.trim() !== "");
-    // Exit code 1 may also mean that the query failed entirely, which must not be mistaken for missing datasets.
+    // `zfs get` exits with 1 both for missing datasets and for real failures, so distinguish them by its stderr.
     const allMissing =
       complaints.length > 0 &&
       complaints.every((line) => /^cannot open '.*': dataset does not exist$/.test(line.trim()));
@@ -318,7 +318,7 @@ export class ZfsCli {
     return stdout.trim().split("\n");
   }
 
-  /** The values of numeric properties, in their order. */
+  /** Reads numeric ZFS properties of the dataset, in the order of `names`. */
   async numbers(dataset: string, ...names: string[]): Promise<number[]> {
     const { stdout } = await this.#run(["get", "-H", "-p", "-o", "value", names.join(","), dataset], QUERY_TIMEOUT_MS);
     return stdout.trim().split("\n").map(Number);

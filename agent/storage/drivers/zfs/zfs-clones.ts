@@ -59,7 +59,7 @@ export class ZfsClones implements SyncClones {
       if (present.has(clone)) await zfs.change("destroy", "-r", clone);
   }
 
-  /** The ranges that changed between `origin` and any of the snapshots. Undefined if they cannot be determined. */
+  /** The disk's byte ranges that differ between the snapshot `origin` and any of `snapshots`. Undefined if unknown. */
   async #changed(origin: string, snapshots: readonly string[], signal: AbortSignal): Promise<ByteRange[] | undefined> {
     let ranges: ByteRange[] = [];
     for (const snapshot of snapshots.filter((each) => each !== origin)) {

@@ -1,6 +1,6 @@
 /**
- * OpenZFS posts an event for each change of a pool, a dataset, a snapshot or a property, but not for written data. One
- * `zpool events` for each storage follows them.
+ * Detects changes of a storage by following `zpool events`. OpenZFS posts an event for each change of a pool, dataset,
+ * snapshot or property, but not for written data.
  */
 import type { Host } from "../../../host/index.ts";
 

@@ -49,7 +49,7 @@ async function examineFileSystem(
   const [quota = 0, referenced = 0] = await zfs.numbers(dataset, "refquota", "referenced");
   const sizeBytes = quota || referenced;
   const folder = own.get("mountpoint")?.value ?? "";
-  // Quorate has already labelled the dataset as a container volume, so an interrupted import passed the checks below.
+  // A dataset with FILE_SYSTEM_PROPERTY has already passed the remaining checks, in an import that was interrupted.
   if (isFileSystem(own)) return { sizeBytes, pids: [] };
   if (own.get("mounted")?.value !== "yes")
     throw new QuorateError("DataMissing", `${dataset} is not mounted; mount it: zfs mount ${dataset}`);

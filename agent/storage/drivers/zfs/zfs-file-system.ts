@@ -48,7 +48,7 @@ export function requireNoDisk(dataset: string, own: Properties): void {
   throw new QuorateError("NameTaken", `${dataset} is a disk, and its guest needs a file system; rename the dataset`);
 }
 
-/** The format of container volumes. They are mounted only while open, below a directory that only root can enter. */
+/** Handles the datasets of container volumes. They are mounted only while in use, below a root-only directory. */
 export function fileSystemFormat(zfs: ZfsCli, host: Host): ZfsFormat {
   const always = { [FILE_SYSTEM_PROPERTY]: "yes", canmount: "noauto" };
   const atRest = { ...always, readonly: "on", mountpoint: "none" };
@@ -69,7 +69,7 @@ export function fileSystemFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       // Create the parent directory first, because ZFS would make it world-readable.
       await host.run("install", ["-d", "-m", "0700", MOUNTS], { timeoutMs: 30_000 });
       await settle(zfs, dataset, { ...always, readonly, mountpoint });
-      // Userland ZFS mounts a dataset as soon as it gets a mountpoint, and ignores the property readonly.
+      // Unmount first: zfs-fuse mounts a dataset as soon as it gets a mountpoint, and ignores the property `readonly`.
       await unmount(dataset, await zfs.own(dataset));
       await zfs.change("mount", ...(readonly === "on" ? ["-o", "ro"] : []), dataset);
       // Userland ZFS ignores the properties `setuid` and `devices`, so enforce them with mount options.

@@ -47,7 +47,7 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       const toRead = (await zfs.features()).openZfs ? "ro,nosuid,nodev" : "ro";
       if (!isMounted) await (access === "ReadOnly" ? zfs.change("mount", "-o", toRead, dataset) : mount(zfs, dataset));
       const disk = `${mountpoint}/${DISK_FILE}`;
-      // The dataset may come from another site. A symlink or device would expose host data to the guest or a backup.
+      // The disk must be a regular file: a symlink or device sent by another site would expose this host's data.
       if ((await runOnFile(host, "stat", ["-c", "%F"], disk))?.includes("regular") === false)
         throw new QuorateError(
           "StreamRefused",
@@ -136,8 +136,8 @@ const DEVICE_ATTEMPTS = 300;
 const DEVICE_PAUSE_MS = 100;
 
 /**
- * Waits for a zvol's link in /dev/zvol, and returns it. udev updates links late, so a link may briefly point to another
- * zvol. The device's own name is therefore verified.
+ * Waits for a zvol's link in /dev/zvol, and returns it. Verifies the link with `zvol_id`, because udev updates links
+ * late, so one may briefly point to another zvol.
  */
 async function deviceOf(host: Host, dataset: string): Promise<string> {
   const link = `/dev/zvol/${dataset}`;

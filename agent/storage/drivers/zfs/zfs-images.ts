@@ -17,7 +17,7 @@ const NO_AUTO_SNAPSHOTS = asOptions({ [AUTO_SNAPSHOT_PROPERTY]: "false" });
 /** A lock for each storage, so that an image is not removed between its creation and its first clone. */
 const mutex = new KeyedMutex();
 
-/** Creates the dataset as a clone of an image file, importing that if needed. A disk starts at the image's size. */
+/** Clones the dataset from a cached image, which is created if needed. A new disk initially has the image's size. */
 export async function cloneImage(
   parts: ZfsParts,
   dataset: string,

@@ -2,15 +2,15 @@ import { QuorateError } from "../../../../lib/errors.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 
 /**
- * Manages the encryption of a storage's volumes. Each volume is its own encryption root: a raw stream carries its
- * wrapped key, and would make a dataset unreadable if its parent's passphrase had changed (OpenZFS issue 12614). Only
- * `zfs` reads the key file.
+ * Manages the encryption of a storage's volumes. Only `zfs` reads the key file. Each volume is its own encryption root:
+ * with an inherited key, a raw receive after a passphrase change would make the volume unreadable (OpenZFS issue
+ * 12614).
  */
 export class ZfsKeys {
   readonly #zfs: ZfsCli;
   readonly #location: string | undefined;
 
-  /** @param keyFile an absolute path on the host. Absent: Quorate encrypts nothing */
+  /** @param keyFile the absolute host path of the encryption key. Without it, Quorate does not encrypt new volumes */
   constructor(zfs: ZfsCli, keyFile: string | undefined) {
     this.#zfs = zfs;
     this.#location = keyFile === undefined ? undefined : `file://${keyFile}`;

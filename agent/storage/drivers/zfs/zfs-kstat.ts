@@ -12,7 +12,7 @@ export async function readKstat(host: Host, pool: string, name: "state" | "txgs"
   return String((await host.readFile(`/proc/spl/kstat/zfs/${pool}/${name}`).catch(() => undefined)) ?? "").trim();
 }
 
-/** The last committed transaction groups, oldest first. The module keeps `zfs_txg_history` of them. */
+/** The pool's last committed transaction groups, oldest first. The ZFS parameter `zfs_txg_history` limits how many. */
 export async function committedGroups(host: Host, pool: string): Promise<TransactionGroup[]> {
   const rows = (await readKstat(host, pool, "txgs")).split("\n").map((line) => line.trim().split(/\s+/));
   const header = rows.findIndex((row) => row.slice(0, 6).join() === "txg,birth,state,ndirty,nread,nwritten");

@@ -11,7 +11,7 @@ export interface Label {
   readonly value?: string | undefined;
 }
 
-/** A channel program (zfs-program(8)) that sets triples of snapshot, property and value, up to the first failure. */
+/** A `zfs program` script that sets properties until one fails. Its arguments are triples: snapshot, name, value. */
 const PROGRAM = `local argv = (...).argv
 for i = 1, #argv, 3 do
   local snapshot, property, value = argv[i], argv[i + 1], argv[i + 2]

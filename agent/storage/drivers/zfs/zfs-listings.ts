@@ -31,7 +31,7 @@ export class ZfsListings {
     return isRecent && entry.listing?.has(dataset) && !this.#isChanging(dataset) ? entry.listing : undefined;
   }
 
-  /** Runs the query, and caches the result for each dataset that was not changed meanwhile. */
+  /** Runs a `zfs get` (`query`), and caches the result for each dataset that this agent did not change meanwhile. */
   async record(datasets: readonly string[], query: () => Promise<Listing>): Promise<Listing> {
     const sinceMs = this.#clock.elapsedMs();
     for (const [dataset, entry] of this.#entries) if (sinceMs - entry.sinceMs >= RECENT_MS) this.forget(dataset);

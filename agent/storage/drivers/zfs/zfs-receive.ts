@@ -46,7 +46,7 @@ export class ZfsReceiver {
       commit: async (arrival) => {
         await this.#finish(id, into, stream.to, arrival, format);
         if (!isWhole) return;
-        // Rename last, so that a copy under its final name is always complete, read-only and has its metadata.
+        // Move the new copy out of the staging dataset only now that it is complete, read-only and has its metadata.
         await zfs.change("rename", into, this.#of(id));
         // Load the copy's encryption key now, so that a wrong key file is detected before a failover needs it.
         await keys.load(await zfs.own(this.#of(id)));
@@ -58,7 +58,7 @@ export class ZfsReceiver {
     };
   }
 
-  /** Flags for `zfs receive`. Only a full receive sets properties, because each costs a transaction. */
+  /** Flags for `zfs receive`. Only a full receive sets properties, because each property costs a ZFS transaction. */
   async #flags(isWhole: boolean, format: ZfsFormat): Promise<string[]> {
     const { zfs, dataset } = this.#parts;
     if (!(await zfs.features()).openZfs) return [];
@@ -142,7 +142,7 @@ export class ZfsReceiver {
     // Set the properties and the ZFS hold concurrently, so that they can share a transaction group.
     const outcomes = await Promise.allSettled([
       storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, snapshots, marks)]),
-      // Tag the ZFS hold with the id of the job that took the snapshot. Pruning by any job releases that hold.
+      // Tag the ZFS hold with the job that took the snapshot, because every job releases that tag when it prunes.
       received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;

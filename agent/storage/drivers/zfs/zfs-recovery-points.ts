@@ -32,7 +32,7 @@ import type { ZfsRollbacks } from "./zfs-rollbacks.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
 import { requirePlainCopy } from "./zfs-stream.ts";
 
-/** Recovery points on ZFS: read-only clones of a volume's snapshot. `open` also clones that origin, for comparison. */
+/** Recovery points on ZFS. Each is a read-only clone of one of the volume's snapshots. */
 export class ZfsRecoveryPoints implements RecoveryPointStorage {
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
@@ -62,7 +62,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       );
       const foreign = below.filter((name) => jobOfSnapshot(point.volume, name.split("@")[1] ?? "") === undefined);
       const cause = causeOf(point.name, own, foreign.length < below.length);
-      // A recovery point of overwritten disk content shares all blocks with its origin snapshot, so `used` omits them.
+      // A `Replaced` recovery point shares all blocks with its origin snapshot, so ZFS's `used` would omit its data.
       const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
       return { ...point, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
     });
@@ -86,7 +86,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       await this.#clone(id, snapshot, wallMs, { ...ofGuest(guest), [REPLACED_PROPERTY]: "yes" });
       return replaceDiskFile(host, await format.open(dataset, known.get(dataset) ?? new Map(), "Writable"), source);
     }
-    // A zvol or container volume cannot be replaced by renaming a file. So write to a clone, and then swap it in.
+    // Only a disk file can be replaced by a file rename. For a zvol or container volume, fill a clone and swap it in.
     const staged = await staging.prepare(id);
     const history = {
       ...(tookOverAt !== undefined && { [TOOK_OVER_PROPERTY]: String(tookOverAt) }),
@@ -170,9 +170,8 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
 
   async destroy(name: string): Promise<void> {
     await this.close(name);
-    // An interrupted rollback can leave the volume in the staging dataset. `ZfsRollbacks` then recognizes it only as
-    // this recovery point's ZFS origin, so the recovery point must stay. The volume may also still be a clone of the
-    // recovery point, so never use `zfs destroy -R`.
+    // Keep a recovery point whose ZFS origin is in the staging dataset: `ZfsRollbacks` needs it to recognize and finish
+    // an interrupted rollback. Never use `zfs destroy -R`: the volume may still be a clone of the recovery point.
     if ((await this.#zfs.origins(this.#dataset)).get(this.#of(name))?.includes(`/${STAGING}/`) === true)
       throw new QuorateError(
         "Locked",

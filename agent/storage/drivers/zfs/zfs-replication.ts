@@ -178,7 +178,7 @@ export class ZfsReplication implements ReplicationStorage {
     known?: readonly Snapshot[],
   ): Promise<{ kept: string[] }> {
     checkedJob(job, id.vmid);
-    // Validate all names and GUIDs before the first change, so that a wrong one destroys nothing.
+    // Validate the names and GUIDs of all snapshots before destroying any, so that a bad request changes nothing.
     const makers = refs.map((ref) => ({ ...ref, maker: checkedJobOfSnapshot(id, ref.name) }));
     const snapshots =
       known ??
@@ -302,7 +302,7 @@ export class ZfsReplication implements ReplicationStorage {
   /** Looks up the named snapshots, omitting any that do not exist. */
   async #named(id: VolumeId, names: readonly string[]): Promise<Snapshot[]> {
     const dataset = this.#of(id);
-    // The cache is reliable for snapshots with a ZFS hold: they cannot have been destroyed and recreated meanwhile.
+    // Use cached properties only for snapshots with a ZFS hold, which cannot have been destroyed and recreated since.
     const held = snapshotsOf(id, dataset, this.#zfs.listings.recent(dataset) ?? new Map()).filter(
       ({ name, holds }) => holds > 0 && names.includes(name),
     );

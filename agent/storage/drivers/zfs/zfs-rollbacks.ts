@@ -79,7 +79,7 @@ export class ZfsRollbacks {
   async finish(id: VolumeId): Promise<boolean> {
     const staged = await this.#nameless(id);
     if (staged === undefined) return false;
-    // Promote the staged dataset only if it is a clone of a recovery point. It could also be an interrupted receive.
+    // Run `zfs promote` only on a recovery point's clone. The staged dataset may instead be an interrupted receive.
     const origin = (await this.#zfs.origins(`${this.#dataset}/${STAGING}`)).get(staged)?.split("@")[0] ?? "";
     if (isRecoveryPointOf(this.#dataset, id, origin)) await this.#zfs.change("promote", staged);
     return this.finishRename(id);
@@ -128,7 +128,7 @@ export class ZfsRollbacks {
     await this.#holds.releaseAll(snapshotsIn(known));
   }
 
-  /** The volume's temporary dataset, if it exists and no dataset has the volume's final name. */
+  /** The volume's dataset below the staging dataset, if the volume exists only there. */
   async #nameless(id: VolumeId): Promise<string | undefined> {
     const staged = stagedOf(this.#dataset, id);
     const here = await this.#zfs.datasets(this.#dataset, 2);

@@ -67,7 +67,7 @@ export class ZfsSnapshots implements SnapshotAccess {
     await this.#clone(id, present, kept, marks);
     // Userland ZFS mounts every new clone, so unmount it.
     await format.close(kept, (await zfs.own(kept)) ?? new Map());
-    // An abandoned restore of this volume may have left another snapshot open, which `open` would return instead.
+    // Close any snapshot that an abandoned restore of this volume left open, or `open` would return that snapshot.
     await this.close(id, RESTORE);
     // Lift a container volume's quota: while rsync replaces a file, both its old and new content take space.
     const quota = format.isFileSystem ? await liftQuota(zfs, dataset) : 0;

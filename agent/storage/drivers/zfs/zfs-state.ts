@@ -63,7 +63,7 @@ function toSnapshot(id: VolumeId, name: string, properties: Properties): Snapsho
     name,
     id: guid,
     order: Number(value("createtxg")),
-    // Prefer the time in the name, which is by the cluster's clock. ZFS's `creation` is by one host's clock.
+    // Prefer the time in the snapshot's name, which follows the API server's clock. ZFS's `creation` follows a host's.
     createdAt: (job !== undefined && timeInName(name) / 1000) || Number(value("creation")),
     holds: Number(value("userrefs")),
     ...(/^[0-9]+$/.test(value("written")) ? { writtenBytes: Number(value("written")) } : {}),

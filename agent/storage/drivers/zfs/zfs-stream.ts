@@ -3,13 +3,13 @@ import type { ExpectedStream } from "../replication-storage.ts";
 import type { Properties } from "./zfs-cli.ts";
 import { isFileSystem, mountpointOf } from "./zfs-file-system.ts";
 
-/** The length of the stream header that shows its kind and its snapshots. */
+/** How many leading bytes of a `zfs send` stream contain its type and the GUIDs of its snapshots. */
 export const STREAM_HEAD_BYTES = 56;
 
 const BEGIN = 0;
 const MAGIC = 0x2f5bacbacn;
 const KIND_MASK = 3n;
-/** The stream kind of a single snapshot, from `zfs send [-i]`. Compound streams (`-p`, `-R`, `-I`) are kind 2. */
+/** The header type of a single-snapshot stream (`zfs send [-i]`). Compound streams (`-p`, `-R`, `-I`) have type 2. */
 const PLAIN = 1n;
 /** Stream header flag: the incremental base is a snapshot of another dataset, which `zfs receive` would clone. */
 const CLONE = 1;

@@ -133,8 +133,8 @@ export class ZfsStorage implements StorageDriver {
     const path = await this.#open(dataset, properties, format);
     const isFile = holdsDiskFile(format);
     if (found !== undefined && whose === undefined) {
-      // The guest has never had this volume, but its dataset exists, without a Guest uid. Reuse the dataset only if it
-      // contains no disk, because a disk would be someone else's data.
+      // The dataset for this new volume already exists, without a Guest uid. Reuse it only if it contains no disk,
+      // because a disk would be someone else's data.
       if (!isFile || (await fileSize(this.#host, path)) !== undefined)
         throw otherGuest(dataset, "holds a disk without the uid of a Guest object", adopt(dataset, options.guest));
       await this.#writeOwner(dataset, options.guest);
@@ -215,8 +215,8 @@ export class ZfsStorage implements StorageDriver {
     const whose = requireOwner(dataset, properties, guest);
     const wasWritable = replicaOf(properties) !== undefined && properties.get("readonly")?.value === "off";
     if (wasWritable && !keepsIncoming && (await this.incoming.setAsideUnsettled(id))) return this.activate(id, guest);
-    // Reject a mountpoint that came with a stream, as it could cover a host directory. An administrator may set one
-    // only on the guest's own disk.
+    // Reject a mountpoint set by `zfs receive`, as it could cover a host directory. A mountpoint set by an
+    // administrator is allowed on the guest's own disk, but not on a copy.
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
     else requirePlainCopy(dataset, known);
     if (fileSystem !== undefined) {
@@ -310,7 +310,7 @@ export class ZfsStorage implements StorageDriver {
       how,
     );
     const missing = ids.filter((id) => !known.has(this.#of(id)));
-    // A pool that is not imported must not look like volumes that were never made.
+    // Throw if the pool is not imported, instead of reporting its volumes as nonexistent.
     if (missing.length > 0) await this.#requireStorage();
     const ofPool = await this.#zfs.abilities(this.#dataset);
     const staged = await this.#zfs.propertiesOnlyOf(
