@@ -100,7 +100,7 @@ export function slowestPublished({ status }: Cluster, nodes: readonly ClusterNod
   const { membershipChangeMilliseconds, tokenMilliseconds } = status?.config ?? {};
   if (membershipChangeMilliseconds !== undefined || tokenMilliseconds === undefined)
     return membershipChangeMilliseconds;
-  // Older Quorate releases recorded only corosync's token timeout, so derive the total with their `token_coefficient`.
+  // Older Quorate releases recorded only corosync's token timeout, so compute token plus consensus timeout from it.
   const coefficientMilliseconds = FORMER_TOKEN_COEFFICIENT_MS;
   return corosyncDelay({ nodes: nodes.length, tokenMilliseconds, coefficientMilliseconds });
 }

@@ -1,4 +1,4 @@
-/** The timings by which one node is fenced, so that no host can slow the fences of the others. Pure. */
+/** Computes fencing delays per node, so that one host's long timeouts do not delay the fencing of others. Pure. */
 import type { ClusterNode } from "../crds/index.ts";
 import type { TimingsResult } from "./ha/step/index.ts";
 import type { TimingsInput } from "./timings-in-force.ts";
@@ -15,7 +15,7 @@ export function timingsOfNode(
 ): TimingsResult {
   return derive({
     ...input,
-    // A host may run guests although its status was lost, so assume a watchdog that resets late, like Intel's iTCO.
+    // A ClusterNode without `status.watchdog` may still run guests, so assume the slowest watchdog, Intel's iTCO.
     isWatchdogUnreported: input.nodes.some(({ metadata, status }) => metadata.name === name && !status?.watchdog),
     nodes: input.nodes.map((node) => (node.metadata.name === name ? node : withoutReportedTimings(node))),
   });

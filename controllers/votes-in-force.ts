@@ -1,4 +1,4 @@
-/** Which votes count in the proof that a node is gone, and of which total a majority is needed. Pure. */
+/** Computes the corosync votes, per node and in total, of which the CRM needs a majority to fence a node. Pure. */
 import type { Cluster, ClusterNode } from "../crds/index.ts";
 
 export interface VotesInForce {
@@ -33,13 +33,13 @@ export function votesInForce(cluster: Cluster, nodes: readonly ClusterNode[]): V
   };
 }
 
-/** A node's votes in corosync.conf. Before there is one, `spec.votes`: a higher total only makes fencing stricter. */
+/** A node's votes in corosync.conf, or `spec.votes` until that file exists. Overcounting makes fencing stricter. */
 function votesOf({ spec, status }: ClusterNode, published: boolean): number {
   if (status?.votes !== undefined) return status.votes;
   return published || status?.observedGeneration !== undefined ? 0 : spec.votes;
 }
 
-/** The highest vote total that a host may still use. Earlier releases recorded only the newest configuration's. */
+/** The highest vote total of any corosync.conf still in use. Older Quorate releases wrote only `status.quorum`. */
 export function mostVotesPublished({ config, quorum }: NonNullable<Cluster["status"]>): number {
   return config?.expectedVotes ?? quorum?.expectedVotes ?? 0;
 }

@@ -45,10 +45,10 @@ export interface Takeover {
 export function judgeAdoption(input: AdoptionInput): Adoption {
   const { cluster, published } = input;
   const { uid, namespace } = cluster.metadata;
-  // Older Quorate releases did not store the owning Cluster's uid with corosync.conf; assume that it is this one.
+  // Older Quorate releases stored no Cluster uid with corosync.conf. Assume that such a file belongs to this Cluster.
   if (published !== undefined && (published.cluster === undefined || published.cluster === uid))
     return { state: "Continues" };
-  // Only the ConfigMap with corosync.conf was lost: the status shows that this Cluster has configured the hosts.
+  // The ConfigMap with corosync.conf was lost, but the Cluster's status shows that it has configured these hosts.
   if (published === undefined && cluster.status?.config?.version !== undefined) return { state: "Continues" };
 
   const wantedName = corosyncName(cluster);
@@ -89,7 +89,7 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
   };
 }
 
-/** The most guests to name in one list, because a condition's message is limited to 4096 characters. */
+/** The most guests to list in the Cluster's condition Adopted, whose message is limited to 4096 characters. */
 const MOST_LISTED = 15;
 
 function listed(items: readonly string[]): string {

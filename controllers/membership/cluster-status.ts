@@ -77,15 +77,13 @@ export interface ClusterStatusInput {
   readonly alive: ReadonlySet<string>;
   readonly problems: readonly Problem[];
   readonly timings: TimingsVerdict | undefined;
-  /**
-   * The hosts' watchdog timeouts. Undefined while the Cluster waits to adopt its hosts, which omits `status.config`.
-   */
+  /** The hosts' watchdog timeouts. Undefined until the Cluster controls its hosts; `status.config` is then omitted. */
   readonly watchdog: WatchdogTimeouts | undefined;
   readonly override: OverrideState;
   readonly adoption: Adoption;
   /** Why the QDevice (corosync's external vote) cannot be added yet. */
   readonly qdeviceHeld?: string | undefined;
-  /** The public key with which hosts encrypt the corosync key to send it back. Set only while its Secret lacks it. */
+  /** While the corosync key is missing from its Secret: the public key to which hosts encrypt their copies. */
   readonly keyRecipient?: string | undefined;
   readonly disconnectedPairs: readonly DisconnectedPair[];
   /** The current time in RFC 3339 format. */
@@ -322,7 +320,7 @@ function quorumStatus(
   };
 }
 
-/** The schema's limit for `status.config.formerNodes`. The highest ids, of the latest nodes to join, are kept. */
+/** The CRD's limit on the removed nodes in `status.config.formerNodes`. The highest corosync node ids are kept. */
 const FORMER_NODES_LIMIT = 1024;
 
 /**

@@ -128,8 +128,8 @@ export function planNamespace(
       ...disconnectionEvents(plan.cluster, view),
       workOf(view, plan, { namespace, releaseNamespace, config }),
     ),
-    // `rest` makes later reconciles skip planning while nothing changes. It can be set even if this plan has writes,
-    // because each write causes a watch event, which counts as a change.
+    // `memory.rest` lets later reconciles skip `planMembership` until an object changes. This plan's own writes cause
+    // watch events, so they count as changes too.
     memory: {
       ...memory,
       ...told,

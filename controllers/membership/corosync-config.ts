@@ -7,7 +7,7 @@ export interface CorosyncConfig {
   readonly cipher: "aes256" | "aes192" | "aes128";
   readonly hash: "sha256" | "sha384" | "sha512";
   readonly tokenMilliseconds: number;
-  /** Added to the token timeout for every node beyond two. */
+  /** Corosync's `token_coefficient`, which it adds to its token timeout for every node beyond two. */
   readonly tokenCoefficientMilliseconds: number;
   /** Whether corosync uses real-time scheduling. Disabled only where hosts grant it no real-time CPU time. */
   readonly realtime: boolean;
@@ -24,7 +24,7 @@ export interface CorosyncConfig {
   readonly formerNodes?: readonly FormerNode[];
 }
 
-/** A node that was removed from the cluster. Its id is never given to another node. */
+/** A node that was removed from the cluster. Its corosync node id is never given to another node. */
 export interface FormerNode {
   readonly name: string;
   readonly nodeId: number;
@@ -39,7 +39,7 @@ export interface ConfigNode {
   readonly name: string;
   readonly nodeId: number;
   readonly votes: number;
-  /** Sorted by link number. */
+  /** The node's address on each corosync link, sorted by link number. */
   readonly addresses: readonly ConfigAddress[];
 }
 
@@ -66,7 +66,7 @@ export function sameConfig(a: CorosyncConfig, b: CorosyncConfig): boolean {
   return JSON.stringify(one) === JSON.stringify(other);
 }
 
-/** Returns `next`, with the nodes that it removes from `now` added to the former nodes. */
+/** Returns the corosync configuration `next`, with every node that only `now` has added to its `formerNodes`. */
 export function successor(now: CorosyncConfig, next: CorosyncConfig): CorosyncConfig {
   const known = [...(now.formerNodes ?? []), ...(next.formerNodes ?? []), ...now.nodes];
   return normalize({ ...next, formerNodes: without(next.nodes, known) });
@@ -81,7 +81,7 @@ export function formerNodesOf(status: ClusterStatus | undefined, config: Corosyn
   return without(config?.nodes ?? [], known).sort((a, b) => a.nodeId - b.nodeId);
 }
 
-/** The `known` nodes whose id is not in `present`. Of entries with the same id, the last wins. */
+/** The nodes in `known` whose corosync node id is not in `present`. For a duplicate id, the last entry wins. */
 function without(present: readonly FormerNode[], known: readonly FormerNode[]): FormerNode[] {
   const former = new Map(known.map(({ name, nodeId }) => [nodeId, { name, nodeId }]));
   for (const { nodeId } of present) former.delete(nodeId);

@@ -18,12 +18,12 @@ const KEY_BYTES = 256;
 export interface KeyFacts {
   /** The corosync keys of all clusters, from the Secret in the release namespace. */
   readonly keys: Keys;
-  /** The corosync key (base64) left in the namespace where Quorate was installed before, if any. */
+  /** If Quorate was reinstalled in another namespace: the corosync key (base64) from the previous one. */
   readonly keyElsewhere: string | undefined;
   readonly formerKey: Secret | undefined;
-  /** A newly generated random key, in base64. */
+  /** A newly generated corosync key, in base64. */
   readonly newKey: string;
-  /** The key pair with which hosts send back a corosync key that its Secret lost. The private key stays in memory. */
+  /** An in-memory key pair. If the corosync key is lost, hosts send their copies encrypted to its public key. */
   readonly recipient: Recipient;
   /** The decrypted corosync keys that hosts have reported. */
   readonly opened: OpenedKeys;
@@ -31,9 +31,9 @@ export interface KeyFacts {
 
 export type KeyDecision =
   | { readonly needs: readonly (keyof KeyFacts)[] }
-  /** A Secret write to execute before `decideKey` runs again. `isTaken`: it stores a key recovered from the hosts. */
+  /** Writes to Secrets, after which `decideKey` runs again. `isTaken`: the corosync key was recovered from hosts. */
   | { readonly work: Work; readonly isTaken?: true }
-  /** Fingerprints of the current key and, during a rotation, of the next key. */
+  /** Fingerprints of the current corosync key and, during a rotation, of the next one. */
   | { readonly fingerprint: string; readonly next?: string }
   /** The Secret's corosync key is wrong or missing. Hosts can send their key back, encrypted for `recipient`. */
   | { readonly problem: QuorateError; readonly recipient?: Recipient };
@@ -41,7 +41,7 @@ export type KeyDecision =
 export interface KeyInput {
   readonly namespace: string;
   readonly releaseNamespace: string;
-  /** A key may be generated, because no host has one yet. */
+  /** Whether a corosync key may be generated, because no host has one yet. */
   readonly mayCreate: boolean;
   /** This process has not read the corosync key before, so it also checks for a legacy Secret to delete. */
   readonly isFirst: boolean;
@@ -51,7 +51,7 @@ export interface KeyInput {
   /** `spec.crypto.keyGeneration` differs from the current key's generation, so a rotation is requested. */
   readonly isRotated: boolean;
   readonly members: KeyOfMembers | undefined;
-  /** The key pair already offered to the hosts for sending back a corosync key that its Secret lost. */
+  /** The key pair, from an earlier reconcile, to which hosts encrypt their copies of a lost corosync key. */
   readonly recipient: Recipient | undefined;
 }
 

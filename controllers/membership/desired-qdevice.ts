@@ -54,7 +54,7 @@ function obstacle({ nodes, guests, qnetd, current }: QDeviceInput, host: string 
   return withoutService(members);
 }
 
-/** Names a node that lacks corosync-qdevice, or has not reported it. Every member needs it to obtain the vote. */
+/** A message naming a node on which corosync-qdevice is not known to be installed. A QDevice requires it on all. */
 function withoutService(nodes: readonly ClusterNode[]): string | undefined {
   const without = nodes.find(({ status }) => status?.corosync?.qdeviceService === "NotInstalled");
   if (without !== undefined)

@@ -43,7 +43,7 @@ export interface DesiredOutput {
   readonly addresses: ReadonlyMap<string, ReadonlyMap<number, LinkResult>>;
 }
 
-/** Set to "no" on a Cluster whose hosts have no real-time budget for corosync (containers). */
+/** Annotation of a Cluster: "no" runs corosync without SCHED_RR, for hosts that forbid it, such as containers. */
 export const SCHED_RR_ANNOTATION = "quorate.dev/corosync-sched-rr";
 /** Set to "no" on a Cluster to drop the custom settings that were imported from its hosts' own corosync.conf. */
 const TUNING_ANNOTATION = "quorate.dev/corosync-tuning";
@@ -189,7 +189,7 @@ function desiredNode(
     const message = `ClusterNode "${name}" asks for node id ${node.spec.nodeId}, and its host runs with ${nodeId}; nothing is rolled out for it: take spec.nodeId out, or set it to ${nodeId}`;
     problems.push({ reason: "NodeIdDiffers", node: name, message });
     const inForce = current?.nodes.find((one) => one.name === name);
-    // `spec.nodeId` differs from the running host's id, so the spec may be meant for another host. Do not roll it out.
+    // Ignore a spec whose `nodeId` differs from the host's corosync node id: it may be meant for another host.
     return inForce === undefined ? undefined : { name, nodeId, votes: inForce.votes, notReady: message };
   }
   const leaving = deletionTimestamp !== undefined || detach !== undefined;
@@ -223,7 +223,7 @@ function missingFrom(links: readonly DesiredLink[], name: string): string | unde
   return without === undefined ? undefined : `${name} has no address of its own on link ${without.number}`;
 }
 
-/** Why a node with a valid object cannot join yet. */
+/** Why a node cannot join corosync yet: its agent is down or has not reported, or a precheck has not passed. */
 function readiness({ metadata: { name }, spec, status }: ClusterNode, alive: boolean): string | undefined {
   if (!alive) return `waiting for the agent of ${name}; install it on the host, or check its log`;
   const ignored: readonly string[] = spec.ignorePrechecks ?? [];

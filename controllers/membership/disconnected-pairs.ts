@@ -56,7 +56,7 @@ export type DisconnectedPairMemory = Readonly<Record<string, { readonly sinceMs:
 
 /** A pair of hosts that has been disconnected for at least `SETTLED_MS`. */
 export interface LastingPair extends DisconnectedPair {
-  /** No event has been emitted for this pair yet. */
+  /** Whether the Kubernetes warning event about these two disconnected hosts has yet to be emitted. */
   readonly isNew: boolean;
 }
 

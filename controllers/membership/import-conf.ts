@@ -18,7 +18,7 @@ export interface ForeignCluster {
   readonly differences: readonly string[];
 }
 
-/** @returns undefined if the text is invalid, has no cluster name, or is the distribution's example file */
+/** Parses a corosync.conf for import. Undefined if it is invalid, lacks `cluster_name`, or is the packaged example. */
 export function readForeignCluster(text: string): ForeignCluster | undefined {
   try {
     const conf = readConf(text);
@@ -59,8 +59,8 @@ function obstaclesOf(description: ConfDescription): string[] {
 }
 
 /**
- * Converts a corosync cluster or node name to a valid Kubernetes name. Renaming a running node is safe, because
- * corosync then finds it by its address.
+ * Converts a corosync cluster or node name to a valid Kubernetes name. Renaming a running node in corosync.conf is
+ * safe, because corosync falls back to identifying the node by its address.
  */
 export function objectName(name: string): string {
   return name.toLowerCase().replaceAll("_", "-");
@@ -71,7 +71,7 @@ function obstaclesOfTraffic({ transport, crypto, links, unknown }: ConfDescripti
   if (transport !== "knet") return [`its transport is ${transport}, and Quorate uses knet; ${ENCRYPTED}; ${AT_REST}`];
   const { cipher, hash, keyFile, keyInConf } = crypto;
   if (cipher === "none") return [`its traffic is not encrypted; ${ENCRYPTED}; ${AT_REST}`];
-  // Quorate supports only the defaults of these settings (nss, udp), which some tools write explicitly.
+  // Quorate supports only the defaults `crypto_model: nss` and `knet_transport: udp`, which some tools spell out.
   const fixed = Object.entries(unknown)
     .filter(([name]) => /^totem\.(crypto_model|interface\.\d+\.knet_transport)$/.test(name))
     .flatMap(([name, value]) => (value === "nss" || value === "udp" ? [] : name));

@@ -8,7 +8,7 @@ export interface NodeIdsInput {
   /** Node name -> the corosync node id in use, from the published corosync.conf or the agents' membership reports. */
   readonly running: ReadonlyMap<string, number>;
   readonly former: readonly FormerNode[];
-  /** Some host has not reported yet. It may already run this cluster, so no new corosync node ids are assigned. */
+  /** If set, no new corosync node ids are assigned, because a host that has not reported yet may already have one. */
   readonly awaitsHosts: boolean;
 }
 

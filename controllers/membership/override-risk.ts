@@ -27,8 +27,8 @@ export function overrideRisk(
 }
 
 /**
- * The newest corosync.conf version that may contain a quorum override, or 0. A version that the Cluster's status never
- * recorded is assumed to contain one. An etcd restore, a recreated Cluster, a lost write or an upgrade leaves a gap.
+ * The newest corosync.conf version that may contain a quorum override, or 0. Versions that the Cluster's status never
+ * recorded, as after an etcd restore or a failed status write, are assumed to contain one.
  */
 function newestAtRisk(before: ConfigStatus | undefined, { version, config }: Published): number {
   if (config.expectedVotes !== undefined) return version;

@@ -8,7 +8,7 @@ export const QUIET_PLAN_MS = 5_000;
 
 /** Records a plan with no pending work or timers, so that planning can be skipped until its inputs change. */
 export interface CachedPlan {
-  /** A fingerprint of the plan's inputs. */
+  /** A fingerprint of the inputs with which `planMembership` last ran. */
   readonly known: string;
   readonly atMs: number;
 }

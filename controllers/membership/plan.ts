@@ -46,7 +46,7 @@ export interface View {
   readonly keyFingerprint?: string;
   /** During a rotation of the corosync key, the SHA-256 of the new key. */
   readonly nextKey?: string;
-  /** If the corosync key is missing from its Secret: the public key with which agents encrypt their copy of it. */
+  /** While the corosync key is missing from its Secret: the public key to which hosts encrypt their copies. */
   readonly keyRecipient?: string;
   /** Why corosync.conf cannot be updated, for example because the key is gone or the ConfigMap is corrupt. */
   readonly obstacle?: Problem;
@@ -79,7 +79,7 @@ export interface Plan {
   readonly nodeStatuses: ReadonlyMap<string, ClusterNodeStatus>;
   /** Replication jobs to delete, because their target node is being removed. */
   readonly jobsToRemove: readonly ReplicationJob[];
-  /** Deleted nodes that nothing needs any more. Their finalizer is removed. */
+  /** The deleted ClusterNodes whose finalizer can be removed. */
   readonly released: readonly ClusterNode[];
   /** The node ids and guest bindings that a new Cluster inherits from running hosts. Written before corosync.conf. */
   readonly takes?: Takeover;
@@ -116,11 +116,11 @@ export function planMembership(view: View): Plan {
     nextKey: view.nextKey,
   });
   const decision = ofCluster(held ? adopting(held, takes) : decide(view, output, agreement), cluster, view);
-  // The statuses describe the configuration as it will be after this plan.
+  // Compute the statuses from the corosync.conf that this reconcile is about to publish, if any.
   const published = decision.publish ?? view.published;
   const timings = judgeTimings(cluster, view.nodes, published);
-  // When a new Cluster inherits running hosts, treat their corosync.conf as already published, so that
-  // `watchdogTimeouts` assumes that their watchdogs may have any timeout.
+  // Running hosts that a new Cluster inherits may have any watchdog timeout. `watchdogTimeouts` allows for that only if
+  // it is given a corosync.conf, so pass the hosts' own.
   const running = takes?.published ?? view.published;
   const isOurs = held === undefined || takes !== undefined;
   const watchdog = isOurs ? watchdogTimeouts(cluster, view.nodes, running, timings.problem === undefined) : undefined;
@@ -234,7 +234,7 @@ function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, publishe
   return { fingerprint: keyFingerprint, revision: (key?.revision ?? 0) + 1, generation: spec.crypto.keyGeneration };
 }
 
-/** A new Cluster assigns no corosync node ids until the user lets it control running hosts, which have their own. */
+/** No corosync node ids are assigned while a new Cluster waits to control running hosts, which already have ids. */
 const NO_IDS: NodeIds = { ids: new Map(), problems: [] };
 
 function idsOf(view: View, { status }: Cluster, agreement: Agreement | undefined): NodeIds {
@@ -255,7 +255,7 @@ export function awaitsHosts(view: Pick<View, "nodes" | "agents" | "agentsForMs">
 
 function judge(view: View, cluster: Cluster, alive: ReadonlySet<string>): Adoption {
   const adoption = judgeAdoption({ ...view, cluster, alive, keyFingerprint: view.keyFingerprint });
-  // Without the corosync key or a readable ConfigMap, a new Cluster cannot control running hosts, even if confirmed.
+  // A missing corosync key or an unreadable corosync ConfigMap keeps a new Cluster from controlling running hosts.
   const isHeld = adoption.state === "Proposed" || adoption.state === "Blocked";
   return isHeld && view.obstacle !== undefined ? { ...view.obstacle, state: "Blocked" } : adoption;
 }

@@ -40,7 +40,7 @@ export function readPublished(map: ConfigMap | undefined): Published | undefined
   );
 }
 
-/** Whether the ConfigMap directs agents to the key Secret in this release namespace. */
+/** Whether the corosync ConfigMap directs agents to `releaseNamespace` for the Secret with the corosync key. */
 export function namesKeysIn(map: ConfigMap, releaseNamespace: string): boolean {
   return map.data?.[KEYS_NAMESPACE] === releaseNamespace;
 }

@@ -39,7 +39,7 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   if (nobodyStays) return { jobsToRemove: [], neededBy: NOBODY_STAYS };
   const guests = guestsOf(name, input);
   const drains = node.spec.removalPolicy === "Drain";
-  // Keep a ReplicationPolicy's jobs to this node: the policy deletes them once the guest has a copy elsewhere.
+  // Do not delete a ReplicationPolicy's jobs to the leaving node. The policy does, once it has made copies elsewhere.
   const ofPolicies = drains ? jobs.filter((job) => isOfPolicy(job) && copiesTo(job) === name) : [];
   const toHere = jobs.filter((job) => job.spec.targetNodeName === name && !ofPolicies.includes(job));
   const jobsToRemove =

@@ -4,7 +4,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import { QDEVICE_SYNC_TIMEOUT_MS, QDEVICE_TIMEOUT_MS } from "../ha/step/index.ts";
 import type { ConfigNode, ConfigQDevice, CorosyncConfig } from "./corosync-config.ts";
 
-/** The first port of knet; link n uses this + n. */
+/** The UDP port of corosync's link 0. Link n uses this port plus n. */
 export const FIRST_LINK_PORT = 5405;
 
 /**
@@ -16,7 +16,7 @@ const PING_INTERVAL_MS = 300;
  * Corosync ignores ping replies slower than this, so the keeper can take a counted reply as proof of recent contact.
  */
 const PING_TIMEOUT_MS = 1000;
-/** Corosync's counter of ping replies saturates at this value. The keeper needs a counter that keeps growing. */
+/** `knet_ping_precision`, which caps corosync's count of ping replies. The keeper needs that count to keep growing. */
 const UNLIMITED_ANSWERS = 1_000_000_000;
 
 /**

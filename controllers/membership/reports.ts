@@ -51,7 +51,7 @@ export interface Votes {
   readonly needed: number;
 }
 
-/** @param deviceVotes whether the QDevice gives its votes to this membership */
+/** Counts the votes of a corosync membership, including the QDevice's if `deviceVotes` is set. */
 export function countVotes(config: VotingConfig, members: ReadonlySet<number>, deviceVotes: boolean): Votes {
   const present = presentVotes(config, ({ nodeId }) => members.has(nodeId));
   return {

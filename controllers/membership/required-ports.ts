@@ -37,7 +37,7 @@ export function requiredPorts(
     for (const where of places)
       ports.push({
         protocol: "TCP",
-        // Unencrypted transfers use the next port.
+        // Unencrypted replication and migration (type `Insecure`) use `port + 1`.
         ports: ways.some(({ type }) => type === "Insecure") ? `${port}-${port + 1}` : String(port),
         from: where,
         to: where,

@@ -109,7 +109,7 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
   }
   const member = observed.membership?.has(nodeId) ?? false;
   const alive = observed.nodes.get(name)?.alive ?? false;
-  // If a live agent fails to stop corosync in time, the node is removed anyway: without a vote it is harmless.
+  // If a leaving node's live agent does not stop corosync in time, remove the node anyway: it already has 0 votes.
   if (member && !(alive && observed.publishedForMs >= LOAD_DEADLINE_MS)) {
     const silent = alive ? "" : "; its agent is silent, so power the host off";
     return { ...step, reason: `waiting for corosync of ${name} to stop${silent}` };

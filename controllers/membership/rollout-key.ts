@@ -90,7 +90,7 @@ export function continueRotation(published: Published, observed: Observed): KeyS
   const late = config.nodes.find(({ name, nodeId }) => {
     const node = observed.nodes.get(name);
     const isThere = observed.membership?.has(nodeId) || (node?.alive && node.running);
-    // Compare the revision too: a fingerprint reported for an older one may be of a key file that was since replaced.
+    // A key fingerprint reported for an older `keyRevision` is stale: the host may have replaced its authkey since.
     const isDone = node?.keyFingerprint === key.fingerprint && node.keyRevision === key.revision;
     return admitted.includes(name) && (isThere || isNeeded) && !isDone;
   });

@@ -15,7 +15,7 @@ export interface Published {
   readonly formed: boolean;
   /** The previous configuration. The rollout goes back to it when a member does not load the change. */
   readonly before?: CorosyncConfig;
-  /** The corosync links that this version added. Its rollout is complete when they are up on all members. */
+  /** The links that this version of corosync.conf added. The rollout waits until they are up on all members. */
   readonly addedLinks?: readonly number[];
   /** A corosync.conf that was reverted because `node` failed to apply it. It is retried after `REFUSED_FOR_MS`. */
   readonly refused?: { readonly config: CorosyncConfig; readonly node: string; readonly reason: string };
@@ -25,7 +25,7 @@ export interface Published {
 
 /** The corosync key that hosts should have, and the state of its rotation (`rollout-key.ts`). */
 export interface PublishedKey extends WantedKey {
-  /** The `spec.crypto.keyGeneration` that the running key was made for. */
+  /** The `spec.crypto.keyGeneration` of the corosync key in use. */
   readonly generation: number;
   /** During a rotation of the corosync key, the `spec.crypto.keyGeneration` of the new key. */
   readonly rotatesTo?: number;
@@ -50,11 +50,11 @@ export interface Desired {
   readonly unnumbered?: string;
   readonly qdevice?: DesiredQDevice;
   readonly override?: { readonly expectedVotes: number };
-  /** Why the settings of the whole cluster cannot be rolled out. Nodes can still join and leave. */
+  /** Why corosync's cluster-wide settings, such as timeouts, cannot change. Nodes can still join and leave. */
   readonly settingsHeld?: string;
   /**
-   * Why cipher and hash cannot change yet. Members cannot communicate while their settings differ, and an armed
-   * watchdog could reset a host during that brief loss of quorum.
+   * Why corosync's cipher and hash cannot change yet. The change briefly ends the quorum, because members with
+   * different settings cannot communicate, so an armed watchdog could reset its host.
    */
   readonly cryptoHeld?: string;
   /** The requested `spec.crypto.keyGeneration`, and the fingerprint of the new corosync key once it is generated. */
@@ -64,7 +64,7 @@ export interface Desired {
 export interface DesiredLink {
   readonly number: number;
   readonly priority: number;
-  /** The link may be down without blocking a rollout. */
+  /** If set, a corosync.conf rollout does not wait for this link to come up. */
   readonly optional?: true;
   /** Each node's address on this link, by node name. Nodes without an address are omitted. */
   readonly addresses: ReadonlyMap<string, { readonly address: string; readonly hostName?: string }>;
@@ -90,7 +90,7 @@ export interface Observed {
   readonly nodes: ReadonlyMap<string, NodeObserved>;
   /** The corosync node ids of the quorate membership. Undefined unless nodes with a majority of votes report it. */
   readonly membership: ReadonlySet<number> | undefined;
-  /** How long this controller has seen the published configuration unchanged. */
+  /** How long this controller has seen the published corosync.conf unchanged. */
   readonly publishedForMs: number;
   /** How long a live member has run an outdated corosync.conf. A few seconds are normal for a returning host. */
   readonly behindForMs: number;
@@ -106,10 +106,10 @@ export interface NodeObserved {
   readonly running: boolean;
   /** The configuration version that the node's corosync runs; 0 when unknown. */
   readonly version: number;
-  /** The SHA-256 of the host's /etc/corosync/authkey, after its agent applied the key revision `keyRevision`. */
+  /** The SHA-256 of the host's /etc/corosync/authkey, as its agent reported it together with `keyRevision`. */
   readonly keyFingerprint?: string;
   readonly keyRevision?: number;
-  /** The error of the node's last attempt to load a configuration. */
+  /** The error of the node's last attempt to load a corosync.conf. */
   readonly loadProblem?: { readonly version: number; readonly message: string };
   /** The links on which the node reaches all other members, each with the node's own address on it. */
   readonly linksUp: ReadonlyMap<number, string>;

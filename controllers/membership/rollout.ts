@@ -39,8 +39,8 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
   if (published === undefined) return form(desired, observed);
   const newest = newestVersion(observed, published.admitted);
   if (newest > published.version) {
-    // Hosts run a newer corosync.conf than the ConfigMap has, as after an etcd restore. They refuse lower versions, so
-    // republish it with a higher one.
+    // Hosts run a newer corosync.conf than the ConfigMap has, as after an etcd restore. They refuse a lower
+    // `config_version`, so republish the ConfigMap's file with a version above theirs.
     return publishing("Recover", `nodes run version ${newest}, newer than the published ${published.version}`, {
       ...published,
       version: newest + 1,

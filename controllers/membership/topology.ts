@@ -15,8 +15,8 @@ export interface Topology {
   readonly deviceVotes: boolean;
   readonly disconnectedPairs: readonly DisconnectedPair[];
   /**
-   * How long corosync takes to form a new membership. `silenceMilliseconds` is the time after which a silent host has
-   * been reset. Both are undefined without valid timings.
+   * How long corosync takes to form a new membership, and (`silenceMilliseconds`) how long until an unresponsive host
+   * must have been reset by its watchdog. Both are undefined if the Cluster's timeout settings are invalid.
    */
   readonly membershipMilliseconds?: number | undefined;
   readonly silenceMilliseconds?: number | undefined;
@@ -93,7 +93,7 @@ function vitalSite(topology: Topology): Weakness | undefined {
   return { reason: "SiteHasMajority", message };
 }
 
-/** Warns of a single link, whose switch is a single point of failure. */
+/** Warns if corosync has only one link, because its network switch is then a single point of failure. */
 function vitalLink({ config: { links, nodes } }: Topology): Weakness[] {
   const [only, ...others] = links;
   if (only === undefined || others.length > 0 || nodes.length < 2) return [];

@@ -59,7 +59,7 @@ export interface ViewFacts extends KeyFacts {
 
 export type ViewResult =
   | { readonly needs: readonly (keyof ViewFacts)[] }
-  /** Writes that must be executed before a plan can be made. */
+  /** Writes to the corosync key's Secrets, which must be executed before `planMembership` can run. */
   | { readonly first: Work; readonly memory: Memory }
   | { readonly view: View; readonly memory: Memory };
 
@@ -244,7 +244,7 @@ function tryRead(read: () => Published | undefined): {
 function isNew(published: Published | undefined, nodes: readonly ClusterNode[]): boolean {
   const isOfAnother = ({ status }: ClusterNode) =>
     status?.corosync?.running === true || status?.found?.keyFingerprint !== undefined;
-  // Ignore a host whose previous corosync cluster and key the user has discarded, by annotating its ClusterNode.
+  // Ignore hosts whose ClusterNode is annotated to discard their previous corosync cluster and key (`StartAsNew`).
   return published === undefined && !nodes.some((node) => isOfAnother(node) && decidedOf(node) !== "StartAsNew");
 }
 

@@ -1,4 +1,4 @@
-/** Computes the largest vote total that any host may still be using. Pure. */
+/** Computes the largest vote total of any corosync.conf that a host may still run. Pure. */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { mostVotesPublished } from "../votes-in-force.ts";
 import { totalVotes } from "./corosync-config.ts";

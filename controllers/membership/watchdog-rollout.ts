@@ -46,8 +46,8 @@ export function watchdogTimeouts(
     return stay(Math.max(wanted ?? cluster.spec.ha.watchdogTimeoutSeconds, given ?? 0, longestReported, shown, lost));
   }
   if (wanted === undefined) return stay(Math.max(noted, longestReported));
-  // `awaited` is the watchdog timeout that the CRM has acknowledged. If it is still high from an earlier rollout, let
-  // it drop before raising `longestWatchdogTimeoutSeconds`, or it would pass for an acknowledgement of this increase.
+  // The CRM acknowledges a longer watchdog timeout by raising `awaited`. A high value left from an earlier rollout
+  // would look like an acknowledgement, so wait for it to drop before raising `longestWatchdogTimeoutSeconds`.
   if (wanted > noted) return stay(awaited >= wanted ? noted : wanted);
   if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, longestReported));
   if (wanted !== given)
@@ -62,7 +62,7 @@ function allHaveReported(nodes: readonly ClusterNode[], published: Published | u
     const { watchdog } = nodes.find(({ metadata }) => metadata.name === name)?.status ?? {};
     if (watchdog === undefined) return false;
     if (watchdog.longestTimeoutSeconds !== undefined || watchdog.timeoutSeconds !== undefined) return true;
-    // An older agent also reports `armed: false` before the keeper has replied. It sets `device` only after the reply.
+    // Older agents also report `armed: false` while the watchdog's state is unknown. Then `device` is unset.
     return watchdog.armed === false && watchdog.device !== undefined;
   });
 }

@@ -23,7 +23,7 @@ const FINALIZER = "quorate.dev/membership";
 export interface Place {
   readonly namespace: string;
   readonly releaseNamespace: string;
-  /** The published configuration that the plan was based on. */
+  /** The ConfigMap with corosync.conf, in the version that this reconcile read. */
   readonly config: ConfigMap | undefined;
 }
 
@@ -55,7 +55,7 @@ export function workOf(view: View, plan: Plan, place: Place): Work {
   );
 }
 
-/** Publishes the new configuration, or republishes the current one if the namespace of the key Secret changed. */
+/** Writes the corosync ConfigMap if its content changed, or the corosync key's Secret moved to another namespace. */
 function publication(cluster: Cluster, view: View, plan: Plan, { namespace, releaseNamespace, config }: Place): Work {
   const { decision } = plan;
   const write = (published: Published) => publish(namespace, releaseNamespace, config, published);

@@ -17,7 +17,7 @@ import { isUntouched } from "./take-over.ts";
 
 type Explanation = readonly [reason: string, message: string];
 
-/** A GuestMirror's conditions Ready, Fresh and Diverged. `record` has its next status, and `was` the stored one. */
+/** A GuestMirror's conditions Ready, Fresh and Diverged. `was` is the stored object; `record` has the new status. */
 export function findingsOf(site: Site, record: GuestMirror, was: GuestMirror): Finding[] {
   const late = (lateMs(record) ?? Infinity) <= site.wallMs;
   const { dataTime, role } = record.status ?? {};

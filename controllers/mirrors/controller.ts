@@ -97,7 +97,7 @@ function planMirrors(
   if (peers.length + mirrors.length + guestMirrors.length + open.length === 0) return { work: NOTHING };
   const cluster = clusterOf(snapshot);
   if (cluster === undefined) {
-    // Without a Cluster, only remove finalizers. Guests keep the mirror annotation, which blocks their start.
+    // Without a Cluster, only finalize deleted GuestMirrors. Their Guests keep `MIRROR_ANNOTATION`, and cannot start.
     const deleted = guestMirrors.filter(
       ({ metadata }) => metadata.deletionTimestamp && metadata.finalizers?.includes(FINALIZER),
     );
@@ -121,8 +121,8 @@ function planMirrors(
   const roots = facts.roots === undefined ? memory?.roots : { pems: facts.roots, atMs: now.elapsedMs };
   const kept = now.elapsedMs - next.atMs >= RENEWED_MS ? { before: next.beats, next: present } : { before, next };
   const site = siteOf(snapshot, cluster, now, before);
-  // A new leader finalizes deleted GuestMirrors only once Lease renewals show which hosts are up. It needs these hosts
-  // to prove that this site is the only primary; without that proof, the guest's starts would stay blocked.
+  // Finalizing a deleted GuestMirror leaves its guest unable to start, unless a running host proves that this site is
+  // the only primary. So a new leader first waits for Lease renewals to show which hosts are running.
   const isEarly =
     site.overlap.renewed.length === 0 && kept.before === before && (memory === undefined || before === next.beats);
   const isDeleted = ({ metadata }: (typeof guestMirrors)[number]) => metadata.deletionTimestamp !== undefined;
@@ -173,7 +173,7 @@ export function siteOf(
   };
 }
 
-/** Validates the Guests of new Promotions with a server-side dry run, before the peer stops them. */
+/** Validates, with a server-side dry run, the Guests that new Promotions would create. Returns the errors by name. */
 async function refusedDefinitions(
   client: Pick<KubeApi, "create">,
   snapshot: CacheSnapshot,

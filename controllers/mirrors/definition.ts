@@ -1,4 +1,4 @@
-/** Builds the guest definition that a primary sends, and validates it at the standby. Pure. */
+/** A mirrored guest's definition (its spec and settings): the primary builds it, and the standby validates it. Pure. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -22,7 +22,7 @@ import {
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 
-/** The allowlist of fields that are mirrored. Other fields are neither sent nor accepted. */
+/** The fields of a guest's spec and settings that a mirror carries. Others are neither sent nor accepted. */
 const PORTABLE = {
   spec: ["runStrategy", "onBoot", "startOrder", "startDelaySeconds", "readinessProbe", "resources", "service"],
   volume: ["name", "storageName", "size", "bootOrder", "bus", "mountPath", "replicate", "ifMissing"],
@@ -31,8 +31,8 @@ const PORTABLE = {
     ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml", "hotPlug"],
     "freeze",
   ],
-  // References to cloud-init Secrets are not mirrored. Only a writer who may read a Secret may refer to it in a Guest,
-  // and cloud-init has already applied the content to the guest's disks.
+  // References to cloud-init Secrets are not mirrored, because setting one in a Guest requires permission to read the
+  // Secret. Cloud-init has already applied the Secret's content to the guest's disks.
   cloudInit: ["user", "sshKeys", "nameservers"],
   container: [
     ...["privileged", "idMap", "nesting", "keyctl", "swap", "hostname", "nameservers", "searchDomains", "sshKeys"],
@@ -115,7 +115,7 @@ export function sha256(text: string): string {
 
 const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
-/** The volumes of a definition from the peer, on the storages of this site. @throws QuorateError NotAccepted */
+/** The volumes in a peer's guest definition, mapped to this site's storages. @throws QuorateError NotAccepted */
 export function acceptedVolumes(text: string, peer: ClusterPeer): MirroredVolume[] {
   return reading(text, ({ volumes }) =>
     volumes.map(({ name, storageName, size }) => {
@@ -166,7 +166,7 @@ export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | und
 /** Applies the peer's mirrored fields to the local spec, and keeps the site-specific ones. */
 export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const { machine, container, volumes = [] } = theirs;
-  // Keep the local `hotPlug` and `freeze` if the peer omits them, as older releases do.
+  // Keep the local `machine.hotPlug` and `machine.freeze` if the peer's spec omits them, as an older Quorate's does.
   const replaced = [...PORTABLE.machine.filter((name) => name !== "hotPlug" && name !== "freeze"), "cloudInit"];
   const ownMachine = omitted(local.machine ?? {}, replaced);
   const references = omitted(local.machine?.cloudInit ?? {}, PORTABLE.cloudInit);

@@ -1,4 +1,4 @@
-/** What a Promotion would do, from the objects alone. Pure. */
+/** Predicts a Promotion's outcome for each guest from the Kubernetes objects, for dry runs. Pure. */
 import {
   findCondition,
   type Guest,
@@ -27,7 +27,7 @@ export interface PromotionForecast {
   /** `Promoted` means that the guest stays stopped, as it is at the peer. */
   readonly outcome: "Started" | "Promoted" | "Blocked";
   readonly nodeName?: string;
-  /** The timestamp of the copy. A planned promotion transfers the later changes first. */
+  /** The timestamp of the guest's standby copy. A planned promotion first fetches all later writes from the peer. */
   readonly dataTime?: string;
   readonly obstacle?: Obstacle;
   /** Warnings, such as jobs or an HAGroup that the guest would lack at this site. */
@@ -38,7 +38,7 @@ export interface PromotionForecast {
 
 type ForecastRequest = Pick<Promotion["spec"], "type"> & { readonly acceptDataAgeSeconds?: number | undefined };
 
-/** @returns the guests in their start order */
+/** Predicts a Promotion's outcome for each guest, in the order in which the guests would start. */
 export function forecastPromotion(
   objects: SiteObjects,
   records: readonly GuestMirror[],

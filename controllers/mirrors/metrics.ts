@@ -10,7 +10,7 @@ interface Shown {
   readonly caches: Pick<ClusterCaches, "peers" | "guestMirrors">;
 }
 
-/** The data sources of the mirror metrics, registered while this process leads. */
+/** The data sources of the mirror metrics. Empty unless this controller replica is the leader. */
 const shown = new LiveSet<Shown>();
 
 /** Shows mirrors as metrics, until the returned function is called. */

@@ -1,4 +1,4 @@
-/** The writes for all mirrors of one namespace. Pure. */
+/** Computes the API writes for a namespace's Mirrors, GuestMirrors, ClusterPeers and Promotions. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import {
   byAge,
@@ -56,7 +56,7 @@ export function planSite(
   const taken = new Set<string>();
   const ofPromotions = promotions
     .filter(isOpen)
-    // A guest can be in only one Promotion at a time. Running Promotions go first, so that they keep theirs.
+    // A guest can be in only one Promotion at a time, so let running Promotions claim their guests before new ones.
     .sort((a, b) => Number(b.status !== undefined) - Number(a.status !== undefined) || byAge(a, b))
     .map((promotion) => {
       const { uid = "", annotations = {} } = promotion.metadata;
@@ -70,7 +70,7 @@ export function planSite(
       for (const { entry, promotionRequest = {}, writes = [], jobs = [] } of steps) {
         if (entry.phase === "Failed" || entry.phase === "Completed") continue;
         taken.add(entry.name);
-        // A rejected write fails the guest's promotion, and skips its remaining writes.
+        // If the API server rejects a write, mark the guest as Failed in the Promotion, and skip its remaining writes.
         const giveUp = (error: QuorateError) =>
           inOrder(
             showPromotion(
@@ -116,13 +116,13 @@ export function planSite(
   );
 }
 
-/** Reconciles one GuestMirror. `first` has its Promotion's writes, which precede the status update. */
+/** Reconciles one GuestMirror. `first` holds a Promotion's writes for the guest, executed before the status update. */
 function planRecord(site: Site, record: GuestMirror, given: Given, first: readonly Work[]): Work {
   const { metadata, status: { peer, peerAlive: _, sent, transfer, nodes, ...was } = {} } = record;
   if (metadata.deletionTimestamp !== undefined) return finalize(site, record);
   const guest = guestOf(site, record);
-  // The mirror annotation blocks starts until this site is known to be primary. So a newly mirrored guest gets it only
-  // once its role is known; a recreated Guest, which may run at the peer, gets it at once.
+  // `MIRROR_ANNOTATION` blocks a Guest's start until this site is known to be its primary. Annotate a newly mirrored
+  // Guest only once the site's role is known, but a recreated Guest at once, because it may be running at the peer.
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });

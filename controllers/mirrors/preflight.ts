@@ -14,7 +14,7 @@ import { isConnected, isDisarmed, type Obstacle, peerOf, type Site } from "./sit
 import { holders } from "./standby.ts";
 import { definitionOrWhy, haSpecHere, newGuest } from "./take-over.ts";
 
-/** The highest `acceptDataAgeSeconds`, which also accepts a copy of unknown age. */
+/** The maximum of a Promotion's `acceptDataAgeSeconds`. This value also accepts a standby copy of unknown age. */
 const ANY_AGE_SECONDS = 315_360_000;
 
 /** Why the promotion must be refused. An offline host or link is no obstacle, because a Promotion waits for it. */
@@ -35,7 +35,7 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
       message: "HA is disarmed at this site, so it would not start; run kubectl quorate arm",
     };
   const node = nodeWithCopy(site, record, definition, isPlanned);
-  // Omit other guests for speed: they only affect the choice among eligible nodes.
+  // Simulate the placement without other guests, for speed: they affect where this guest starts, but not whether.
   const start = node && startFrom({ ...site, guests: new Map() }, record, definition, node);
   return typeof start === "object" ? start : undefined;
 }
@@ -116,7 +116,7 @@ function asPromoted(record: GuestMirror, definition: MirroredDefinition, node: s
   return { metadata: { ...metadata, uid: volumeUidOf(record) }, spec, status } as unknown as Guest;
 }
 
-/** Refuses a copy that was older than the accepted age at `askedMs`, when the user requested the promotion. */
+/** Returns DataTooOld if the standby copy was older than `acceptedSeconds` when the promotion was requested. */
 export function tooOld(
   dataTime: string,
   acceptedSeconds: number,

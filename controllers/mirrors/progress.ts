@@ -6,8 +6,8 @@ import type { PromotionRequest } from "./record.ts";
 import type { Site } from "./site.ts";
 
 /**
- * How long a Promotion may wait to begin, so that it cannot fire unexpectedly later. Also the longest that one guest
- * may delay the others.
+ * A Promotion that cannot begin within this time fails, so that it does not run when nobody expects it. This is also
+ * the longest that a Promotion's guests wait for each other.
  */
 export const PATIENCE_MS = 600_000;
 
@@ -20,9 +20,9 @@ export interface Turn {
 export interface Progress {
   readonly entry: PromotedGuest;
   readonly promotionRequest?: PromotionRequest;
-  /** Writes that must precede the GuestMirror's status update. */
+  /** The Promotion's API writes for this guest, which must precede the status update of its GuestMirror. */
   readonly writes?: readonly Write[];
-  /** Creates ReplicationJobs after `writes`. A rejected job does not fail the promotion. */
+  /** Creates the promoted guest's ReplicationJobs, after `writes`. The promotion succeeds even if one is rejected. */
   readonly jobs?: readonly Work[];
 }
 

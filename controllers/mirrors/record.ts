@@ -24,15 +24,15 @@ import { copiedDefinition, isUntouched } from "./take-over.ts";
 export interface PromotionRequest {
   /** The UID of a planned Promotion that is waiting for the peer to give up the primary role. */
   readonly request?: string;
-  /** The peer should replicate the latest changes, but not stop the guest yet. */
+  /** If set, the planned Promotion asks the peer to send the guest's latest writes, but not to stop it yet. */
   readonly isCatchingUp?: boolean;
-  /** The UID of an unplanned Promotion, whether or not the peer has responded. */
+  /** The UID of the unplanned Promotion in progress for this guest, set even before it passes its checks. */
   readonly unplanned?: string;
   /** The unplanned Promotion is confirmed by the user, and has passed its checks. */
   readonly isUnplannedApproved?: true;
   /** The peer has responded during the unplanned Promotion, so it is not off. */
   readonly isPeerUp?: boolean;
-  /** The oldest copy that the Promotion accepts, in milliseconds since the epoch. */
+  /** The earliest timestamp of a standby copy that the Promotion accepts, as Unix time in ms. */
   readonly oldestData?: number;
   /** The guest's volumes as the unplanned Promotion will use them: those of which this site has a complete copy. */
   readonly volumes?: readonly MirroredVolume[];
@@ -43,7 +43,7 @@ export interface Given {
   readonly promotionRequest: PromotionRequest;
   /** The nodes' Leases, read uncached after the GuestMirror, to prove that the guest runs nowhere at this site. */
   readonly leases: readonly Lease[] | undefined;
-  /** A newly allocated vmid, for a standby that has none. */
+  /** A newly allocated vmid for the guest's standby copy, if it has none yet. */
   readonly vmid: number | undefined;
   readonly load: Map<string, number>;
 }
@@ -60,7 +60,8 @@ export function awaitsRest({ status }: GuestMirror): boolean {
 }
 
 /**
- * A token for the peer to echo. It changes with each etcd restore, host boot and promotion, to expose stale replies.
+ * A token that the peer echoes to prove that its reported role is recent. The token changes with each etcd restore,
+ * host boot and promotion at this site.
  */
 export function contactRequest(site: Site, epoch: number, promotionRequest: PromotionRequest): string {
   return storeMark(site.cluster) + sha256(JSON.stringify([site.boots, epoch, promotionRequest.unplanned])).slice(0, 12);
@@ -104,8 +105,8 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
 }
 
 /**
- * The timestamp of the standby copy that a promotion made the guest's disks, until the guest starts on them. Undefined
- * after an etcd restore, because the restored objects may not show that the guest has started.
+ * During a promotion, the timestamp of the standby copy from which the guest will start. Its presence proves that the
+ * guest has not run here yet, so it is cleared after an etcd restore, which may have erased a start.
  */
 function promotedDataTime(
   site: Site,
@@ -119,7 +120,7 @@ function promotedDataTime(
   return isSame ? was.promotedDataTime : undefined;
 }
 
-/** Higher epochs from a peer are ignored, so that it cannot exhaust the counter. */
+/** A peer's report with a mirror epoch above this is ignored, so that a faulty peer cannot overflow the epoch. */
 const HIGHEST_PEER_EPOCH = 1_000_000;
 
 function factsOf(
@@ -133,16 +134,16 @@ function factsOf(
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_PEER_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
   const hasAnswered = isFresh(site, record, promotionRequest);
-  // Disks without a mirror epoch suggest that the guest was never mirrored. But a Guest recreated with new disks has
-  // none either, while the peer may run the original. So check that the mirror's id is one of this Guest's UIDs.
+  // Whether this is the Guest for which the mirror was created. A Guest recreated with empty disks also looks as if it
+  // was never mirrored, but must not become primary for that reason: the peer may be running the original.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
   const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
   const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
-  // Starts are blocked only once the Guest has the mirror annotation, which makes agents check the GuestMirror.
+  // Agents check the GuestMirror before a start only if the Guest has `MIRROR_ANNOTATION`.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  // A local Guest that only shares the mirrored guest's name need not stop. But if the mirrored guest ever existed at
-  // this site (`status.guestUid`), a running process of that name may still belong to it.
+  // A switch of roles need not wait for an unrelated Guest of the same name to stop. But if the mirrored guest ever
+  // existed at this site (`status.guestUid`), a process of that name may be the mirrored guest's.
   const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
   const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;
@@ -163,11 +164,11 @@ function factsOf(
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
     isUnreported: isAdopted && guest.status?.state === undefined,
-    // A recreated Guest may skip the Promotion only if it has never started at this site. Otherwise its spec may lack
-    // changes that were made while the peer was primary.
+    // A recreated Guest may run on a primary's disks without a Promotion only if it has no `startTime`. A Guest object
+    // that has run before may lack spec changes that were made while the peer was primary.
     adoptedOn: isAdopted && guest.status?.startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
     endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
-    // The guest's last writes cannot be sent if the transfer failed, or its node is lost or lacks its newest data.
+    // Whether this site cannot send the guest's last writes, which the peer's planned promotion needs.
     hasFailed:
       status.transfer?.state === "Failed" ||
       site.isLost(node) ||
@@ -184,7 +185,7 @@ function factsOf(
   };
 }
 
-/** Whether the guest's volumes differ from those announced to the peer, whose promotion would then wait forever. */
+/** Whether the guest's volumes differ from the list sent to the peer. Its promotion would wait for the wrong ones. */
 function hasOtherVolumes(guest: Guest | undefined, definition: string | undefined): boolean {
   if (guest === undefined || definition === undefined) return false;
   const names = (volumes: readonly MirroredVolume[]) => volumes.map(({ name }) => name).join();
@@ -216,8 +217,8 @@ function runBefore(request: string): string {
 }
 
 /**
- * The `settings.runNow` value that triggers a mirror run for the peer's planned promotion. The first failed attempt to
- * pass the primary role changes the value, for one immediate retry. Further retries wait for scheduled mirror runs.
+ * The `settings.runNow` value that triggers a mirror run for the peer's planned promotion. If passing the primary role
+ * to the peer fails, the suffix `-again` triggers one immediate retry. Further retries follow the mirror's schedule.
  */
 function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: RoleState): string {
   const again = `${runBefore(request)}-again`;
@@ -226,9 +227,9 @@ function runFor(request: string, { phase: before, settings }: GuestMirrorStatus,
 }
 
 /**
- * The boot IDs of the hosts (witnesses) that were up when this site was confirmed as the only primary. While one is up,
- * the site was never entirely off, as an unplanned promotion of the peer requires. A host that boots while a witness is
- * up becomes one, so hosts can reboot in turn while the peer is unreachable.
+ * The boot IDs of hosts ("witnesses") that prove this site is still the only primary. The peer may promote itself
+ * unplanned only while all hosts here are off, which one running witness rules out. Witnesses are the hosts that were
+ * up when the primary role was confirmed, and hosts that booted while a witness was up.
  */
 function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): GuestMirrorStatus["clearance"] {
   if (standing.isConfirmed) return { witnesses: [...site.boots] };
@@ -280,7 +281,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
-    // If the primary role returns to the peer before the guest ran here, keep `dataTime`: no new data was written.
+    // If this site gave up the primary role without ever running the guest, the disks are unchanged: keep `dataTime`.
     const isGivenBack = phase === "Released" && handover === undefined;
     const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {
@@ -298,8 +299,8 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
-  // On promotion, take `dataTime` from the standby copy, which may just have received the peer's last writes. If the
-  // primary role returns before the guest runs here, the peer checks by this time that its own copy is complete.
+  // On promotion, copy `status.dataTime` from the standby copy, which may just have been updated. If the peer is
+  // promoted again before the guest runs here, it compares its own copy with this time to rule out missing writes.
   if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
   // During a promotion, the local Guest may be outdated, so keep the nodes and volumes in the GuestMirror's status.
   if (
@@ -325,11 +326,11 @@ function definitionOf(
   { phase, epoch }: RoleState,
 ): string | undefined {
   const { definition, peer, phase: before } = status ?? {};
-  // The peer is now the active primary. Drop this site's outdated definition, so that it is never sent back.
+  // The peer is the active primary. Clear this site's stale `status.definition`, so that the peer never gets it.
   if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
     return undefined;
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
-  // On entering the phase Active, the guest has yet to start, so a new definition would wrongly describe it as stopped.
+  // Keep `status.definition` on entering Active: the guest has yet to start, so a new one would show it as stopped.
   const isStarting = before !== undefined && before !== "Active";
   if (phase !== "Active" || guest === undefined || isStarting) return definition;
   return describe(guest, site.resources.get(guest.metadata.name), site.jobs);

@@ -43,12 +43,12 @@ export interface Site
   readonly wallMs: number;
   /** The boot ID in each node's Lease. */
   readonly boots: readonly string[];
-  /** The boot IDs of live agents. Not a safety proof, because a new leader briefly counts all agents as live. */
+  /** The boot IDs of hosts with a live agent. May include dead hosts: a new leader briefly counts all as live. */
   readonly liveBoots: readonly string[];
-  /** Host boot IDs. `before`: all in the Leases a few seconds ago. `renewed`: the subset whose uptime has grown. */
+  /** `before`: the boot IDs in the nodes' Leases a few seconds ago. `renewed`: the ones whose uptime has grown. */
   readonly overlap: { readonly before: readonly string[]; readonly renewed: readonly string[] };
   readonly alive: readonly string[];
-  /** Nodes that are fenced, gone, or silent for a minute. */
+  /** Whether a node is fenced or removed, or has not renewed its Lease for a minute. */
   readonly isLost: (node: string) => boolean;
 }
 
@@ -66,7 +66,7 @@ export function beatsIn(leases: readonly Lease[]): LeaseBeat[] {
 
 /**
  * Whether no node has a process of the guest, or is about to start one.
- * @param leases from a consistent read made after starts were blocked
+ * @param leases the nodes' Leases, read uncached after the GuestMirror began to block the guest's start
  */
 export function isStoppedEverywhere(site: Site, guest: string, leases: readonly Lease[]): boolean {
   return leases.every((lease) => {

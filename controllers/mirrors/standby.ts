@@ -17,7 +17,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   let { volumes = [] } = status;
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
-    // Keep volumes that the peer has removed until its new set is fully copied, so a promotion stays possible.
+    // Keep volumes removed at the peer until the guest's current ones are all copied: a promotion needs a full set.
     const copied = status.copiedDefinition === undefined ? [] : acceptedVolumes(status.copiedDefinition, peer);
     volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
   } catch (error) {
@@ -47,9 +47,8 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
 }
 
 /**
- * Chooses the nodes for a standby's copies; the first receives from the peer. The choice is stable until a node is
- * lost, but a complete copy replaces an incomplete one. A node that returns with newer data, or has the stopped guest's
- * last snapshot, goes first.
+ * Chooses the nodes that store a guest's standby copies. The first node receives the peer's transfers. The choice
+ * changes only if a node is lost, or another has a better copy: complete, newer, or with the peer's final snapshot.
  * @param isUrgent for an unplanned promotion: skips unresponsive nodes at once, and prefers the newest copy
  * @param load node -> its number of guests. Incremented for newly chosen nodes.
  */
@@ -70,8 +69,8 @@ export function holders(
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
   const hasNewest = (node: string) => dataMs(node) > 0 && fitting.every((other) => dataMs(other) <= dataMs(node));
   const isCopy = (node: string) => entryOf(node)?.role === "Standby";
-  // Compare a standby copy only with copies on nodes outside `status.nodeNames`. After a failover at the peer, the
-  // receiving node is rolled back first, so the other listed nodes look newer but hold discarded writes.
+  // Whether a node outside `status.nodeNames` has a newer standby copy. Listed nodes do not count: when a failover at
+  // the peer discards writes, the first node rolls back before the others, whose copies then only look newer.
   const isBehind = (node: string) =>
     isCopy(node) && fitting.some((other) => !had.includes(other) && isCopy(other) && dataMs(other) > dataMs(node));
   // A peer that has given up the primary role sends nothing more, so prefer the node that has its last snapshot.
@@ -95,7 +94,7 @@ export function holders(
   return chosen.length > 0 ? chosen : [...had];
 }
 
-/** The nodes that the peer may use, that have all storages of the volumes, and that stay in the cluster. */
+/** The nodes that can store a standby copy: allowed by the ClusterPeer, not leaving, and with all needed storages. */
 function eligibleNodes(site: Site, volumes: readonly MirroredVolume[], allowed?: readonly string[]): string[] {
   const storages = site.cluster.spec.storages?.filter(({ name }) =>
     volumes.some(({ storageName }) => storageName === name),

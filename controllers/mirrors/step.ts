@@ -2,10 +2,10 @@
 import type { MirrorPhase, MirrorRole, MirrorRun, MirrorVolumes, PeerStatement } from "../../crds/index.ts";
 
 export interface RoleState {
-  /** Undefined until this site's role is known. */
+  /** The GuestMirror's phase. Undefined until it is known whether this site is the primary or the standby. */
   readonly phase: MirrorPhase | undefined;
   readonly epoch: number;
-  /** The ID of the attempt to pass the primary role to the peer. Kept after a failure, so that it is not repeated. */
+  /** The ID of the last attempt to pass the primary role to the peer. A retry needs a different ID. */
   readonly handover: string | undefined;
   /** This site is known to be the only primary. */
   readonly isConfirmed?: true;
@@ -23,19 +23,19 @@ export interface Facts {
   readonly runs: boolean;
   /** The Guest was just recreated for existing disks, and its agent has not reported yet whether it runs. */
   readonly isUnreported?: boolean;
-  /** The node with a recreated Guest's disks. If their recorded role is Primary, the guest needs no Promotion. */
+  /** The node with a recreated Guest's disks. If they are marked Primary, the guest may start without a Promotion. */
   readonly adoptedOn?: string | undefined;
   /** If an earlier GuestMirror of this guest was deleted while this site was the only primary: its epoch. Else 0. */
   readonly endedEpoch: number;
   /** The role and epoch recorded on each node's volumes. */
   readonly volumes: readonly MirrorVolumes[];
-  /** The state of the volumes on the node that sends or receives the mirror. */
+  /** The role, epoch and snapshot of the guest's volumes on the local node that sends to or receives from the peer. */
   readonly held: MirrorVolumes | undefined;
   readonly sent: MirrorRun | undefined;
   readonly hasFailed: boolean;
   /** The guest has not run here since this site was promoted. */
   readonly hasNotRun: boolean;
-  /** Set, to a new attempt's ID, once the guest may be stopped for the peer's planned promotion: its copy is fresh. */
+  /** The ID for an attempt to pass the primary role to the peer. Undefined until the guest may be stopped for that. */
   readonly handover: string | undefined;
   /** A local Mirror selects the guest, which was never mirrored before. */
   readonly isFirst: boolean;
@@ -92,8 +92,8 @@ function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn,
 /** Adjusts this site's role when the peer reports a higher epoch. */
 function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
-  // A recreated GuestMirror starts at epoch 0, so the peer's higher epoch must not demote this site yet. Use the
-  // deleted GuestMirror's epoch or, if the guest runs, wait until the agent reports the epoch on the guest's disks.
+  // A recreated GuestMirror starts at epoch 0, so a higher epoch at the peer does not prove a promotion there. Recover
+  // the real epoch from the deleted GuestMirror (`endedEpoch`) or, if the guest runs, wait for the one on its disks.
   if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
   if (phase === undefined && runs && held === undefined) return undefined;
   const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
@@ -115,7 +115,7 @@ function promoteUnplanned(now: RoleState, facts: Facts): Change {
   if (!isUnplannedApproved || phase === "Demoting" || phase === "Releasing") return undefined;
   const confirmed = isOnConfirmation(facts) && { isConfirmed: true as const };
   if (isTie(now, peer)) return { epoch: epoch + 1, ...confirmed };
-  // Promoting a site that is already primary keeps its epoch: a higher one would hide that the peer was promoted too.
+  // Do not raise the epoch of a site that is already primary: that would hide a conflicting promotion of the peer.
   if (roleOf(phase) === "Primary") return undefined;
   return {
     phase: "Promoting",
@@ -135,8 +135,8 @@ function isConfirmed(now: RoleState, facts: Facts): boolean {
   const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
   if (isWithoutPeer || isOnConfirmation(facts)) return true;
-  // The peer can run the guest only if it was ever sent there. If the GuestMirror was lost, the disks' stamps show
-  // that.
+  // The peer can run the guest only if it ever received a copy. A mirror epoch on the local disks shows that one was
+  // sent, even if the GuestMirror was lost.
   const wasSent = now.epoch > 1 || sent !== undefined || volumes.some(({ epoch = 0 }) => epoch > 0);
   const hasNothing = peer?.role === undefined && peer?.running !== true && !wasSent;
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");
@@ -147,7 +147,7 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
     isFirst || isWithoutPeer ? { phase: "Active", epoch: 1, isConfirmed: true } : undefined,
   Promoting: (now, facts) => {
     if (facts.isPrepared) return { phase: "Active" };
-    // The peer requests the primary role before the guest has started here. With no new writes to send, yield at once.
+    // If the peer requests the primary role before the guest has run here, give it up at once: no data has changed.
     return isAsked(now, facts) && facts.isAtRest && facts.hasNotRun
       ? { phase: "Releasing", epoch: now.epoch + 1, handover: undefined }
       : undefined;
@@ -160,14 +160,14 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
   Stopping: (now, facts) => giveUp(now, facts) ?? (facts.isAtRest ? { phase: "Sending" } : undefined),
   Sending: (now, facts) => {
     const isSent = facts.sent?.handover === now.handover && facts.sent?.epoch === now.epoch;
-    // Once the last writes are sent, give up the primary role and raise the epoch. That cannot be undone.
+    // Once the stopped guest's last writes are at the peer, irrevocably give up the primary role and raise the epoch.
     return giveUp(now, facts) ?? (isSent && facts.isFresh ? { phase: "Releasing", epoch: now.epoch + 1 } : undefined);
   },
   Demoting: (_, { isAtRest }) => (isAtRest ? { phase: "Following" } : undefined),
   Releasing: (now, facts) => {
     const { isAtRest, held } = facts;
     if (!isAtRest) return undefined;
-    // Wait until the agent marks the disks as standby copies. If their host is lost, wait for the peer's promotion.
+    // Wait until the agent marks the guest's disks as Standby or, in case its host is lost, the peer reports Primary.
     return held?.role === "Standby" && held.epoch === now.epoch ? { phase: "Released" } : follow(now, facts);
   },
   Released: (now, facts) => follow(now, facts) ?? take(now, facts),
@@ -186,11 +186,11 @@ function giveUp(_: RoleState, { peer, hasFailed }: Facts): Change {
   return hasFailed || peer?.request === undefined ? { phase: "Active" } : undefined;
 }
 
-/** Becomes the primary once the peer has given up that role and all data has arrived. Does not start the guest. */
+/** Promotes this site once the peer has given up the primary role and sent all writes. Does not start the guest. */
 function take({ epoch }: RoleState, { peer, held, isFresh }: Facts): Change {
   if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
     return undefined;
-  // Check that the local copy has the peer's last snapshot. A peer that never ran the guest names none: compare times.
+  // The standby copy must have the peer's last snapshot. A peer that never ran the guest has none, so use `dataTime`.
   const hasAll =
     peer.snapshotName === undefined
       ? Date.parse(held.sourceDataTime ?? held.dataTime ?? "") >= Date.parse(peer.dataTime ?? "")

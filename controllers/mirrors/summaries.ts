@@ -87,7 +87,7 @@ function problemOf(mirror: Mirror, guest: Guest, record: GuestMirror | undefined
 
 function newRecord({ spec: { peerName } }: Mirror, { metadata, status }: Guest): Write {
   const { namespace = "", name, uid = "", annotations } = metadata;
-  // The peer may know a recreated Guest by the earlier UID on its disks.
+  // The mirror's id must match the peer's. For a recreated Guest, that may be the UID of the Guest that it replaced.
   const spec = { peerName, id: annotations?.[MIRROR_ANNOTATION] ?? status?.adoptedFrom?.[0] ?? uid };
   return create(GUEST_MIRRORS, { metadata: { namespace, name, finalizers: [FINALIZER] }, spec }, MANAGERS.mirrors);
 }

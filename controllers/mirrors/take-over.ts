@@ -23,8 +23,8 @@ import { accepted, describe, merged, volumesToSend } from "./definition.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 /**
- * The definition with which the guest would be promoted at this site.
- * @param isPlanned the peer will still send all volumes. Otherwise the definition must match the existing copy.
+ * The spec and settings that a promotion would give the guest at this site.
+ * @param isPlanned if false, the peer sends no more data, so the standby copy must already have all volumes
  * @throws QuorateError NameTaken, NotAccepted, DataMissing
  */
 function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): MirroredDefinition {
@@ -54,7 +54,7 @@ export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = fal
   }
 }
 
-/** Merges the peer's guest definition (`text`) into the local Guest's spec. If the peer sent none, uses the local. */
+/** Merges the peer's guest definition (`text`) into the local Guest's spec, which is kept if `text` is undefined. */
 function definitionFrom(site: Site, record: GuestMirror, text: string | undefined): MirroredDefinition {
   const [guest, peer] = [guestOf(site, record), peerOf(site, record)];
   if (text === undefined && guest !== undefined) {
@@ -71,7 +71,7 @@ function definitionFrom(site: Site, record: GuestMirror, text: string | undefine
   return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
 }
 
-/** Requires a node with all volumes, since a start would create missing ones empty. @throws QuorateError DataMissing */
+/** Throws DataMissing unless one node has copies of all the guest's volumes. A start would create the rest empty. */
 function requireCopied(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
   const names = definition.volumes.map(({ name }) => name);
   const lacking = (record.status?.nodes ?? []).map(({ volumeNames = [] }) =>
@@ -97,7 +97,7 @@ export function copiedDefinition(site: Site, record: GuestMirror): string | unde
   }
 }
 
-/** Whether this site's own `status.definition` describes the guest as started. */
+/** Reads `isStarted` from this site's `GuestMirror.status.definition`: whether a promotion should start the guest. */
 export function wasStarted(own: string | undefined): boolean {
   return own !== undefined && (JSON.parse(own) as MirroredDefinition).isStarted;
 }
@@ -167,7 +167,7 @@ export function startRequest(site: Site, { metadata, spec }: Guest, id: string):
   return [patch(GUESTS, metadata, { metadata: asked }, MANAGERS.mirrors)];
 }
 
-/** The status patch that gives the Guest the mirror's disks, as if it had last run on their node. */
+/** The Guest status patch that makes the standby copy its disks, as if the guest had last run on the copy's node. */
 function withDisks(
   site: Site,
   record: GuestMirror,
@@ -178,8 +178,8 @@ function withDisks(
   const { vmid, volumes = [], guestUid } = record.status ?? {};
   const here = volumes.filter(({ name }) => volumeNames.includes(name));
   const others = status.volumes?.filter(({ name }) => !volumeNames.includes(name)) ?? [];
-  // Let the Guest use the disks whichever Guest UID they carry: an etcd restore may have erased an earlier promotion,
-  // and the Guest that it created.
+  // Add the Guest UIDs on the standby copy to `status.adoptedFrom`, so that this Guest may use it. The copy may carry
+  // the UID of a Guest that an earlier promotion created and an etcd restore erased.
   const onDisks = site.inventories.flatMap((inventory) =>
     inventory.metadata.name !== node
       ? []
@@ -206,8 +206,8 @@ function withDisks(
 }
 
 /**
- * The spec of the guest's HAResource at this site, or of the one that a Promotion creates from the peer's. A new one
- * keeps the peer's `groupName` only if this site has an HAGroup of that name.
+ * The HAResource spec for a promoted guest: the local one if it exists, or else the peer's. The peer's `groupName` is
+ * dropped unless this site has an HAGroup of that name.
  */
 export function haSpecHere(site: Site, guest: string, { ha }: MirroredDefinition): HAResource["spec"] | undefined {
   const own = site.resources.get(guest)?.spec;

@@ -6,7 +6,7 @@ import { contactRequest, isFresh, type PromotionRequest } from "./record.ts";
 import { heldOf, isConnected, peerOf } from "./site.ts";
 import { definitionOrWhy } from "./take-over.ts";
 
-/** How long an unplanned Promotion waits for a peer whose agents respond but state no role, before it fails. */
+/** An unplanned Promotion fails after this time if the peer's agents respond but report neither Primary nor Standby. */
 const ANSWER_MS = 20_000;
 
 export function promoteUnplanned(asked: Case): Progress {
@@ -33,8 +33,8 @@ export function promoteUnplanned(asked: Case): Progress {
       : "its mirror has ended there, so stop it first";
     return { entry: failed(entry, "PeerIsUp", `the peer answers, and runs the guest; ${remedy}`) };
   }
-  // Record in the Promotion's status that the peer is up. `hasAnswered` turns false once this site raises the epoch,
-  // because the peer's reply is valid for one epoch only.
+  // Record in the Promotion's status that the peer is up. The promotion raises the mirror's epoch, which invalidates
+  // the peer's reply, so later reconciles could otherwise take the peer to be off.
   if (hasAnswered && peer?.role !== undefined && !isPeerUp)
     return {
       entry: now(entry, "Waiting", PEER_ANSWERS, "the peer answers, so the guest starts only when it has given way"),
@@ -44,7 +44,7 @@ export function promoteUnplanned(asked: Case): Progress {
   if (doubt !== undefined) return { entry: doubt, promotionRequest };
   if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
-  // Wait until the GuestMirror has processed this Promotion, and selected the online node with the newest copy.
+  // If another node has a newer standby copy, wait until the GuestMirror has chosen its nodes for this Promotion.
   const isOutdone = record.status?.nodes?.some((node) => (node.dataTime ?? "") > (dataTime ?? ""));
   if (isOutdone && record.status?.contactRequest !== contactRequest(site, epoch, promotionRequest))
     return { entry, promotionRequest };
@@ -55,14 +55,14 @@ export function promoteUnplanned(asked: Case): Progress {
       entry: isPeerUp ? entry : now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"),
       promotionRequest,
     };
-  // Measure the copy's age at the Promotion's creation, which is when the user accepted it.
+  // `acceptDataAgeSeconds` applies to the standby copy's age when the user created the Promotion.
   const askedMs = Date.parse(metadata.creationTimestamp ?? "");
   const old = tooOld(dataTime, spec.acceptDataAgeSeconds ?? 0, askedMs, site.wallMs);
   if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
   return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true, volumes: definition.volumes } };
 }
 
-/** Delays or fails the promotion while the peer responds or is connected. Undefined if the peer counts as off. */
+/** Delays or fails a guest's unplanned promotion if the peer may still be up. Undefined if the peer counts as off. */
 function unconfirmed(
   { site, record, entry }: Case,
   promotionRequest: PromotionRequest,
@@ -80,5 +80,5 @@ function unconfirmed(
     : undefined;
 }
 
-/** A waiting guest's reason in an unplanned Promotion's status. It also serves to remember that the peer is up. */
+/** The reason in an unplanned Promotion's status that records, for later reconciles, that the peer has responded. */
 const PEER_ANSWERS = "PeerAnswers";

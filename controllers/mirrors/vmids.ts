@@ -6,7 +6,7 @@ import type { CacheSnapshot } from "../runtime/index.ts";
 import { guestOf, type Site } from "./site.ts";
 import { accept } from "./standby.ts";
 
-/** Whether a standby copy needs a vmid. A guest that the site refuses gets none. */
+/** Whether this site accepts a peer's guest as its standby, but has no vmid for the copy yet. */
 export function lacksVmid(site: Site, record: GuestMirror): boolean {
   const { role, vmid } = record.status ?? {};
   return (
@@ -15,7 +15,7 @@ export function lacksVmid(site: Site, record: GuestMirror): boolean {
 }
 
 /**
- * Allocates vmids for standby copies. The returned writes must succeed before a vmid is used.
+ * Allocates vmids for standby copies. The returned writes reserve the vmids, and must succeed before one is used.
  * @throws QuorateError UsedVmidsUnreadable
  */
 export function giveVmids(

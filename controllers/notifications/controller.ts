@@ -27,9 +27,9 @@ import { afterDeliveries, type Delivery, type State, step } from "./step.ts";
 import { viewOf } from "./view.ts";
 
 const CONDITION = "NotificationsDelivered";
-/** The caches are polled, so that a cluster without notifications costs nothing when its objects change. */
+/** How often to check for problems. Reconciling on each object change would also load clusters without webhooks. */
 const POLL_MS = 2_000;
-/** The polling interval while webhooks are in flight. Short, as a new leader resends what is not recorded as sent. */
+/** How often webhook results are collected. Short, because a new leader resends alerts not yet recorded as sent. */
 const COLLECT_MS = 250;
 const LIST_POINTS_MS = 60_000;
 /**
@@ -131,7 +131,7 @@ export function notificationAccessController(parts: {
   });
 }
 
-/** The Cluster's notification settings, to detect changes. Non-empty while a leftover status needs cleaning up. */
+/** A fingerprint of `spec.notifications`. Empty only if there is also no `status.notifications` to clean up. */
 function fingerprint(cluster: Cluster | undefined): string {
   const { metadata, spec, status } = cluster ?? {};
   return spec?.notifications || status?.notifications ? JSON.stringify([metadata?.uid, spec?.notifications]) : "";

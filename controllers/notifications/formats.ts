@@ -21,7 +21,7 @@ export function fitting(changes: readonly Change[]): readonly Change[] {
   return tooMany < 0 ? changes : changes.slice(0, Math.max(1, tooMany));
 }
 
-/** @param open problems already announced to the receiver that these changes do not resolve */
+/** Builds a webhook message about new and resolved problems. `open` are earlier alerts that are still firing. */
 export function payloadOf(
   { metadata }: Cluster,
   receiver: NotificationReceiver,

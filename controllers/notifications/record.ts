@@ -13,7 +13,7 @@ import type { View } from "./view.ts";
 /** A problem is reported as resolved only after it has been absent for this long. */
 const SETTLE_MS = 10_000;
 const MOST_OF_A_TYPE = 10;
-/** The CRD's limits on the problems in `Cluster.status.notifications`, and on those merged into one summary. */
+/** The CRD's limits: problems in `Cluster.status.notifications`, and problems per "N more" summary alert. */
 const [MOST_RECORDED, MOST_SUMMARIZED] = [100, 200];
 const CAUSE_LENGTH = 400;
 
@@ -71,7 +71,7 @@ export function track(
     const isKnown = previous !== undefined && summarizes.length === kept.length;
     record.set(key, { ...(isKnown ? previous : entry), startTime: (previous ?? entry).startTime, summarizes });
   }
-  // Reset the timers of firing problems that are still present: from now on, they measure how long one is absent.
+  // A firing problem's entry in `since` measures how long it has been absent, so clear it while the problem is present.
   for (const key of [...record.values()].flatMap(keysOf)) if (present.has(key)) since.delete(key);
   const existing = (names: readonly string[] = []) =>
     names.filter((name) => receivers.some((each) => each.name === name));
@@ -134,9 +134,9 @@ function entryOf(problem: Problem, { metadata }: Cluster, startMs: number): Noti
 }
 
 /**
- * Splits problems of one type into a few with their own alerts, and the rest for one "N more" summary, so that one type
- * cannot fill `Cluster.status.notifications`. A summarized problem stays in the summary, so it is announced only once.
- * New problems come first, because the summary's text is truncated.
+ * Splits problems of one type into a few with their own alerts (`single`) and the `rest` for one "N more" alert, so
+ * that one type cannot fill `Cluster.status.notifications`. A problem never moves out of `rest`, which would announce
+ * it twice. `rest` lists new problems first, because the alert's text is truncated.
  */
 function split(all: readonly Problem[], summarized: readonly string[], open: ReadonlySet<string>) {
   const others = all

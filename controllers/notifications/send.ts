@@ -1,4 +1,4 @@
-/** Sends one webhook request. Errors contain only codes, because Node's and servers' messages may leak the URL. */
+/** Sends one webhook request. Reports only error codes, because error messages may contain the secret URL. */
 import { request as http } from "node:http";
 import { request as https } from "node:https";
 import type { Payload } from "./formats.ts";

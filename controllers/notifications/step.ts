@@ -35,7 +35,7 @@ export interface State extends Tracked {
 export interface Delivery {
   readonly name: string;
   readonly secretName: string;
-  /** The message to POST. Absent for a heartbeat, which is a plain GET. */
+  /** The webhook message to POST. Absent for `spec.notifications.heartbeat`, which is a plain GET. */
   readonly payload?: Payload;
   readonly changes: readonly Change[];
   /** The id of the `kubectl quorate notify test` that triggered this delivery, if any. */
@@ -89,7 +89,7 @@ function testOf({ test }: State, { metadata }: Cluster, names: readonly string[]
   return { request, waiting: names.filter(isWaiting) };
 }
 
-/** @param errors one per delivery, undefined for a success */
+/** Records the results of finished webhook requests. `errors` has one entry per delivery, undefined for a success. */
 export function afterDeliveries(
   state: State,
   cluster: Cluster,

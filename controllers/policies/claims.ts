@@ -7,7 +7,7 @@ export type Policy = KubeObject & {
 };
 
 export interface Claims<P extends Policy> {
-  /** The policy of each guest that has one, by the guest's name. */
+  /** Guest name -> the oldest policy that selects the guest. */
   readonly policyOf: ReadonlyMap<string, P>;
   /** By policy name: the guests that it selects, but that belong to an older policy. */
   readonly overlaps: ReadonlyMap<string, readonly Overlap[]>;

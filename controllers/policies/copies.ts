@@ -14,7 +14,7 @@ export interface Copying {
   readonly job: ReplicationJob;
   /** The guest's node. */
   readonly source: string;
-  /** The node that the job currently copies to. Undefined if the guest runs on its target and no other is known. */
+  /** The job's current target node. Undefined if the guest runs on `spec.targetNodeName`, with no substitute known. */
   readonly target: string | undefined;
 }
 
@@ -23,7 +23,7 @@ export function copyingOf(jobs: readonly ReplicationJob[], source: string, holde
   return jobs.filter(keepsCopy).map((job) => ({ job, source, target: targetOf(job, source, jobs, holders) }));
 }
 
-/** The time of the data in the copy. Undefined: there is no complete one. */
+/** The timestamp of the guest's copy on a ReplicationJob's target. Undefined if there is no complete copy. */
 export function copyTimeOf({ job, target }: Copying): string | undefined {
   return job.status?.copies?.find(({ nodeName }) => nodeName === target)?.creationTime;
 }
@@ -32,7 +32,7 @@ export function copyTimeOf({ job, target }: Copying): string | undefined {
 export function isUpToDate(each: Copying, nodes: ReadonlyMap<string, ClusterNode>, wallMs: number): boolean {
   const { job, source, target } = each;
   const { sourceNodeName, targetNodeName, nextSyncTime = "" } = job.status ?? {};
-  // Jobs with an interval do not write their status after every run.
+  // With `intervalSeconds`, a job's status is not updated after every replication run, so `nextSyncTime` may lag.
   const statusLagMs = job.spec.intervalSeconds === undefined ? 0 : SHOWN_EVERY_SECONDS * 1000;
   return (
     copyTimeOf(each) !== undefined &&

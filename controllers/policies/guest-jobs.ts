@@ -37,15 +37,15 @@ export interface GuestJobs {
   readonly isPlaced: boolean;
   /** How many nodes get a copy. */
   readonly targets: number;
-  /** How many targets have a complete copy. */
+  /** How many target nodes have a complete copy of the guest. */
   readonly copies: number;
-  /** A copy is older than the policy allows, or missing for that long. */
+  /** Whether a copy of the guest is older than the policy's `maxDataAgeSeconds`, or has been missing that long. */
   readonly isStale: boolean;
   /** The guest has surplus ReplicationJobs, which are kept until their replacements have complete copies. */
   readonly isReplacing: boolean;
 }
 
-/** @param jobs all jobs of the guest */
+/** Creates, updates and deletes a guest's ReplicationJobs to match its policy. `jobs` must include manual ones. */
 export function planGuestJobs(
   guest: Guest,
   policy: ReplicationPolicy,
@@ -72,8 +72,8 @@ export function planGuestJobs(
   const wanted = [...byHand, ...made.filter(isChosen)];
   const surplus = made.filter((each) => !isChosen(each));
   const upToDate = wanted.filter((each) => isUpToDate(each, nodes, wallMs)).length;
-  // Delete a surplus job only once enough other copies are current. If its target is leaving the cluster, settle for as
-  // many as the remaining nodes allow.
+  // Delete a surplus ReplicationJob only once `targets.count` other copies are up to date. If the job's target is
+  // leaving the cluster, require only as many copies as the remaining nodes can hold.
   const replaced = surplus.filter(({ target }) => {
     const enough = isLost(nodes, target) ? Math.min(targets.count, byHand.length + chosen.length) : targets.count;
     return upToDate >= Math.max(1, enough);
@@ -129,14 +129,14 @@ function targetsFor(
   return chosen;
 }
 
-/** The node leaves the cluster, or has left it. */
+/** Whether the node is leaving the cluster, or its ClusterNode is gone. */
 export function isLost(nodes: ReadonlyMap<string, ClusterNode>, name: string | undefined): name is string {
   if (name === undefined) return false;
   const node = nodes.get(name);
   return node === undefined || isLeaving(node);
 }
 
-/** Creates the job to this node, or updates it to match the policy. */
+/** Creates the guest's ReplicationJob with the target `node`, or updates it to match the policy. */
 function reconcileJob(
   { metadata }: Guest,
   node: string,

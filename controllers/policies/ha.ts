@@ -1,4 +1,4 @@
-/** HAPolicies: the HAResources of all their guests. Pure. */
+/** Generates an HAResource for each guest that an HAPolicy selects. Pure. */
 import {
   findCondition,
   type Guest,

@@ -19,7 +19,7 @@ export function ownerOf<P extends Policy>({ metadata }: KubeObject, policies: re
   return policies.find((policy) => metadata.ownerReferences?.some(({ uid }) => uid === policy.metadata.uid));
 }
 
-/** @param own the part of the spec that does not come from the policy */
+/** Creates an object that a policy owns. Its spec is the policy's `settings` plus the object-specific fields `own`. */
 export function createManaged<T extends ManagedObject>(
   type: ResourceType<T>,
   name: string,
@@ -79,7 +79,7 @@ function writtenTo({ metadata }: KubeObject): Settings {
   }
 }
 
-/** A merge patch for the outdated settings that no user has overridden. */
+/** A merge patch that updates a generated object's spec to its policy's settings, except fields that a user edited. */
 function changesOf(spec: Settings, written: Settings, wanted: Settings): Settings {
   const names = [...new Set([...Object.keys(written), ...Object.keys(wanted)])];
   const outdated = names.filter(

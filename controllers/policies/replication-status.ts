@@ -16,7 +16,7 @@ export interface Progress {
   readonly overlaps: readonly Overlap[];
 }
 
-/** @param wallMs milliseconds since the epoch */
+/** Writes a ReplicationPolicy's guest counts and conditions. `wallMs` is the current Unix time. */
 export function replicationStatus(policy: ReplicationPolicy, progress: Progress, wallMs: number): Work {
   const { guests, unselected, overlaps } = progress;
   const { targets, maxDataAgeSeconds } = policy.spec;

@@ -1,4 +1,4 @@
-/** ReplicationPolicies: the jobs of all their guests. Pure. */
+/** Generates the ReplicationJobs of the guests that ReplicationPolicies select. Pure. */
 import type { Cluster, Guest, ReplicationJob } from "../../crds/index.ts";
 import { storageProblem } from "../replication/index.ts";
 import { apart, type CacheSnapshot, type Work } from "../runtime/index.ts";
@@ -20,7 +20,7 @@ export interface ReplicationPlan {
   readonly requeueAfterMs?: number;
 }
 
-/** @param wallMs milliseconds since the epoch */
+/** Computes the writes for all ReplicationPolicies of a namespace. `wallMs` is the current Unix time. */
 export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number): ReplicationPlan {
   const { replicationPolicies: policies, guests, jobs } = snapshot;
   if (policies.length === 0) return { work: apart() };

@@ -1,4 +1,4 @@
-/** On which nodes a guest has its copies. Pure. */
+/** Chooses the nodes to which a ReplicationPolicy copies a guest. Pure. */
 import { lowest } from "../ranking.ts";
 
 /** A node that may get a copy of the guest. */
@@ -13,9 +13,9 @@ export interface Choice {
   /** How many nodes should get a copy of the guest. Fewer are chosen if there are not enough candidates. */
   readonly count: number;
   readonly candidates: readonly Candidate[];
-  /** The failure domains of the guest's node and of the targets of manual jobs. */
+  /** The failure domains already covered by the guest's own node, or by manually created ReplicationJobs. */
   readonly taken: readonly string[];
-  /** The current targets, and whether each has a complete copy. */
+  /** Each current replication target's node name -> whether it has a complete copy of the guest. */
   readonly present: ReadonlyMap<string, boolean>;
   /** How many copies a candidate node holds: of guests that share this guest's node, and of all guests. */
   readonly load: (node: string) => readonly [fromSameNode: number, all: number];
@@ -43,7 +43,7 @@ export function chooseTargets({ count, candidates, taken, present, load }: Choic
   return chosen;
 }
 
-/** How many copies each node has or will get. */
+/** Counts the guest copies that each node has or will get, to spread new replication targets evenly. */
 export class Load {
   readonly #fromSameNode = new Map<string, number>();
   readonly #all = new Map<string, number>();

@@ -1,6 +1,6 @@
 /**
- * Issues QDevice certificates, and keeps the managed corosync-qnetd off the hosts. A separate authority signs for qnetd
- * and all its clients, because a certificate from a cluster's authority would authenticate its holder as a host.
+ * Issues QDevice certificates, and keeps the corosync-qnetd pod off the cluster's hosts. The certificates have their
+ * own CA, because one signed by a cluster's CA would authenticate its holder as a host.
  */
 import { webcrypto } from "node:crypto";
 import {

@@ -19,7 +19,7 @@ export interface Packed {
   readonly nickname: string;
 }
 
-/** @returns the file, locked with `IDENTITY_PASSWORD` */
+/** Packs a certificate and its private key into a PKCS #12 file with the password `IDENTITY_PASSWORD`. */
 export async function pkcs12({ certificate, privateKey, nickname }: Packed): Promise<Buffer> {
   pkijs.setEngine(
     "node",

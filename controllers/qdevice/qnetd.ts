@@ -27,7 +27,7 @@ export class QnetdObserver {
   readonly #clock: Clock;
   #known: { readonly qnetd: Qnetd; readonly untilMs: number } | undefined;
 
-  /** @param namespace in which Quorate is installed */
+  /** @param namespace the namespace of Quorate's Helm release, where corosync-qnetd runs */
   constructor(client: Pick<KubeApi, "get">, namespace: string, clock: Clock) {
     this.#client = client;
     this.#namespace = namespace;

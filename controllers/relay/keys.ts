@@ -3,16 +3,16 @@ import { QuorateError } from "../../lib/errors.ts";
 
 /** The values that the user and the agent derive from their key exchange. */
 export interface SessionSecret {
-  /** The relay pairs the user's and the agent's connections by this value. It cannot decrypt or authenticate. */
+  /** The relay server pairs the user's and the agent's connections by this token, which reveals nothing of `psk`. */
   readonly token: string;
-  /** The TLS pre-shared key, known only to the two ends. */
+  /** The tunnel's TLS pre-shared key, known only to the user's client and the agent. */
   readonly psk: Buffer;
 }
 
 export interface SessionKey {
-  /** The X25519 public key, in base64url. It is exchanged through the ConsoleSession, whose writers are checked. */
+  /** The X25519 public key, in base64url. Exchanged through the ConsoleSession, so Kubernetes authenticates it. */
   readonly publicKey: string;
-  /** @throws QuorateError ProtocolError */
+  /** Derives the tunnel's secrets from the other party's X25519 public key. @throws QuorateError ProtocolError */
   secretWith(publicKey: string): SessionSecret;
 }
 

@@ -67,7 +67,7 @@ export function sendFrame(tunnel: Writable, kind: PieceKind, data: Buffer | stri
   return new Promise((resolve) => tunnel.write(piece, () => resolve()));
 }
 
-/** @throws QuorateError as `readMessage` */
+/** Reads one frame that `sendFrame` wrote. @throws QuorateError the same errors as `readMessage` */
 export async function readFrame(tunnel: Readable): Promise<{ kind: PieceKind; data: Buffer }> {
   const bytes = await readMessage(tunnel);
   if (bytes > MAX_PIECE_BYTES) throw unreadable();

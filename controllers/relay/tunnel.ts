@@ -11,7 +11,7 @@ import { keepAlive } from "./heartbeat.ts";
 import type { SessionSecret } from "./keys.ts";
 
 const SERVICE = "quorate-relay:relay";
-/** The largest WebSocket message. The relay refuses large ones, and a slow one would look like a dead connection. */
+/** The largest WebSocket message to send. The relay limits the size, and a long transfer would delay the pings. */
 const MESSAGE_BYTES = 64 * 1024;
 const DIAL_MS = 10_000;
 const DIAL_AGAIN_MS = 250;
@@ -88,8 +88,8 @@ async function linkOf(socket: WebSocket, signal: AbortSignal): Promise<Duplex> {
 }
 
 /**
- * Connects to the relay with overlapping attempts, and takes the first success. The API server picks a replica at
- * random, possibly one whose node has just failed.
+ * Connects to the relay with overlapping attempts, and takes the first success. One attempt may hang, because the API
+ * server proxies it to a random relay pod, whose node may just have failed.
  */
 async function dial(role: "listen" | "connect", options: TunnelOptions): Promise<WebSocket> {
   const { client, relayNamespace: namespace, secret } = options;

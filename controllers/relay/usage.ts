@@ -9,9 +9,9 @@ export const USAGE_TARGET = "node.usage";
 export type UsageRange = "Hour" | "Day";
 
 export type UsageRequest =
-  /** Answered with the `UsageHistory` of the guest with this uid, or of the host if no uid is given. */
+  /** Requests the `UsageHistory` of the Guest with `guestUid`, or of the agent's host if that is absent. */
   | { readonly ask: "History"; readonly range: UsageRange; readonly guestUid?: string | undefined }
-  /** Answered with a list of `PoolUsage`. */
+  /** Requests a `PoolUsage` for each storage pool of the agent's host. */
   | { readonly ask: "Pools" };
 
 /** Resource usage averaged over one sampling interval. I/O is in bytes per second. Null means not measured. */
@@ -26,7 +26,7 @@ export type UsageValues = readonly [
 
 export interface UsageHistory {
   readonly stepSeconds: number;
-  /** The samples, oldest first. They carry ages instead of timestamps, because the two ends' clocks may differ. */
+  /** Usage samples, oldest first. They carry ages, because the agent's and the client's clocks may differ. */
   readonly points: readonly (readonly [ageSeconds: number, ...UsageValues])[];
 }
 
@@ -41,7 +41,7 @@ export interface PoolSpace {
   readonly recoveryPoints: number;
 }
 
-/** With neither `space` nor `problem`, the first measurement is still running. */
+/** A storage pool's space usage. Both `space` and `problem` are absent until the agent's first measurement ends. */
 export interface PoolUsage {
   readonly name: string;
   readonly space?: PoolSpace;

@@ -39,7 +39,7 @@ import {
 } from "./removal.ts";
 
 export interface ReplicationFacts {
-  /** Deleted job's name -> its namespace, Cluster and Guest, read uncached. If any is deleted, the copies are kept. */
+  /** Deleted job's name -> its namespace, Cluster and Guest, read uncached to decide whether to keep its copies. */
   readonly removalContexts: ReadonlyMap<string, RemovalContext>;
 }
 
@@ -206,8 +206,8 @@ function change({ metadata }: ReplicationJob, changed: { finalizers: readonly st
 }
 
 /**
- * Updates a job's status. `state` is written first and with a resourceVersion precondition, because the agent may have
- * started a run. A new job only gets its finalizer, and its status in the next reconcile.
+ * Updates a ReplicationJob's status, or adds its finalizer if that is missing. `status.state` is written first, with a
+ * resourceVersion precondition, because the agent also sets it when it starts a replication run.
  */
 function statusWork(job: ReplicationJob, view: JobsView, isUnwanted = false): Work {
   if (awaitsSibling(job, view)) return NOTHING;
@@ -222,6 +222,6 @@ function statusWork(job: ReplicationJob, view: JobsView, isUnwanted = false): Wo
   if (state === undefined) return shown;
   const { uid, resourceVersion } = metadata;
   const change = { metadata: { uid, resourceVersion }, status: { state } };
-  // Patch instead of apply: a later apply without `state` would remove it while the agent still uses it.
+  // Patch `status.state`: if it were set by server-side apply, the next apply that omits the field would delete it.
   return inOrder(patch(REPLICATION_JOBS, metadata, change, MANAGERS.replication, "status"), shown);
 }

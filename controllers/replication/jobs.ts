@@ -118,7 +118,7 @@ function decideDuplicate(
   return {
     status: {
       ...(generation === undefined ? {} : { observedGeneration: generation }),
-      // Record where the original job's copy is, so that this duplicate can continue it if the original is deleted.
+      // A duplicate job records the original job's current target, to reuse the copy there if the original is deleted.
       targetNodeName: original.status?.targetNodeName ?? spec.targetNodeName,
       conditions: conditionsOf([ready], status?.conditions, generation, rfc3339(wallMs)),
     },
@@ -126,8 +126,8 @@ function decideDuplicate(
 }
 
 /**
- * The job's ID, `<vmid>-<node ID of spec.targetNodeName>`, which names snapshots and copies. Hosts and disks record
- * both parts, so it survives the loss of all objects. While the node ID is unknown, the job keeps its stored ID.
+ * The job's ID, `<vmid>-<corosync node ID of spec.targetNodeName>`, which names snapshots and copies. Both parts can be
+ * recovered from the hosts if all Kubernetes objects are lost. While the node ID is unknown, returns `status.jobId`.
  */
 function jobIdOf({ spec, status }: ReplicationJob, guest: Guest | undefined, { nodes }: JobsView): string | undefined {
   const vmid = guest?.status?.vmid;
@@ -137,9 +137,9 @@ function jobIdOf({ spec, status }: ReplicationJob, guest: Guest | undefined, { n
 }
 
 /**
- * The job's effective target. If the guest has moved to the configured target, the job reverses: it copies to a former
- * source or target that no other job covers. Undefined if there is none.
- * @param holders further candidates, from `adoptedCopies`
+ * The node to which a ReplicationJob copies. If the guest itself runs on `spec.targetNodeName`, this is a former source
+ * or target to which no other job of the guest copies, or undefined if there is none.
+ * @param holders further candidates: the nodes that have a recreated Guest's disks or copies
  */
 export function targetOf(
   job: ReplicationJob,
@@ -158,8 +158,8 @@ export function targetOf(
 }
 
 /**
- * The nodes that have disks or copies of a recreated Guest, newest first. If the guest runs on a job's
- * `spec.targetNodeName`, the job replicates to one of these nodes, because its `status.targetNodeName` was lost.
+ * The nodes that have disks or copies of a recreated Guest, newest first. A ReplicationJob that has lost its status
+ * picks its target from them while the guest runs on the job's `spec.targetNodeName`.
  */
 export function adoptedCopies(guest: Guest | undefined, inventories: readonly DiskInventory[] = []): string[] {
   if (guest?.status?.adoptedFrom === undefined) return [];
@@ -172,9 +172,9 @@ export function adoptedCopies(guest: Guest | undefined, inventories: readonly Di
 }
 
 /**
- * Whether to delay a job's status update. While the guest ran on this job's `spec.targetNodeName`, the job replicated
- * to a substitute node, which only its status records. When the guest moves to a second job's target, the second job
- * needs that substitute, and must read it before this job's status is overwritten.
+ * Whether to delay a ReplicationJob's status update. While a guest runs on job A's `spec.targetNodeName`, A copies to a
+ * substitute node, recorded only in A's status. When the guest moves to job B's target, B inherits the substitute, so
+ * A's status must stay until B has read it.
  */
 export function awaitsSibling(job: ReplicationJob, { guests, jobs }: JobsView): boolean {
   if (isDuplicateJob(job)) return false;
@@ -250,8 +250,8 @@ interface ValidJob {
 }
 
 /**
- * The reconcile interval for a job whose `lastAttemptTime` is in the future, because of clock skew. The attempt is then
- * assumed to be this long ago, so that no scheduled replication run is missed.
+ * The reconcile interval for a job whose `lastAttemptTime` is in the future, because of clock skew. The next
+ * replication run is then scheduled from now minus this interval, so that none is missed between reconciles.
  */
 export const AHEAD_REQUEUE_MS = 20_000;
 
@@ -295,7 +295,7 @@ function scheduled(
     };
     return refuse(plan.skip, messages[plan.skip]);
   }
-  // Only regular scheduled runs are staggered. A new job is due at once, shown as its creation time.
+  // Stagger only replication runs that follow `spec.schedule`. A job's first run is due at its creation time.
   const isScheduled =
     failCount === 0 && spec.intervalSeconds === undefined && !isAhead && status?.lastAttemptTime !== undefined;
   const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;

@@ -18,7 +18,7 @@ export function showCopies(jobs: ShownJobs): () => void {
   };
 }
 
-/** Caches `lateFrom` per immutable job object. */
+/** Caches, for each version of a ReplicationJob, the time at which its copy becomes overdue. */
 const late = new WeakMap<ReplicationJob, { readonly from: number | undefined }>();
 
 function lateSeconds(job: ReplicationJob, nowSeconds: number): number | undefined {

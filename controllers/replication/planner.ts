@@ -1,6 +1,6 @@
 /**
- * When each replication job runs next, and why one does not. Pure: all times are seconds since the epoch, given by the
- * caller. Wall-clock time decides here because schedules are about wall clocks; nothing that guards data depends on it.
+ * Computes when each ReplicationJob runs next, or why it is skipped. Pure. All times are Unix times in seconds. A wrong
+ * clock affects only the schedule, never the safety of data.
  */
 import { SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { backoffMs } from "../../lib/backoff.ts";
@@ -22,7 +22,7 @@ export interface Job {
   removing: boolean;
   /** When the last replication run began, whether or not it succeeded; 0 if there was none. */
   lastAttemptTime: number;
-  /** Failed runs since the last good one. */
+  /** The number of consecutive failed replication runs. */
   failCount: number;
   /** The reason for which the last replication run failed, such as ConnectionLost. */
   failure?: string | undefined;
@@ -73,7 +73,7 @@ const TRANSIENT = new Set([
   "Locked",
   "Aborted",
 ]);
-/** Failure reasons that need polling, because no event signals the return of a link, a pool or a restarted agent. */
+/** Replication failures that are retried early, because no event signals that the network, agent or pool is back. */
 const ABSENT = new Set(["NetworkUnreachable", "ConnectionLost", "StorageMissing"]);
 /** The longest retry delay of a synchronous job. Short, because its guest may be paused until replication succeeds. */
 const SYNCHRONOUS_SECONDS = 15;

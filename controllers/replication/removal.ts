@@ -31,13 +31,11 @@ export type Release =
 export interface RemovalContext {
   readonly cluster: Cluster | undefined;
   readonly guest: Guest | undefined;
-  /** Absent if the namespace was not read. */
+  /** The job's Namespace object, if it was read from the API server. */
   readonly namespace?: Namespace;
 }
 
-/**
- * Why the copies of a deleted job must stay: another object was deleted with it. Undefined: only the job was deleted.
- */
+/** Why a deleted job's copies must stay: its namespace, Cluster or Guest is deleted too. Otherwise undefined. */
 export function keptBecause(
   { spec, metadata }: ReplicationJob,
   { cluster, guest, namespace }: RemovalContext,

@@ -1,12 +1,12 @@
 /**
- * Staggers jobs that share a schedule. Each job's delay is derived from its name, so its runs keep the scheduled
- * spacing. Pure.
+ * Staggers ReplicationJobs that share a schedule. A job's delay comes from a hash of its name, so the interval between
+ * its runs stays as scheduled. Pure.
  */
 import { createHash } from "node:crypto";
 import type { Schedule } from "../../lib/schedule/index.ts";
 import { nextRun } from "../../lib/schedule/index.ts";
 
-/** The maximum delay of a run after its scheduled time. */
+/** The longest that a scheduled replication run is delayed so that jobs do not all start at once. */
 export const LONGEST_DELAY_SECONDS = 300;
 
 export interface SpreadJob {

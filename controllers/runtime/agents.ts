@@ -41,8 +41,8 @@ export class LeaseAges {
   readonly #clock: Clock;
   readonly #lostMs: number;
   /**
-   * The Leases of fenced nodes: when the CRM took each, and its spec after the CRM released it. This keeps the release
-   * from being mistaken for an agent's heartbeat.
+   * For each fenced node's Lease: when the CRM took it, and (`givenBack`) its spec after the CRM released it. The spec
+   * is kept so that the CRM's write is not mistaken for a renewal by the agent.
    */
   readonly #taken = new Map<string, { readonly sinceMs: number; readonly givenBack?: string }>();
   #listeningSinceMs: number;

@@ -32,8 +32,8 @@ export interface Controller<Memory, Facts extends object> {
 }
 
 /**
- * Which changes of each kind trigger a reconcile. `true`: all. A function: only changes of the fingerprint that it
- * returns, which starts as "". A cluster-scoped object is reconciled with its name in place of a namespace.
+ * For each kind, which object changes trigger a reconcile: all (`true`), or only changes of the string that a function
+ * computes from the object, initially "". For a cluster-scoped object, its name serves as the namespace to reconcile.
  */
 export type Reads = {
   readonly [Name in Kind]?: true | ((object: ObjectOf<Name> | undefined, snapshot: () => CacheSnapshot) => string);
@@ -44,7 +44,7 @@ export interface Moment {
   readonly elapsedMs: number;
   /** Unix time, for display and for timestamps in objects. */
   readonly wallMs: number;
-  /** Differs whenever something in the namespace has changed, or a write has failed. */
+  /** A counter that grows when an object that the controller reads changes in the namespace, or a write fails. */
   readonly changes: number;
 }
 

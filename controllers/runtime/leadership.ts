@@ -4,7 +4,7 @@ export interface Leadership {
   readonly identity: string;
   /** An id that is unique to this term of leadership. */
   readonly incarnation: string;
-  /** False from the moment another replica may lead. */
+  /** Whether this controller replica may still write. False as soon as another could have become the leader. */
   readonly mayAct: () => boolean;
   /** Aborts when the leadership ends. */
   readonly signal: AbortSignal;

@@ -29,10 +29,9 @@ import type { CertificateSigningRequest, ConfigMap, Lease, Namespace } from "../
 import type { AgentReport, LeaseAges } from "./agents.ts";
 import type { ClusterCaches } from "./caches.ts";
 
-/** Everything of one namespace, as the caches hold it at one moment. Frozen objects. */
+/** All objects of one namespace, as the watch caches held them at one moment. The objects are frozen. */
 export interface CacheSnapshot {
   readonly namespace: string;
-  /** The namespace itself. */
   readonly self: Namespace | undefined;
   readonly clusters: readonly Cluster[];
   readonly nodes: readonly ClusterNode[];
@@ -63,7 +62,7 @@ export interface CacheSnapshot {
   readonly agents: () => ReadonlyMap<string, AgentReport>;
   /** The published corosync configuration. */
   readonly config: ConfigMap | undefined;
-  /** When a CertificateSigningRequest is reconciled: that request. `namespace` then holds its name. */
+  /** The CertificateSigningRequest being reconciled, if any. It is cluster-scoped, so `namespace` holds its name. */
   readonly request: CertificateSigningRequest | undefined;
 }
 

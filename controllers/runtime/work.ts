@@ -31,7 +31,7 @@ interface EventWork {
   readonly event?: Omit<EventInput, "note">;
 }
 
-/** An error thrown while computing some of a reconcile's writes. It is rethrown in their place, like a failed write. */
+/** A placeholder for writes whose computation threw `error`. Executing it rethrows the error, like a failed write. */
 interface Failure {
   readonly verb: "fail";
   readonly error: QuorateError;
@@ -90,8 +90,8 @@ export interface WorkParts {
 }
 
 /**
- * Does the work. When the signal aborts, nothing more is begun.
- * @throws the first failure, after everything that does not depend on it is done
+ * Executes a reconcile's API writes and events. Starts no more of them once `signal` aborts.
+ * @throws the first failure, after all work that does not depend on the failed write is done
  */
 export async function carryOut(work: Work, parts: WorkParts, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();

@@ -40,7 +40,7 @@ const FINALIZER = "quorate.dev/snapshot";
 const ALONE_AFTER_MS = 5_000;
 
 interface Facts {
-  /** The Guests that are not being deleted, nor their Cluster or namespace. Read without the caches. */
+  /** The names of Guests for which an uncached read shows that neither Guest, Cluster nor namespace is deleted. */
   readonly staying: ReadonlySet<string>;
 }
 
@@ -105,7 +105,7 @@ export function planSnapshots(
   };
 }
 
-/** Adds the finalizer before `status.nodeName`, which makes the agent take the snapshot. */
+/** Adds a GuestSnapshot's finalizer, then sets `status.nodeName`, which makes that node's agent take the snapshot. */
 function assign(object: GuestSnapshot, guest: Guest | undefined, now: string): Work {
   const { finalizers = [] } = object.metadata;
   if (!finalizers.includes(FINALIZER)) return withFinalizers(object, [...finalizers, FINALIZER]);

@@ -4,7 +4,7 @@ import { ownStatusDiffers } from "../conditions.ts";
 import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { storagesOf, storagesStatus } from "./storages.ts";
 
-/** Records the storages in use in the Cluster's status, so that its schema can reject their removal or relocation. */
+/** Lists the storages in use in `Cluster.status`, so that CRD validation can reject removing or relocating them. */
 export function storagesController(): Controller<never, Record<never, never>> {
   return {
     name: "storages",
@@ -24,8 +24,8 @@ export function planStorages(
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
   const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
-  // A storage in `status.storages` cannot be relocated in the spec. List none until a recreated Cluster controls its
-  // hosts, because the user may still need to correct `spec.storages`.
+  // CRD validation freezes the path or dataset of each storage in `status.storages`. List none until a recreated
+  // Cluster controls its hosts, because the user may still need to correct `spec.storages`.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const status = storagesStatus(cluster, guests.filter(hadDisks), rfc3339(wallMs));
   const isSo = !ownStatusDiffers(cluster.status, status, ["storages"], [STORAGE_IN_USE]);

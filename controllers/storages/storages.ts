@@ -1,4 +1,4 @@
-/** Which storages guests have volumes on, and where those are. Pure. */
+/** Computes `Cluster.status.storages`: the storages that hold guest volumes, with their datasets or paths. Pure. */
 import {
   byAge,
   type Cluster,
@@ -12,7 +12,7 @@ import {
 } from "../../crds/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 
-/** How many guests are listed per storage. A full list would change the Cluster with nearly every guest. */
+/** The most guests listed per entry of `Cluster.status.storages`, so that not every new guest causes a write. */
 const NAMED_GUESTS = 3;
 
 /**
@@ -30,7 +30,7 @@ export function storagesStatus(
     const known = status?.storages?.find((each) => each.name === name);
     const declared = spec.storages?.find((each) => each.name === name);
     const { type, place } = known ?? { type: declared?.type, place: declared && placeOf(declared) };
-    // A storage that was never declared has no volumes. The Guest's status reports that error.
+    // Skip a storage that a Guest names but the Cluster never declared. The Guest's status reports that error.
     return type === undefined || place === undefined ? [] : [{ name, type, place, guestNames }];
   });
   const problem = changed(used, spec.storages ?? []);
@@ -46,7 +46,7 @@ export function storagesOf(guest: Guest): Set<string> {
   return new Set([...volumesOf(guest).map(({ storageName }) => storageName), ...targets]);
 }
 
-/** By name of the storage, the oldest guests with a volume there. */
+/** Storage name -> the names of the oldest guests with a volume on it, at most `NAMED_GUESTS`. */
 function usersOf(guests: readonly Guest[]): Map<string, string[]> {
   const users = new Map<string, string[]>();
   for (const guest of guests.toSorted(byAge)) {

@@ -14,8 +14,8 @@ export const ADOPTED = "Adopted";
 export const MAX_UIDS = 16;
 
 /**
- * Whether controllers and agents may act on this Cluster. With neither the condition Adopted nor a corosync
- * configuration in its status, it may have been restored from a backup while its guests run on unknown nodes.
+ * Whether this Cluster object controls its hosts, so that controllers and agents may act on it. A Cluster without a
+ * status does not: it may have been recreated from a manifest while its guests still run on unknown nodes.
  */
 export function isAdopted({ status }: Cluster): boolean {
   const condition = status?.conditions?.find(({ type }) => type === ADOPTED);
@@ -46,7 +46,7 @@ export function chosenNodeOf({ metadata: { uid, annotations } }: Pick<Guest, "me
   return named === uid ? node : undefined;
 }
 
-/** Annotation of an exported Guest: its UID at the export, which identifies its copies on hosts where it never ran. */
+/** Annotation of an exported Guest: its old UID, by which the recreated Guest recognizes its replicated copies. */
 export const EXPORTED_UID_ANNOTATION = "quorate.dev/exported-uid";
 
 export function exportedUidOf({ metadata }: Pick<Guest, "metadata">): string | undefined {

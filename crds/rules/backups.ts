@@ -5,24 +5,24 @@ import { decidedOf } from "./adoption.ts";
 import { newVolumes, volumesOf } from "./guest-disks.ts";
 
 /**
- * Label of a Backup: "true" while it runs, or its disk snapshot is the base of the next incremental backup. Agents
- * watch only Backups with "true", and keep only their snapshots.
+ * Label of a Backup: "true" while it runs, or while its disk snapshot is the base for the next incremental backup.
+ * Agents watch only Backups with this value, and keep the disk snapshots of no other Backups.
  */
 export const BACKUP_IN_USE_LABEL = "quorate.dev/in-use";
-/** On a Guest: the UID of the Restore that created it. On a Restore: marks it as begun, even if its status is lost. */
+/** On a Guest: the UID of the Restore that created it. On a Restore: shows that it began, if its status is lost. */
 export const RESTORE_ANNOTATION = "quorate.dev/restore";
 /** On a BackupStore: a new value triggers a fresh listing of the repository. */
 export const REFRESH_ANNOTATION = "quorate.dev/refresh";
-/** On a BackupStore: the time at which a verification was requested. */
+/** Annotation of a BackupStore that requests a verification of its restic repository: the time of the request. */
 export const VERIFY_ANNOTATION = "quorate.dev/verify";
 /** On a Cluster or Guest that was applied from an export: the uid of the exported object. */
 export const ORIGINAL_UID_ANNOTATION = "quorate.dev/original-uid";
-/** On a BackupStore that was applied from an export: the id of its repository. No other is used or created. */
+/** On a BackupStore applied from an export: the ID of the only restic repository that the store may use. */
 export const REPOSITORY_ID_ANNOTATION = "quorate.dev/repository-id";
 /** On a BackupStore applied from an export: why deleting old backups was paused, StoreDamaged or PruneFailed. */
 export const VERIFICATION_ANNOTATION = "quorate.dev/verification";
 
-/** The UID that identifies a Cluster or Guest in backups. It survives a recovery from an export. */
+/** The UID that identifies a Cluster or Guest in backups. An object recreated from an export keeps the original's. */
 export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
   // A Guest recreated with empty disks uses its new UID. Under the old UID, its backups would count toward the earlier
   // Guest's retention, and expire the backups that have the data.
@@ -32,7 +32,7 @@ export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
   return /^[-0-9A-Za-z]{1,64}$/.test(original) ? original : (metadata.uid ?? "");
 }
 
-/** Whether the backup is of this guest, not of an earlier one or another cluster's. Without a UID, the name decides. */
+/** Whether the Backup is of this Guest, not an earlier or foreign one. Without `status.guestUid`, the name decides. */
 export function isBackupOf({ spec, status }: Backup, guest: Guest): boolean {
   if (spec.guestName !== guest.metadata.name || status?.origin !== undefined) return false;
   return status?.guestUid === undefined || status.guestUid === stableUid(guest);

@@ -55,8 +55,8 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     const provisioned = metadata.annotations?.[PROVISIONED_ANNOTATION] ?? "true";
     const { source, ...withoutSource } = spec;
     return {
-      // Keep `importedFrom`, which the recreated Guest needs to distinguish its disks from its old hypervisor's
-      // replicas.
+      // Keep `spec.source.importedFrom`. Without it, the recreated Guest could mistake replicas that its previous
+      // hypervisor left for its disks.
       spec: source?.importedFrom === undefined ? withoutSource : spec,
       annotations: {
         ...identity,
@@ -83,7 +83,7 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     const { quorumOverride: _, ...spec } = cluster.spec;
     return { spec, annotations: { [ORIGINAL_UID_ANNOTATION]: stableUid(cluster) } };
   },
-  // Not exported: agents recreate these from disks and repositories. Applying one could take a new snapshot or backup.
+  // Agents recreate these kinds from disks and restic repositories. Applying one could take a new snapshot or backup.
   GuestSnapshot: "Recreated",
   Backup: "Recreated",
   RecoveryPoint: "Recreated",
@@ -117,7 +117,7 @@ const EXPORTED_TYPES: readonly ResourceType[] = Object.entries(RULES)
     namespaced: true,
   }));
 
-/** @param list returns the objects of one kind in the namespace */
+/** Collects a cluster's objects for an export. `list` must return the namespace's objects of one kind. */
 export async function exportObjects(
   list: (type: ResourceType) => Promise<readonly KubeObject[]>,
 ): Promise<ExportedObject[]> {

@@ -4,7 +4,7 @@ export const FENCE_ANNOTATION = "quorate.dev/fence";
 export interface FenceRequest {
   /** `<holder>@<number of holder changes>` of the node's Lease. Limits the fence request to the host's current boot. */
   readonly boot: string;
-  /** When the request expires, in RFC 3339. */
+  /** When the user's request to power the host off expires, in RFC 3339. */
   readonly until: string;
   readonly reason: string;
 }
@@ -13,7 +13,7 @@ export function formatFenceRequest({ boot, until, reason }: FenceRequest): strin
   return JSON.stringify({ boot, until, reason });
 }
 
-/** Returns undefined if the annotation is missing or malformed. */
+/** Parses a ClusterNode's fence request annotation. Returns undefined if it is missing or malformed. */
 export function parseFenceRequest(annotation: string | undefined): FenceRequest | undefined {
   if (annotation === undefined || annotation.length > 4096) return undefined;
   try {

@@ -1,4 +1,4 @@
-/** Which volumes of a guest have disks, and where it last ran with them. */
+/** Determines which volumes of a guest have disks, and on which node the guest last used each. */
 import { PROVISIONED_ANNOTATION } from "../names.ts";
 import type { Cluster, Guest, GuestMachine, GuestVolume } from "../types.ts";
 
@@ -51,12 +51,12 @@ export function placedVolumes({ spec, status }: Guest): readonly GuestVolume[] {
   return volumes.map((volume) => ({ ...volume, storageName: storageOf(volume) }));
 }
 
-/** The Guest UIDs that its disks may carry: its own, those of earlier Guests that it replaced, or none (old disks). */
+/** The UIDs that a Guest's disks may be tagged with: its own, its predecessors', or undefined for untagged disks. */
 export function uidsOf({ metadata, status }: Guest): (string | undefined)[] {
   return [metadata.uid, ...(status?.adoptedFrom ?? []), undefined];
 }
 
-/** Whether the guest has ever had disks, according to its status or, if that was lost, its annotation. */
+/** Whether the guest has ever had disks, by `status.volumes` or, if the status was lost, `PROVISIONED_ANNOTATION`. */
 export function hadDisks({ metadata, status }: Guest): boolean {
   return metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined || (status?.volumes ?? []).length > 0;
 }
@@ -109,7 +109,7 @@ export function withoutSources(volumes: readonly GuestVolume[]): GuestVolume[] {
   return volumes.map(({ source: _, ...volume }) => volume);
 }
 
-/** The names of the volumes that have a disk, but were not given to the guest yet. No start depends on them. */
+/** The names of the volumes that have a disk, but were never attached. The guest can start without their data. */
 export function unusedVolumes({ status }: Guest): ReadonlySet<string> {
   return new Set(status?.volumes?.flatMap(({ name, unused }) => (unused === true ? name : [])));
 }

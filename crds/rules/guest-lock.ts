@@ -1,6 +1,6 @@
 import type { Guest } from "../types.ts";
 
-/** `status.lock` if a user set it, which blocks starts, stops and moves. A lock set by an agent is ignored here. */
+/** The Guest's `status.lock` if a user set it, which blocks starts, stops and moves. Undefined if an agent set it. */
 export function manualLock(guest: Pick<Guest, "status"> | undefined): string | undefined {
   const { lock, lockHolder } = guest?.status ?? {};
   return lock === lockHolder?.lock ? undefined : lock;

@@ -1,4 +1,4 @@
-/** Which nodes leave their cluster: one rule for all controllers. */
+/** Determines which ClusterNodes are being removed from their cluster. Shared by all controllers. */
 import type { ClusterNode } from "../types.ts";
 
 /** Whether the node is leaving its cluster: the ClusterNode is being deleted, or has `spec.detach`. */

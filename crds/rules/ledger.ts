@@ -11,7 +11,8 @@ import { MIRROR_ANNOTATION } from "./mirrors.ts";
 export const RENEWALS_ANNOTATION = "quorate.dev/renewals";
 
 /**
- * Annotation of a node's Lease, as JSON: guests' run numbers and mirrors that the host has but a restored etcd lost.
+ * Annotation of a node's Lease, as JSON: the guests' run numbers and mirror IDs that the host has recorded locally, but
+ * that an etcd restore erased from the Guests.
  */
 export const LEDGER_ANNOTATION = "quorate.dev/ledger";
 
@@ -20,13 +21,13 @@ type MovedVolume = Required<Pick<GuestVolumeStatus, "name" | "storageName" | "mo
 /** A host's local record of one Guest, which survives an etcd restore. */
 export interface LedgerEntry {
   readonly uid: string;
-  /** The guest's highest run number, the node with that run's disks, and the volumes that had changed storage. */
+  /** The guest's latest run: its number, the node with its disks, and the volumes moved to another storage. */
   readonly run?: { readonly number: number; readonly nodeName: string; readonly moved?: readonly MovedVolume[] };
-  /** The ID of the guest's mirror. Cleared once an annotation on the Guest allows it to start without that mirror. */
+  /** The `spec.id` of the guest's GuestMirror. Cleared once the Guest has a valid one of `RELEASE_ANNOTATIONS`. */
   readonly mirrorId?: string;
-  /** The annotations (`key=value`) seen since the guest was last mirrored that allow it to start without its mirror. */
+  /** The Guest's `RELEASE_ANNOTATIONS` (`key=value`) since it was last mirrored, which let it start unmirrored. */
   readonly releases?: readonly string[];
-  /** Annotations that once allowed a start without a mirror, but are void because the guest was mirrored again. */
+  /** Earlier values of the Guest's `RELEASE_ANNOTATIONS`. They allow no start, because it was mirrored again. */
   readonly spent?: readonly string[];
 }
 
@@ -34,7 +35,7 @@ const LONGEST_RELEASE = 200;
 /** The highest run number that a disk can record. */
 const MAX_RUN = 2 ** 21 - 1;
 
-/** Encodes an annotation that lets a formerly mirrored Guest start, for storage on the host. */
+/** Formats one of a Guest's `RELEASE_ANNOTATIONS` as `key=value`, as the host stores it in a `LedgerEntry`. */
 export function releaseName(key: string, value: string): string {
   return `${key}=${value}`.slice(0, LONGEST_RELEASE);
 }
@@ -54,8 +55,8 @@ export function missingRun({ metadata, status }: Guest, entries: readonly Ledger
 }
 
 /**
- * The ID of the guest's mirror in the hosts' local records, if an etcd restore erased it: the Guest has neither
- * `MIRROR_ANNOTATION`, nor a valid annotation that lets it start without the mirror.
+ * The ID of a mirror that the hosts have recorded for the guest, but that an etcd restore erased from the Guest: the
+ * Guest has neither `MIRROR_ANNOTATION` nor a valid one of `RELEASE_ANNOTATIONS`.
  */
 export function missingMirror(guest: Guest, entries: readonly LedgerEntry[]): string | undefined {
   if (guest.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined) return undefined;
@@ -69,9 +70,7 @@ export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): b
   return missingRun(guest, entries) !== undefined || missingMirror(guest, entries) !== undefined;
 }
 
-/**
- * Parses what a host remembers about Guests from its Lease. Drops invalid entries, which would block starts forever.
- */
+/** Parses a Lease's `LEDGER_ANNOTATION`. Drops malformed entries, which would block their guests' starts forever. */
 export function parseLedger(annotation = "[]"): LedgerEntry[] {
   try {
     return (JSON.parse(annotation) as unknown[]).filter(isEntry);

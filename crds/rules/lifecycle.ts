@@ -24,12 +24,12 @@ export function parseRequest({ metadata }: Guest): RunRequest | undefined {
 }
 
 /**
- * The restart that switches a container to disks that were moved to another storage. Its ID has the Guest's generation,
- * so a failing switch restarts the container only once.
+ * The restart request that makes a container use its volumes on the storage to which they moved. The request's ID
+ * contains `metadata.generation`, so a move that keeps failing causes only one restart per change of the spec.
  */
 export function restartForMove(guest: Guest): RunRequest | undefined {
   const waiting = guest.status?.volumeMoves?.filter(({ phase }) => phase === "WaitingForRestart") ?? [];
-  // Check the spec too, because the status may still list a storage move that the user has cancelled.
+  // `status.volumeMoves` may still list a move that the user has cancelled, so check that the spec still requests it.
   const isDue = waiting.some(({ name, targetStorageName }) =>
     volumeMoves(guest).some((move) => move.name === name && move.targetStorageName === targetStorageName),
   );
@@ -44,7 +44,7 @@ export function restartForMove(guest: Guest): RunRequest | undefined {
  */
 export type WithoutHa = RunStrategy | "Unset";
 
-/** Whether the guest is only started and stopped on request, with neither state enforced. */
+/** Whether the `runStrategy` leaves starts and stops to the user, instead of keeping the guest running or stopped. */
 export function isOnDemand(strategy: WithoutHa | undefined): boolean {
   return strategy === "Manual" || strategy === "Unset";
 }
@@ -54,7 +54,7 @@ export interface AnyResource extends HAResource {
   readonly guest?: Guest;
 }
 
-/** The Guest's `runStrategy`, if the HAResource is only derived from a Guest without HA. Undefined for a stored one. */
+/** The Guest's `runStrategy`, given the in-memory HAResource of a guest without HA. Undefined for a real HAResource. */
 export function withoutHa({ guest }: AnyResource): WithoutHa | undefined {
   return guest && (guest.spec.runStrategy ?? "Unset");
 }

@@ -1,6 +1,6 @@
 /** What the two agents of a live migration report in their Leases. See docs/internals/fencing-protocol.md. */
 
-/** Annotation of a node's Lease: the progress of its live migrations, as JSON. Without it, the node supports none. */
+/** Annotation of a node's Lease: its live migrations' progress, as JSON. Absent if the agent cannot migrate live. */
 export const MOVES_ANNOTATION = "quorate.dev/moves";
 
 /** A live migration's phases on its source. From `HandedOver` on, it cannot be undone; `Ended` only adds statistics. */
@@ -19,9 +19,9 @@ export interface MoveFigures {
 
 export interface MoveReport extends MoveFigures {
   readonly phase: SourcePhase | (typeof OF_TARGET)[number];
-  /** The UID of the migration command. */
+  /** The UID of the CRM's command for this live migration. */
   readonly uid: string;
-  /** The guest's run number on the target. Together with `uid`, it identifies the attempt. */
+  /** The guest's run number on the target node. Together with `uid`, it identifies one live migration attempt. */
   readonly run: number;
   readonly source: string;
   readonly target: string;

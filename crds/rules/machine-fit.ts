@@ -56,7 +56,7 @@ function whyNoDomain({ xml, nodeNames }: GuestMachine, node: string, offer?: Nod
   return undefined;
 }
 
-/** The first field that the guest uses and that older agents, which report no `status.machines`, would ignore. */
+/** The first Guest field in use that an older agent (one that reports no `status.machines`) would silently ignore. */
 function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMachine): string | undefined {
   const { networks = [], cdDrives = [] } = machine;
   const uses = {
@@ -70,7 +70,7 @@ function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMac
     "machine.networks[].model": networks.some(({ model = "VirtIO" }) => model !== "VirtIO"),
     "machine.networks[].vlan": networks.some(({ vlan }) => vlan !== undefined),
     "volumes[].bus": volumes.some(({ bus = "VirtIO" }) => bus !== "VirtIO"),
-    // An older agent would give a machine with a recorded UUID a different device layout.
+    // If `status.hardware` has a UUID, it also fixes the VM's device layout, which an older agent would not reproduce.
     "status.hardware": status?.hardware?.uuid !== undefined,
   };
   return Object.entries(uses).find(([, isUsed]) => isUsed)?.[0];

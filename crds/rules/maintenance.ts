@@ -4,7 +4,7 @@ import type { Cluster, ClusterNode, QuorumStatus } from "../types.ts";
 
 /** Condition of a ClusterNode, present while its Kubernetes Node is cordoned. */
 export const CORDONED = "Cordoned";
-/** Condition of a ClusterNode, present from `kubectl drain` until `kubectl uncordon`. True: the drain may end. */
+/** Condition of a ClusterNode, present from `kubectl drain` until `kubectl uncordon`. The drain waits for True. */
 export const DRAINED = "Drained";
 
 /** Annotation of a ClusterNode that requests a reboot: `<boot id>/<RFC 3339 host time>`. Ignored in any other boot. */
@@ -14,12 +14,12 @@ export function isCordoned(node: ClusterNode | undefined): boolean {
   return findCondition(node, CORDONED)?.status === "True";
 }
 
-/** Whether a user or a drain requests maintenance. They use separate fields, so neither cancels the other. */
+/** Whether `spec.availability` or `kubectl drain` requests the node's maintenance. Neither cancels the other. */
 export function wantsMaintenance(node: ClusterNode | undefined): boolean {
   return node?.spec.availability === "Maintenance" || findCondition(node, DRAINED) !== undefined;
 }
 
-/** When a reboot was requested during the given boot, or undefined. */
+/** The Unix time in ms in the node's `REBOOT_ANNOTATION`. Undefined unless the request is for the boot `bootId`. */
 export function rebootRequestedAt(node: ClusterNode, bootId = node.status?.agent?.bootId): number | undefined {
   const [boot, time = ""] = node.metadata.annotations?.[REBOOT_ANNOTATION]?.split("/") ?? [];
   return boot !== undefined && boot === bootId && !Number.isNaN(Date.parse(time)) ? Date.parse(time) : undefined;
@@ -33,9 +33,9 @@ export function votesOf({ spec, status }: ClusterNode): number {
 const REBOOT_PENDING_MS = 600_000;
 
 /**
- * Why the other hosts would have no quorum without this one. Hosts that may go down at any moment count as gone.
- * Undefined: they keep it.
- * @param drained hosts that are drained, although their objects may not show it yet
+ * Why corosync would lose quorum if `node` went down, or undefined if it would not. Other hosts that may go down at any
+ * moment, such as drained ones, count as down.
+ * @param drained hosts that are drained, although their ClusterNodes may not show it yet
  */
 export function whyQuorumNeeds(
   node: ClusterNode,
@@ -67,9 +67,9 @@ export function etcdMajority(members: number): number {
 }
 
 /**
- * Why etcd would lose its majority if this host went down. Undefined if it would not, or if it would even with all
- * other hosts up, because waiting would not help then.
- * @param drained hosts that are drained, although their objects may not show it yet
+ * Why etcd would lose its majority if this host went down, or undefined if it would not. Also undefined if etcd has too
+ * few members ever to tolerate the loss of one, because waiting would not help.
+ * @param drained hosts that are drained, although their ClusterNodes may not show it yet
  */
 export function whyEtcdNeeds(
   name: string,
@@ -83,7 +83,7 @@ export function whyEtcdNeeds(
   const causes = others.flatMap((other) => {
     const node = nodes.find(({ metadata }) => metadata.name === other.name);
     if (!other.ready) return `the API server or etcd is down on ${other.name}`;
-    // corosync notices a lost host sooner than Kubernetes does.
+    // Count an etcd member as down once its host leaves corosync, which detects failures sooner than Kubernetes.
     if (findCondition(node, "Member")?.status === "False") return `${other.name} is no member`;
     return (node && whyLeaving(node, wallMs, drained)) ?? [];
   });

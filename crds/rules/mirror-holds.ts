@@ -4,7 +4,7 @@ import { STORE_WENT_BACK } from "../names.ts";
 import type { Cluster, Guest, GuestMirror } from "../types.ts";
 import { isGuestOf, MIRROR_ANNOTATION, MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "./mirrors.ts";
 
-/** Whether the guest must be stopped at this site. */
+/** Whether a mirrored guest must be stopped, because this site is not its active primary. */
 export function mustStop(mirror: GuestMirror | undefined, guest: Guest): boolean {
   const phase = mirror?.status?.phase;
   return mirror !== undefined && phase !== undefined && phase !== "Active" && isGuestOf(mirror, guest);
@@ -21,8 +21,8 @@ export function isStandby(mirror: GuestMirror | undefined, guest: Guest | undefi
 }
 
 /**
- * A token that changes when an etcd restore is detected, and again when it is resolved. It prefixes a GuestMirror's
- * `status.contactRequest`, which voids the peer's earlier confirmations that this site is the primary.
+ * A token that changes when an etcd restore is detected, and again when it is resolved. It is part of each
+ * GuestMirror's `status.contactRequest`, so after a change the peer must confirm again that this site is the primary.
  */
 export function storeMark(cluster: Cluster | undefined): string {
   const { status = "None", lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};
@@ -61,8 +61,8 @@ export function startHold(
 }
 
 /**
- * Blocks the start of a guest whose annotation or disks show a mirror, but that has no GuestMirror. A cleanly ended
- * mirror or a user's confirmation lifts the block.
+ * Blocks the start of a mirrored guest whose GuestMirror is missing, because the peer may be running it. Does not block
+ * if the mirror ended cleanly, or a user confirmed that the peer does not run the guest.
  * @param epoch the highest `mirrorEpoch` on the guest's disks, or 0
  */
 export function missingRecordHold(guest: Guest, mirror: GuestMirror | undefined, epoch: number): Hold | undefined {

@@ -1,4 +1,4 @@
-/** A release is an annotation that lets a formerly mirrored Guest start. Mirroring it again voids ("spends") it. */
+/** "Releases" are annotations that let a formerly mirrored Guest start. A new mirror invalidates ("spends") them. */
 import type { Guest } from "../types.ts";
 import { MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "./mirrors.ts";
 

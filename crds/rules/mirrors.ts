@@ -20,8 +20,8 @@ export const MIRROR_PORT = 8474;
 /** Annotation of a mirrored Guest: its GuestMirror's `spec.id`. The guest starts only if that GuestMirror allows it. */
 export const MIRROR_ANNOTATION = "quorate.dev/mirror";
 /**
- * Annotation of a Guest whose mirror ended while this site was its primary: `<spec.id>/<epoch>/<time>`. It preserves
- * the epoch, which the disks lose with the mirror's snapshots. The optional time only makes the value unique.
+ * Annotation of a Guest whose GuestMirror was deleted while this site was primary: `<mirror id>/<epoch>/<time>`. It
+ * preserves the epoch after the mirror's snapshots are destroyed. The optional time only makes the value unique.
  */
 export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
 /**
@@ -36,7 +36,7 @@ export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
  */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 
-/** Annotation of a promoted Guest: its original cloud-init instance ID. A new ID would regenerate its host keys. */
+/** Annotation of a promoted Guest: its original cloud-init instance ID. A new ID would regenerate its SSH host keys. */
 export const INSTANCE_ID_ANNOTATION = "quorate.dev/instance-id";
 
 /** The guest's cloud-init instance ID. It does not use `metadata.uid`, which changes when the Guest is recreated. */
@@ -61,7 +61,7 @@ export type MirroredJob = Partial<
 export interface MirroredDefinition {
   readonly labels?: Readonly<Record<string, string>>;
   readonly spec: GuestSpec;
-  /** The volumes that are sent, with their storages at the primary. */
+  /** The guest's mirrored volumes, with the storage names of the primary site. */
   readonly volumes: readonly MirroredVolume[];
   readonly hardware?: GuestHardware;
   readonly instanceId?: string;
@@ -83,8 +83,8 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
   const dataTime = mirror.status?.sourceDataTime ?? mirror.status?.dataTime;
   if (nodes.some((node) => (node.epoch ?? 0) > epoch)) return undefined;
   const running = guest !== undefined && isGuestOf(mirror, guest) && guest.status?.state === "Running";
-  // A primary reports the last snapshot that it sent in this epoch. A standby reports only the final snapshot that it
-  // sent before it gave up the primary role, because the peer's planned promotion waits for that snapshot.
+  // Whether to report `status.sent`, the last snapshot sent, to the peer. A primary does if it is from this epoch. A
+  // former primary does if it is the stopped guest's final snapshot, for which the peer's planned promotion waits.
   const isOfThisRole =
     role === "Primary" ? sent?.epoch === epoch : handover !== undefined && sent?.handover === handover;
   return {

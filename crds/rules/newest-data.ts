@@ -13,15 +13,15 @@ export interface DataSources {
   readonly wallMs: number;
 }
 
-/** Data that the guest can start from. */
+/** A node's disks or copies of a guest, from which the guest can start. */
 export interface UsableData {
-  /** `Newest`: nothing that the guest wrote is missing. */
+  /** `Newest` if the node's disks have all of the guest's writes; `Older` if a start there may lose some. */
   readonly is: "Newest" | "Older";
-  /** Higher is newer. Ranks are comparable only within one result of `dataByNode`. */
+  /** Orders the nodes' copies of a guest: higher is newer. Comparable only within one result of `dataByNode`. */
   readonly rank: number;
   /** The node's disks have all of the guest's writes up to this Unix time in ms. `Infinity` if none is missing. */
   readonly time: number;
-  /** Identifies these disk contents in the CRM's start command, so that the agent can refuse older ones. */
+  /** The version of the node's disks. The CRM puts it in its start command, and the agent refuses older disks. */
   readonly chosen: ChosenData;
   /** The Guest's status shows that it last ran on this node, but another has newer disks, as after an etcd restore. */
   readonly isOutdated?: true;
@@ -55,7 +55,7 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
     disksOf(guest, status?.disks ?? []).map(({ run = 0 }) => run),
   );
   const highest = Math.max(0, ...runs);
-  // Disks can carry a higher run number than the Guest's status, as after an etcd restore. The disks are then right.
+  // If a disk has a higher run number than the Guest's status, as after an etcd restore, trust the disk.
   const unknownRun = highest > (guest.status?.run?.number ?? 0) ? highest : undefined;
   const required = new Set(requiredVolumes(sources.cluster, guest).map(({ name }) => name));
   const facts = { volumes: volumesOf(guest), fresh: newVolumes(guest), required, unknownRun };
@@ -74,7 +74,7 @@ export function isChosenData(data: NodeData | undefined, chosen: ChosenData): bo
   return Date.parse(data.chosen.dataTime ?? "") >= Date.parse(chosen.dataTime ?? "");
 }
 
-/** What is needed to evaluate a guest's disks on any node. It is computed once per guest. */
+/** The inputs of `dataOn` that are the same for all nodes, computed once per guest. */
 interface GuestFacts {
   readonly volumes: readonly GuestVolume[];
   readonly fresh: ReadonlySet<string>;
@@ -143,19 +143,19 @@ export function rankOf({ run = 0, sequence = 0, final }: ChosenData): number {
   return run * RUN_RANKS + (final === true ? RUN_RANKS - 1 : sequence);
 }
 
-/** Whether a guest can start from the disk. A disk that it ran on earlier (`Own`) needs a run number to be ranked. */
+/** Whether a guest can start from the disk: a copy, or its former disk (`Own`) if a run number shows how old it is. */
 function isUsable({ role, run }: DiskReport): boolean {
   return role === "Copy" || (role === "Own" && run !== undefined);
 }
 
 function isSameMoment(a: DiskReport, b: DiskReport): boolean {
   if (a.final === true || b.final === true) return a.final === b.final && a.run === b.run;
-  // Disks that a failover made from a synchronous copy match if their stamps do, even if their snapshots differ.
+  // After a failover to a synchronous copy, disks with equal stamps are consistent even if their snapshots differ.
   if (a.role === "Own" && b.role === "Own" && a.sequence !== undefined && rankOf(a) === rankOf(b)) return true;
   return a.run === b.run && a.snapshotName === b.snapshotName;
 }
 
-/** Caches each immutable disk list by vmid, because it is queried for every guest. */
+/** Caches each node's list of disks grouped by vmid, so that it is not scanned once per guest. */
 const byVmid = new WeakMap<readonly DiskReport[], ReadonlyMap<number, DiskReport[]>>();
 
 /** The guest's disks, without recovery points. Matches the UID too, because a vmid can be reused. */

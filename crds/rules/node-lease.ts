@@ -1,6 +1,6 @@
 /**
- * The parts of a node's Lease, for agents, controllers and the plugin. It is the agent's lock, heartbeat and membership
- * report in one object (docs/internals/design-notes.md).
+ * The name and annotations of a node's Lease, which serves as its agent's lock, heartbeat and report of the corosync
+ * membership (docs/internals/design-notes.md).
  */
 export function nodeLeaseName(node: string): string {
   return `${PREFIX}${node}`;
@@ -21,7 +21,7 @@ const PREFIX = "quorate-agent-";
 /** Holder of a node's Lease that the CRM has taken: the node is fenced. */
 export const CRM_HOLDER = "quorate-crm";
 
-/** The membership of the node's corosync: a NodeMembership as JSON, updated with every renewal. */
+/** Annotation of a node's Lease: its corosync membership, a `NodeMembership` as JSON, updated at every renewal. */
 export const MEMBERSHIP_ANNOTATION = "quorate.dev/membership";
 
 /** Annotation of a node's Lease: the operating mode of its LRM, such as Active or Maintenance. */
@@ -34,8 +34,8 @@ export const GUESTS_ANNOTATION = "quorate.dev/guests";
 export const BEAT_ANNOTATION = "quorate.dev/beat";
 
 /**
- * Annotation of a node's Lease, `<beat> <guest> …`: the host stopped all guests for a shutdown, and promises not to
- * start the listed ones. <beat> must equal `BEAT_ANNOTATION`, which changes at each renewal, or the promise is void.
+ * Annotation of a node's Lease, `<beat> <guest> …`: the host has stopped all guests to shut down, and will not start
+ * the listed ones. Valid only while <beat> equals the Lease's `BEAT_ANNOTATION`, which changes at each renewal.
  */
 export const VACATED_ANNOTATION = "quorate.dev/vacated";
 
@@ -94,7 +94,7 @@ export interface NodeMembership {
   /** Corosync's ring ID, which changes with every membership change. */
   readonly ringId: string;
   readonly quorate: boolean;
-  /** Corosync node IDs. */
+  /** The corosync node IDs of the members. */
   readonly members: readonly number[];
   readonly nodeId: number;
   /** The members' names in corosync's node list, in the order of `members`. Older agents omit it. */
@@ -108,7 +108,7 @@ export interface NodeMembership {
    * absent, it relies only on corosync's quorum.
    */
   readonly contactMilliseconds?: number;
-  /** Node -> milliseconds without a ping on any link, when corosync was queried. Short silences are omitted. */
+  /** Other node -> milliseconds since its last corosync ping on any link. Nodes with a recent ping are omitted. */
   readonly silences?: Readonly<Record<string, number>>;
   /** Corosync members on which no agent has been active since boot, according to their keepers. */
   readonly vacant?: readonly string[];
@@ -175,7 +175,7 @@ function isNames(names: unknown): names is readonly string[] {
   return Array.isArray(names) && names.every((name) => typeof name === "string");
 }
 
-/** Longer Lease annotations are ignored, so that one node cannot stall the CRM. Thousands of guests fit. */
+/** Lease annotations above this length are ignored, as parsing could stall the CRM. Thousands of guest names fit. */
 const LONGEST_ANNOTATION = 131_072;
 
 function parseObject(text: string): Record<string, unknown> | undefined {

@@ -23,7 +23,7 @@ const MOVE_BLOCKED: Advice = [
   WHY,
 ];
 
-/** Keyed by kind, optionally with a condition's type or reason. The web page lists problems in this order. */
+/** Advice by problem type: an object kind, optionally with a condition type or reason. In the web page's order. */
 export const ADVICE: Readonly<Record<string, Advice>> = {
   "Cluster Quorate": [
     "Critical",

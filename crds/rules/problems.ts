@@ -31,7 +31,7 @@ export interface Problem {
   readonly conditions: readonly Finding[];
   /** This problem is a consequence of another reported one. */
   readonly isSymptom?: boolean;
-  /** A recent fence or failover that has ended. */
+  /** Set if the problem is a fence or failover that has ended, and is listed only because it is recent. */
   readonly isOver?: boolean;
 }
 
@@ -104,7 +104,7 @@ export function findIncidents(
   const fences = nodes.flatMap(({ metadata: { name }, status = {} }) => {
     const { fenceTime, reason = "it was lost", by = "unknown" } = status.fence?.lastFence ?? {};
     if (fenceTime === undefined) return [];
-    // If `status.state` changed over a minute after the fence, the node came back, so a current outage is a new one.
+    // A fence is over once the node has returned, as any change of `status.state` over a minute later also proves.
     const isAway = status.state === "Fence" || status.state === "Unknown";
     const isOver = !isAway || Date.parse(status.lastTransitionTime ?? "") > Date.parse(fenceTime) + 60_000;
     return incident("ClusterNode Fenced", name, fenceTime, `${reason} (at ${fenceTime}, proof: ${by})`, isOver);
@@ -131,8 +131,8 @@ export function findIncidents(
 }
 
 /**
- * In milliseconds: how long each cache of a process has been silent, and how long the oldest reconcile of each queue
- * has run.
+ * In milliseconds: how long each watch cache has received nothing from the API server, and how long each work queue's
+ * oldest reconcile has been running.
  */
 export interface ProcessAges {
   readonly caches: ReadonlyMap<string, number>;
@@ -165,12 +165,12 @@ export function isBad({ type, status }: Pick<Condition, "type" | "status">): boo
 
 /** Whether an unhealthy-looking condition is expected, such as Ready=False on a Guest that was stopped on purpose. */
 function isNormal(kind: string, { type, status, reason }: Condition): boolean {
-  // A backup store, policy or FailoverTest that is suspended or has not run yet has not failed.
+  // Being suspended, or not having run yet, is normal for backups, snapshot policies and FailoverTests.
   if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
   if (kind === "RecoveryPoint") return type !== "Expiring";
   // Report only stale copies on the policy. Its ReplicationJobs report all other problems themselves.
   if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
-  // Report only a lack of memory. The conditions TopologySound and Fresh already report the other causes.
+  // Report ToleratesHostLoss only for a lack of memory. The conditions TopologySound and Fresh cover its other causes.
   if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
   if (type === IN_SYNC) return reason === SYNC_REASONS.secondary || reason === "Inactive";
   if (type === "VolumesMoved") return reason === "Moving";
@@ -211,7 +211,7 @@ function typeOf(kind: string, { type, reason }: Finding): string {
 function badConditions(object: Subject, nowMs: number): Finding[] {
   const { kind, status } = object;
   const bad: Finding[] = (status?.conditions ?? []).filter((one) => isBad(one) && !isNormal(kind, one));
-  // The condition to hide if another is bad too. On a GuestMirror, Ready gives the cause and Fresh only the symptom.
+  // The general condition, hidden if another shows the cause. For a GuestMirror it is Fresh, since Ready has the cause.
   const summary = kind === "GuestMirror" ? "Fresh" : "Ready";
   const causes = bad.filter((one) => one.type !== summary || typeOf(kind, one) === "HAResource Recovery");
   const shown = causes.some((one) => ADVICE[typeOf(kind, one)]?.[0] !== "Info") ? causes : bad;

@@ -1,6 +1,6 @@
-/** Which snapshots or backups a retention keeps. Pure. */
+/** Selects the snapshots or backups to keep under retention rules such as `daily: 7`. Pure. */
 
-/** How many items to keep per period, 0 by default. An item is kept if any rule keeps it. */
+/** How many hourly, daily and other snapshots or backups to keep, 0 by default. One matching rule is enough. */
 export interface KeepRules {
   readonly last?: number;
   readonly hourly?: number;

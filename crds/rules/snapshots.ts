@@ -5,8 +5,8 @@ import { cloneOfContainer } from "./containers.ts";
 import { withoutSources } from "./guest-disks.ts";
 
 /**
- * Annotation of a GuestSnapshot that an agent created for a snapshot that it found on disk without an object: the name
- * on disk. No new snapshot is taken for such a GuestSnapshot.
+ * When an agent finds a snapshot on disk that has no GuestSnapshot, it creates one with this annotation, set to the
+ * snapshot's name on disk. No new snapshot is taken for such a GuestSnapshot.
  */
 export const FOUND_ANNOTATION = "quorate.dev/found";
 
@@ -55,8 +55,8 @@ export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | und
 }
 
 /**
- * Removes the image and the Secret and ConfigMap references, for a guest created from existing disks. Controllers may
- * not set such references, and their content is already on the disks.
+ * Removes a machine's image and its cloud-init Secret and ConfigMap references, for a Guest created from existing
+ * disks. The disks already have that content, and the controllers lack permission to set such references.
  */
 export function withoutReferences({ image: _image, cloudInit, ...machine }: GuestMachine): GuestMachine {
   if (cloudInit === undefined) return machine;
@@ -64,9 +64,7 @@ export function withoutReferences({ image: _image, cloudInit, ...machine }: Gues
   return { ...machine, cloudInit: plain };
 }
 
-/**
- * `status.hardware` for a machine's clone. Keeps the device layout for Windows and UEFI; drops the VM generation ID.
- */
+/** `status.hardware` for a VM's clone: the same device layout, which Windows and UEFI need, but no VM generation ID. */
 export function hardwareOfCopy(
   { generationId: _, ...hardware }: GuestHardware,
   uuid: string | undefined,

@@ -6,14 +6,14 @@ import { byAge } from "./the-cluster.ts";
 export const IN_SYNC = "InSync";
 
 /**
- * Annotation of a ClusterNode, set by a user: the ID of a synchronous copy that the agent should discard, because it
- * cannot convert that copy into the guest's disks for a failover.
+ * Annotation of a ClusterNode: the ID of a synchronous copy that its agent should discard. A user sets it when a
+ * failover is stuck because the agent cannot convert that copy into the guest's disks.
  */
 export const DISCARD_SYNC_COPY_ANNOTATION = "quorate.dev/discard-sync-copy";
 
 /** Reasons of the condition InSync that other components act on. */
 export const SYNC_REASONS = {
-  /** The target node does not confirm its synchronous copy, so the source node sets up a new one. */
+  /** The target does not report its synchronous copy as in sync, as after a reboot. The source sets up a new one. */
   unconfirmed: "TargetUnconfirmed",
   /** The guest has stopped, and an asynchronous replication run has sent all its writes. */
   complete: "CopyComplete",
@@ -38,7 +38,7 @@ export function syncJobOf(guest: string, jobs: readonly ReplicationJob[]): Repli
   return jobs.filter((job) => asks(job) && isActiveJob(job)).sort(byAge)[0];
 }
 
-/** The job's condition InSync. Undefined if the job is suspended, or another is the guest's synchronous job. */
+/** A ReplicationJob's condition InSync. Undefined if it is suspended, or the guest has an older synchronous job. */
 export function syncCondition({ spec, status }: ReplicationJob): Condition | undefined {
   const found = status?.conditions?.find(({ type }) => type === IN_SYNC);
   return spec.suspend || found?.reason === SYNC_REASONS.secondary ? undefined : found;

@@ -1,7 +1,7 @@
 /** Which Cluster object a namespace belongs to: one rule for controllers, agents and the plugin. */
 import type { Cluster } from "../types.ts";
 
-/** In the data of the ConfigMap `quorate-corosync`: the uid of the Cluster object whose configuration it is. */
+/** The key in the ConfigMap `quorate-corosync` that holds the uid of the Cluster that published it. */
 export const CLUSTER_UID = "clusterUid";
 
 export function corosyncName({ metadata, spec }: Pick<Cluster, "metadata" | "spec">): string {
