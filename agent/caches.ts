@@ -29,9 +29,8 @@ import type { NodeAgentOptions } from "./options.ts";
 import { watchOf } from "./runtime/index.ts";
 
 /**
- * The agent starts no operation while a cache is older than this. An idle watch is relisted after 30 s, so an older
- * cache has lost the API server. Failed Lease renewals reveal an outage sooner, and each guest start also makes quorum
- * reads.
+ * The agent starts no operation while a watch cache has had no update for this long. An idle watch is relisted after 30
+ * s, so a longer gap means that the API server is unreachable.
  */
 const STORE_FRESH_MS = 35_000;
 
@@ -86,12 +85,12 @@ export class NodeCaches {
     };
   }
 
-  /** The caches with which `Admission` authorizes other nodes' replication requests. It also checks their age. */
+  /** The watch caches with which `Admission` authorizes other nodes' replication requests. */
   get admission(): { readonly nodes: WatchCache<ClusterNode>; readonly guests: WatchCache<Guest> } {
     return { nodes: this.#nodes, guests: this.#guests };
   }
 
-  /** Whether all caches are fresh enough to act on. */
+  /** Whether every watch cache has had contact with the API server within `STORE_FRESH_MS`. */
   get readable(): boolean {
     return this.#all.every((cache) => cache.synced && cache.lastSeenAgeMs() < STORE_FRESH_MS);
   }

@@ -327,7 +327,7 @@ function snapshotParts(
     volumeFromBackup: (order) => backups.fillVolume(order),
   });
   const run = async (signal: AbortSignal) => {
-    // A host shutdown kills restic and unmounts shares. Abort first, so that backups resume later instead of failing.
+    // Abort backups when a host shutdown begins, so that they resume later. They would fail once it kills restic.
     const whileUp = AbortSignal.any([signal, shutdown.begun]);
     await Promise.all([snapshots.run(signal, whileUp), backups.run(whileUp), watchDrills(context, drivers, signal)]);
   };

@@ -19,14 +19,14 @@ export interface Assignment {
 
 export interface Refusal {
   readonly namespace: string;
-  /** HostClaimedElsewhere: another cluster has the host. */
+  /** HostClaimedElsewhere: the host serves the cluster of another namespace. HostNotAssigned: it serves none. */
   readonly reason: "HostClaimedElsewhere" | "HostNotAssigned";
   readonly message: string;
 }
 
 /**
- * Chooses the cluster that a host serves. It stays there until its ClusterNode is gone, even if its Kubernetes Node is
- * relabelled: if the agent left a running cluster, the watchdog would reset the host and its guests. Pure.
+ * Chooses the cluster that a host serves. The host stays in that cluster until its ClusterNode is gone, even if its
+ * Kubernetes Node is relabelled: if the agent left a running cluster, the watchdog would reset the host. Pure.
  */
 export function assignHost({ node, namespaces, given, held }: AssignmentInput): Assignment {
   const served = namespaces.filter((namespace) => held.includes(namespace));

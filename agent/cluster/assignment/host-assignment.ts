@@ -21,19 +21,19 @@ export interface HostAssignmentOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly node: string;
-  /** The namespace in the agent's own configuration. Undefined: the label of the Kubernetes Node names it. */
+  /** The namespace in the agent's configuration. Default: the Node's label `quorate.dev/cluster-namespace`. */
   readonly configured: string | undefined;
-  /** The ClusterNodes of this host's name in all namespaces, as they are known now. */
+  /** Returns the ClusterNodes, of all namespaces, that have this host's name. */
   readonly nodes: () => readonly ClusterNode[];
 }
 
 const FIELD_MANAGER = "quorate-agent-assignment";
-/** How often a host without a ClusterNode checks for one with a similar name. */
+/** How often a host without a ClusterNode checks for one with its short name, such as `n1` for `n1.example.com`. */
 const OTHER_NAME_EVERY_MS = 60_000;
 
 /**
- * Finds the cluster that this host serves. Other ClusterNodes with the host's name get a condition that says why it
- * does not serve them.
+ * Finds the cluster that this host serves. ClusterNodes with the host's name in other namespaces get a HostAssigned
+ * condition with the reason why they are not served.
  */
 export class HostAssignment {
   readonly #options: HostAssignmentOptions;

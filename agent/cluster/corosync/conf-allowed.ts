@@ -7,7 +7,7 @@ interface Shape {
   readonly values: Readonly<Record<string, (text: string) => boolean>>;
   readonly sections?: Readonly<Record<string, Shape>>;
   readonly required?: readonly string[];
-  /** The section may appear more than once. */
+  /** Whether the section may appear more than once in corosync.conf. */
   readonly repeats?: true;
 }
 
@@ -149,7 +149,7 @@ function requireWhole({ required = [] }: Shape, seen: ReadonlySet<string>, what:
   if (missing !== undefined) throw refused(`${what} lacks ${missing}`);
 }
 
-/** Only own entries count, not inherited names such as `constructor`. */
+/** Reads an own property, so that a corosync.conf key such as `constructor` cannot match `Object.prototype`. */
 function own<T>(of: Readonly<Record<string, T>> | undefined, key: string): T | undefined {
   return of !== undefined && Object.hasOwn(of, key) ? of[key] : undefined;
 }

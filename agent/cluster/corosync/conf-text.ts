@@ -10,8 +10,8 @@ export interface ConfSummary {
 }
 
 /**
- * Checks that a corosync.conf is complete, and extracts its key values. Corosync checks too late: reloading an empty or
- * truncated file permanently breaks its quorum service. @throws QuorateError ConfigInvalid
+ * Checks that a corosync.conf is complete, and summarizes it. This must precede a reload: loading an empty or truncated
+ * file permanently breaks a running corosync's quorum service. @throws QuorateError ConfigInvalid
  */
 export function summarizeConf(text: string): ConfSummary {
   if (text.trim() === "") throw invalid("it is empty");

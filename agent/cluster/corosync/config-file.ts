@@ -12,7 +12,7 @@ import { classifyConf, type PresentConf } from "./present-conf.ts";
 import { type Quorum, readQuorum } from "./quorum.ts";
 
 export const CONF_PATH = "/etc/corosync/corosync.conf";
-/** The configuration before the last change. */
+/** A copy of corosync.conf from before its last change, for a rollback. */
 export const BACKUP_PATH = "/etc/corosync/corosync.conf.quorate-backup";
 export const AUTHKEY_PATH = "/etc/corosync/authkey";
 
@@ -24,7 +24,7 @@ export interface WantedConfig {
   conf: string;
   /** The config_version that the new corosync.conf must contain. */
   version: number;
-  /** This node's id, which must be in the configuration's nodelist. */
+  /** This host's corosync node id, which must be in the nodelist of `conf`. */
   nodeId: number;
   /** The corosync key, which must never be logged. A changed key is written only while corosync is stopped. */
   authkey?: Uint8Array;
@@ -91,7 +91,7 @@ export async function applyConfig(
   if (restart === undefined) checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
   if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
   if (!isWritten) checkSuccession(next, old);
-  // Never overwrite the key of a host that has joined: a different one would cut it off at corosync's next start.
+  // Never overwrite a member's corosync authkey here: with a different key, its next start could not reach the others.
   if (keyDiffers && present.kind === "Own" && (await host.readFile(AUTHKEY_PATH)) !== undefined) throw keyOfMember();
 
   if (present.kind === "Foreign") {
@@ -118,7 +118,7 @@ export async function applyConfig(
   return { outcome: "Loaded", version: next.configVersion };
 }
 
-/** The host has a corosync.conf of a cluster that Quorate does not know. */
+/** Whether the host's corosync.conf defines a cluster, and was not written by Quorate. */
 export async function hasForeignConf(host: Host): Promise<boolean> {
   return classifyConf((await host.readFile(CONF_PATH))?.toString()).kind === "Foreign";
 }
@@ -177,9 +177,9 @@ function isMajorityOf(conf: string | undefined, members: readonly { readonly nod
 type Continued = Pick<ConfSummary, "clusterName" | "configVersion">;
 
 /**
- * The cluster name and version of the host's corosync.conf, which a new one must match and exceed. Undefined if the
- * file is missing, damaged or may be discarded.
- * @throws QuorateError OtherCluster if it belongs to a cluster that Quorate does not manage
+ * The cluster name and config_version of the host's corosync.conf. A new file needs the same name and a higher version.
+ * Undefined if the host's file is missing, damaged or may be discarded.
+ * @throws QuorateError OtherCluster if the file belongs to a cluster that Quorate does not manage
  */
 function continued(
   present: PresentConf,
@@ -191,7 +191,7 @@ function continued(
   if (present.kind === "None") return undefined;
   if (present.kind === "Own") return present.summary;
   const { clusterName, configVersion, says } = present;
-  // The corosync.conf that Quorate did not write belongs to this cluster if its cluster name and key both match.
+  // Accept a corosync.conf written outside Quorate as this cluster's if both the cluster name and the authkey match.
   if (clusterName === next.clusterName && authkey !== undefined && !keyDiffers) return { clusterName, configVersion };
   if (replacesForeign && quorum.state === "Stopped") return undefined;
   const todo = replacesForeign
@@ -240,7 +240,7 @@ function keyOfMember(): QuorateError {
 }
 
 async function load(host: Host, version: number, nodeId: number, clock: Clock): Promise<void> {
-  // A zero exit code only means that the file was parsed, so verify that corosync has applied it.
+  // `corosync-cfgtool -R` succeeds once corosync.conf is parsed, so verify that corosync has also applied it.
   await host.run("corosync-cfgtool", ["-R"], { timeoutMs: COMMAND_TIMEOUT_MS });
   const until = clock.elapsedMs() + VERIFY_LIMIT_MS;
   for (;;) {
@@ -251,7 +251,7 @@ async function load(host: Host, version: number, nodeId: number, clock: Clock): 
   }
 }
 
-/** Checks that corosync runs this config_version as this node. @returns the mismatch, or undefined if none */
+/** Compares the running corosync's config_version and node id with the given ones. @returns the mismatch, if any */
 async function loaded(host: Host, version: number, nodeId: number): Promise<string | undefined> {
   const map = parseCmap((await host.run("corosync-cmapctl", [], { timeoutMs: COMMAND_TIMEOUT_MS })).stdout);
   // A configuration that Quorate did not write may have no config_version.

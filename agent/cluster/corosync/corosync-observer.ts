@@ -99,7 +99,7 @@ export class CorosyncObserver {
     this.#statusAt = now;
   }
 
-  /** Reads corosync's status. @param changed its state or ring id changed, as in an upgrade: reread its version */
+  /** Reads corosync's status. @param changed also reread the installed version, as corosync may have been upgraded */
   async #read(quorum: Quorum, changed: boolean): Promise<CorosyncStatus> {
     const options = { timeoutMs: TIMEOUT_MS };
     if (quorum.state === "NotInstalled") return { quorum };

@@ -5,7 +5,7 @@ import { KeeperClient, type QuorumReply, SOCKET_PATH } from "../../keeper/index.
 import { type Quorum, readQuorum } from "./quorum.ts";
 import { type CorosyncMaps, readMaps } from "./status.ts";
 
-/** After a failure, the keeper is not asked again for this long. */
+/** After a query to the keeper fails, corosync's command-line tools are used instead for this long. */
 const KEEPER_PAUSE_MS = 5_000;
 /** Timeout of a quorum query to the keeper, which answers from its cache. */
 const KEEPER_TIMEOUT_MS = 1_000;

@@ -20,7 +20,7 @@ export async function keepForeignFile(host: Host, path: string): Promise<void> {
     const kept = `${path}.before-quorate${number === 1 ? "" : `-${number}`}`;
     const present = await host.readFile(kept);
     if (present?.equals(content)) return;
-    // Only root may read the backup, because it may contain a key.
+    // Only root may read the `.before-quorate` copy, because it may contain corosync's secret key.
     if (present === undefined) return host.writeFileAtomic(kept, content, { mode: 0o400 });
   }
 }
@@ -28,8 +28,8 @@ export async function keepForeignFile(host: Host, path: string): Promise<void> {
 const USERS_PATH = "/etc/corosync/uidgid.d/before-quorate";
 
 /**
- * Moves the `uidgid` entries of an imported configuration into a separate file that corosync also reads. Non-root
- * programs such as Pacemaker need them to connect, and Quorate's own configuration has none.
+ * Copies the `uidgid` entries of an imported corosync.conf to `USERS_PATH`, which corosync also reads. Non-root
+ * programs such as Pacemaker need them to connect to corosync, and Quorate's corosync.conf has none.
  */
 export async function keepForeignUsers(host: Host, conf: string): Promise<void> {
   const users = [...readConf(conf).settings.keys()].flatMap((name): Entry[] => {
@@ -47,7 +47,7 @@ export async function keepForeignUsers(host: Host, conf: string): Promise<void> 
  */
 export async function requireLoadedConf(host: Host, conf: string, timeoutMs: number): Promise<void> {
   const { stdout } = await host.run("corosync-cmapctl", [], { timeoutMs });
-  // corosync-cmapctl names settings as the parsed corosync.conf does, so one function can describe both.
+  // `describeConf` also works on corosync-cmapctl's output, whose keys are those of a parsed corosync.conf.
   const [running, file] = [describeConf({ settings: parseCmap(stdout) }), describeConf(readConf(conf))];
   const part = ({ transport, crypto, nodes }: ConfDescription) => JSON.stringify([transport, crypto, nodes]);
   if (part(running) === part(file)) return;

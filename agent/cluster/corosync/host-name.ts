@@ -7,8 +7,8 @@ export interface NamedNode {
 }
 
 /**
- * Rejects a host whose name matches another node. Corosync identifies its own node by host name before addresses, so
- * the host would run with that node's id and votes.
+ * Throws if the host name matches another node's name in corosync.conf. Corosync finds its own nodelist entry by host
+ * name first, so this host would run with the other node's id and votes.
  * @throws QuorateError HostNameTaken
  */
 export async function checkHostName(
@@ -31,7 +31,7 @@ export async function checkHostName(
 /** The node that corosync matches to this host name (case-sensitive). If undefined, it matches by address. */
 export function nodeForHostName(hostName: string, nodes: readonly NamedNode[]): NamedNode | undefined {
   const labels = hostName.split(".");
-  // Try the full name first, then drop domain labels from the right.
+  // Try ever shorter host names, as corosync does: `n1.example.com`, `n1.example`, `n1`.
   for (let length = labels.length; length > 0; length -= 1) {
     const found = nodes.find(({ name }) => name === labels.slice(0, length).join("."));
     if (found !== undefined) return found;

@@ -2,11 +2,11 @@ import type { NodeMembership } from "../../../crds/index.ts";
 import type { Contact, Quorum } from "./quorum.ts";
 
 export interface ReportFacts {
-  /** This node's id. Used when corosync does not report it. */
+  /** This host's corosync node id, as a fallback for when corosync does not report it. */
   readonly nodeId: number;
   /** The name of a node id in the node list of this host's corosync. */
   readonly nameOf?: (nodeId: number) => string | undefined;
-  /** How old corosync's answer is, in milliseconds. */
+  /** The time since corosync was queried for its members. */
   readonly ageMilliseconds?: number;
 }
 

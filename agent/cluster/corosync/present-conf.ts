@@ -10,11 +10,11 @@ import { type ConfSummary, summarizeConf } from "./conf-text.ts";
 
 /** Classifies a host's existing corosync.conf by who wrote it. */
 export type PresentConf =
-  /** The file defines no cluster: it is missing, empty, or the packaged example. */
+  /** corosync.conf defines no cluster: it is missing, empty, or the distribution's example. */
   | { readonly kind: "None" }
-  /** Quorate wrote the file. `summary` is absent if it is damaged. */
+  /** Quorate wrote corosync.conf. `summary` is absent if the file is damaged. */
   | { readonly kind: "Own"; readonly summary?: ConfSummary }
-  /** The file was written outside Quorate. */
+  /** corosync.conf defines a cluster, and was written outside Quorate. */
   | {
       readonly kind: "Foreign";
       readonly clusterName?: string;

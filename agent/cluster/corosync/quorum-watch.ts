@@ -9,7 +9,7 @@ export interface QuorumReport {
   askedAtMs: number;
 }
 
-/** Returns corosync's quorum state and its age (0 unless cached). Overruns the timeout only slightly. */
+/** Returns corosync's quorum state and its age (0 unless cached). Must settle within about `timeoutMs`. */
 export type AskQuorum = (options: {
   timeoutMs: number;
   signal: AbortSignal;

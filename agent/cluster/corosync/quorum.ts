@@ -14,10 +14,10 @@ export type Quorum =
 
 export interface QuorumAnswer {
   nodeId: number;
-  /** Corosync's ring id, e.g. `1.9`. Changes with each membership. */
+  /** Corosync's ring id, e.g. `1.9`. It changes whenever a node joins or leaves the ring. */
   ringId: string;
   quorate: boolean;
-  /** The current members, sorted by node id. */
+  /** The current members of the corosync ring, sorted by node id. */
   members: Member[];
   votes: { expected: number; highestExpected: number; total: number; needed: number };
   /** Votequorum flags, e.g. Quorate, 2Node, WaitForAll, Qdevice. */
@@ -26,7 +26,7 @@ export interface QuorumAnswer {
   qdeviceVotes?: number;
   /** Which hosts answer corosync's pings. Absent if the keeper does not check that, or has never responded. */
   contact?: Contact;
-  /** Ids of the members that have had no agent since they booted. Only the keeper knows them. */
+  /** Node ids of the corosync members on which no agent has run since boot. Set only in replies from the keeper. */
   vacant?: number[];
 }
 
@@ -34,7 +34,7 @@ export interface QuorumAnswer {
 export interface Contact {
   /** The keeper trusts corosync's quorum only while a quorum of members has answered a ping within this time. */
   maxAgeMs: number;
-  /** Whether members with enough votes currently answer pings. Undefined if the keeper did not respond. */
+  /** Whether the members that answer corosync's pings hold a quorum. Undefined if the keeper did not respond. */
   inTouch?: boolean;
   /** Time since the last corosync ping from each other host. */
   silences: [nodeId: number, milliseconds: number][];
@@ -74,8 +74,8 @@ function quorumWithoutAnswer(error: unknown): Quorum {
 }
 
 /**
- * Reads what `corosync-quorumtool -s -i` writes.
- * @throws QuorateError CorosyncOutputUnreadable: also for an incomplete answer.
+ * Parses the output of `corosync-quorumtool -s -i`.
+ * @throws QuorateError CorosyncOutputUnreadable if it is malformed or truncated
  */
 export function parseQuorum(output: string): QuorumAnswer {
   const field = (name: string, pattern: string) => {
@@ -114,7 +114,7 @@ function parseMembers(output: string): { members: Member[]; qdeviceVotes: number
     const row = /^\s+(\d+)\s+(\d+)\s+(\S+)/.exec(line);
     if (row === null) continue;
     const [nodeId, votes, third] = [Number(row[1]), Number(row[2]), row[3] ?? ""];
-    // The QDevice appears in the table as node 0.
+    // corosync-quorumtool lists the QDevice as a member with node id 0.
     if (nodeId === 0) qdeviceVotes = votes;
     else members.push({ nodeId, votes, ...(hasQdevice ? { qdevice: third } : {}) });
   }

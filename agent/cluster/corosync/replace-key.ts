@@ -17,13 +17,13 @@ export interface KeyToReplace {
 }
 
 /**
- * Replaces the host's key file during a key rotation. Corosync reads it at startup and at each reload, so reloads pause
- * until all hosts have the file. The members then switch together, with the next configuration.
+ * Replaces /etc/corosync/authkey during a key rotation. Corosync rereads that file at each reload, so no agent reloads
+ * corosync until all hosts have the new key. The members then switch keys together, with the next corosync.conf.
  *
- * A host that missed the rotation still has the old key, on disk or in corosync, and is cut off. It takes the new key
- * once it has no quorum. Any other mismatch is left for `applyConfig` to refuse.
+ * A host that missed the rotation cannot communicate with the others. It gets the new key once it has no quorum. Any
+ * other unexpected key is left in place, and `applyConfig` then fails.
  *
- * @returns whether corosync is cut off by an old key, and so may load the configuration without quorum
+ * @returns whether corosync is cut off by an old key, and so may load corosync.conf without quorum
  */
 export async function replaceKey(host: Host, change: KeyToReplace, log: Logger): Promise<boolean> {
   const { conf, authkey, wanted, quorum } = change;
@@ -41,7 +41,7 @@ export async function replaceKey(host: Host, change: KeyToReplace, log: Logger):
   return isAlone && wasAway;
 }
 
-/** Whether the host has a configuration that Quorate wrote for this cluster, and that is older than `version`. */
+/** Whether Quorate wrote the host's corosync.conf for this cluster, with a config_version below `version`. */
 async function isOlder(host: Host, published: string, version: number): Promise<boolean> {
   const present = classifyConf((await host.readFile(CONF_PATH))?.toString());
   if (present.kind !== "Own" || present.summary === undefined) return false;

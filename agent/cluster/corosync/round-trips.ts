@@ -3,7 +3,7 @@ import type { Clock } from "../../../lib/clock.ts";
 import type { Echo, Host } from "../../host/index.ts";
 
 const PING_EVERY_MS = 15_000;
-/** The number of pings kept, covering a minute. Their minimum is reported, to ignore occasional slow ones. */
+/** Round-trip times kept per address pair: a minute's worth. Their minimum is reported, to ignore outliers. */
 const SAMPLES = 4;
 
 interface Path {
@@ -41,7 +41,7 @@ export class RoundTrips {
       try {
         path.echo ??= this.#host.openEcho?.({ local, remote });
       } catch {
-        // The address or the route is gone, which the ClusterNode's LinksHealthy condition reports.
+        // The ICMP socket cannot be opened without its address or route. The LinksHealthy condition reports that fault.
       }
       path.samples = [...path.samples, path.echo?.ping()].slice(-SAMPLES);
     }

@@ -25,7 +25,7 @@ IOWeight=10000
 OOMScoreAdjust=-1000
 `;
 
-/** Starts corosync now and at every boot. It must be configured; an active one is left alone. */
+/** Enables and starts corosync's systemd unit. Needs a corosync.conf. Does not restart a running corosync. */
 export async function startCorosync(host: Host): Promise<void> {
   await installDropIn(host, UNIT, DROP_IN, DROP_IN_TEXT);
   await startUnit(host, UNIT, { enable: true });
@@ -52,8 +52,8 @@ export async function whileCorosyncIsStopped(host: Host, work: () => Promise<voi
 }
 
 /**
- * Resets the host to one that was never in a cluster: corosync is off, and its configuration, key and ring state are
- * removed. The caller has made sure that no guest runs here and that this was requested for this host.
+ * Stops and disables corosync, and deletes its configuration, authkey and ring state. Call it only if this host was
+ * ordered to leave its cluster, and runs no guest.
  */
 export async function wipeCorosync(host: Host): Promise<void> {
   if ((await unitState(host, QDEVICE_UNIT)) !== "unknown") await stopUnit(host, QDEVICE_UNIT, { disable: true });

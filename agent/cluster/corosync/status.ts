@@ -7,7 +7,7 @@ export interface CorosyncStatus {
   quorum: Quorum;
   /** The installed corosync version, e.g. 3.1.7. */
   version?: string;
-  /** The runtime configuration and links. Present only while corosync runs and responds. */
+  /** Corosync's loaded settings and the state of its links. Present only while it runs and responds. */
   running?: {
     clusterName?: string;
     configVersion?: number;
@@ -19,7 +19,7 @@ export interface CorosyncStatus {
     consensusMilliseconds?: number;
     /** Node ids of the loaded nodelist, whether they are members now or not. */
     configuredNodes: number[];
-    /** The node names in the loaded nodelist, if it has any. */
+    /** The node names in the nodelist that corosync has loaded. Absent if no node has a name. */
     nodeNames?: { nodeId: number; name: string }[];
     /** The config_version that each member reports. */
     memberConfigVersions: { nodeId: number; configVersion: number }[];

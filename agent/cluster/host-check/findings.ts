@@ -15,7 +15,7 @@ import { CONF_PATH, classifyConf, readVersion } from "../corosync/index.ts";
 
 export interface Finding {
   readonly check: string;
-  /** `Missing`: the host cannot join, or run HA guests. `Warning`: it can, but lacks what most clusters need. */
+  /** `Missing`: the host cannot join a cluster, or cannot run HA guests. `Warning`: it lacks something optional. */
   readonly result: "OK" | "Warning" | "Missing";
   readonly message: string;
 }
@@ -24,7 +24,7 @@ export interface HostCheck {
   readonly findings: readonly Finding[];
   /** The host's IP addresses, with prefix length. */
   readonly addresses: readonly string[];
-  /** The ZFS pools and their direct children, which a Cluster could use. Earlier releases omit this. */
+  /** The host's ZFS pools and their top-level datasets, as candidate storages. Older Quorate releases omit this. */
   readonly datasets?: readonly string[];
   readonly btrfsMounts?: readonly string[];
   readonly bridges?: readonly string[];
@@ -47,7 +47,7 @@ const LARGE_ARC = 0.45;
 const TRIAL_WAITS = 30;
 const PROGRAM_FOLDERS = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", "/usr/local/bin"];
 
-/** Runs all checks of the host. @param storages the planned Cluster's storages; if empty, any usable ones are listed */
+/** Runs the checks of `quorate check`. @param storages the storages to test; if empty, lists the host's usable ones */
 export async function checkHost(
   host: Host,
   node: string,

@@ -14,7 +14,7 @@ export interface IdentityOptions extends Pick<NodeContext, "node" | "namespace" 
 const SIGN_WITHIN_MS = 20_000;
 const ASK_EVERY_MS = 300;
 
-/** The fraction of its lifetime after which the certificate is renewed. */
+/** The node's TLS certificate is renewed after this fraction of its lifetime. */
 const RENEW_AT = 2 / 3;
 
 interface Held {
@@ -106,7 +106,7 @@ export class Identity {
     return `${PATHS.identity}/${this.#options.namespace}`;
   }
 
-  /** Loads the node's TLS key and certificate from the host. Ignores them if `authority` is a different CA. */
+  /** Loads the node's stored TLS key and certificate. @param authority if set, the CA that must have issued them */
   async #load(authority?: string): Promise<Held | undefined> {
     const stored = await IDENTITY.read(this.#options.host, `${this.#folder}/identity.json`);
     if (stored === undefined) return undefined;
@@ -114,7 +114,7 @@ export class Identity {
     try {
       return of === (authority ?? of) ? holding(key, cert, of) : undefined;
     } catch {
-      // The certificate cannot be parsed.
+      // Treat a stored TLS certificate that cannot be parsed as missing.
       return undefined;
     }
   }

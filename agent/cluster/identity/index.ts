@@ -1,6 +1,6 @@
 /**
- * This node's certificate for mutual TLS with the other agents of its cluster. The private key is made on this host and
- * never leaves it; the certificate is asked for with a CertificateSigningRequest that the controllers sign.
+ * This node's certificate for mutual TLS with the other agents of its cluster. The private key never leaves the host:
+ * the agent submits a CertificateSigningRequest, which the controllers sign.
  */
 export { Identity } from "./identity.ts";
 export { SignInWatch, signInBy } from "./sign-in.ts";

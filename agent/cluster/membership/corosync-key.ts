@@ -13,8 +13,8 @@ export interface CorosyncKeyOptions {
 const ASK_AGAIN_MS = 10_000;
 
 /**
- * Reads the cluster's corosync key. Its Secret holds the keys of all clusters. So it is not watched, but read only when
- * a configuration is applied.
+ * Reads the cluster's corosync key from a Secret. That Secret also holds the other clusters' keys, so the agent does
+ * not watch it, and fetches it only to apply a corosync.conf.
  */
 export class CorosyncKey {
   readonly #options: CorosyncKeyOptions;
@@ -27,9 +27,9 @@ export class CorosyncKey {
   }
 
   /**
-   * @param config the published corosync ConfigMap, which names the namespace of the key's Secret
-   * @param wanted selects one of the cluster's keys by fingerprint
-   * @returns undefined if the key is missing, or if older controllers published no namespace
+   * Returns the cluster's corosync key. Undefined if it is missing, or `config` does not locate its Secret.
+   * @param config the corosync ConfigMap, which names the Secret's namespace unless an older release wrote it
+   * @param wanted the key's fingerprint, since a cluster has two keys during a rotation
    */
   async read(config: ConfigMap, wanted: WantedKey | undefined): Promise<Uint8Array | undefined> {
     const { client, clock, namespace } = this.#options;
@@ -45,7 +45,7 @@ export class CorosyncKey {
   }
 }
 
-/** Finds the wanted key in the Secret, which has two keys for the cluster during a rotation. */
+/** Finds a corosync key by fingerprint: during a rotation, the Secret has the cluster's current and next key. */
 function keyIn(secret: Secret | undefined, namespace: string, wanted: WantedKey | undefined): Uint8Array | undefined {
   const keys = [namespace, nextKeyOf(namespace)].flatMap((entry) => {
     const encoded = secret?.data?.[entry];

@@ -23,7 +23,7 @@ import {
 export interface Published {
   readonly conf: string;
   readonly version: number;
-  /** Whether this node may start corosync. The existing members must first have it in their configuration. */
+  /** Whether this node may start corosync. The existing members' corosync.conf must list the node first. */
   readonly admitted: boolean;
   readonly overrideActive: boolean;
   /** Identifies the corosync key to use. Absent if older controllers published the configuration. */
@@ -142,7 +142,7 @@ export async function followConfig(
   }
 }
 
-/** Whether corosync already runs this version as this node, judged from cached state without running a command. */
+/** Whether corosync's cached status shows config_version `version` and this host's node id. */
 function runsAlready({ quorum, running, nodeId }: FollowInput, version: number): boolean {
   if (quorum.state !== "Running" || quorum.nodeId !== nodeId || running?.configVersion !== version) return false;
   return running.configuredNodes.includes(quorum.nodeId);

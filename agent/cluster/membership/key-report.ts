@@ -11,14 +11,14 @@ export interface KeyReportOptions extends Pick<NodeContext, "host" | "log"> {
   readonly namespace: string;
   /** The public key to encrypt the host's corosync key to. Set only while the controllers have lost their copy. */
   readonly recipient: () => string | undefined;
-  /** The key revision in the corosync ConfigMap that this agent last processed. */
+  /** The revision of the corosync key that this agent last processed. Each published key change raises it. */
   readonly revision: () => number | undefined;
 }
 
-/** Reports the fingerprint of the host's corosync key, and the key itself, encrypted, if the controllers lost it. */
+/** Reports the fingerprint of the host's corosync key. Adds the encrypted key if the controllers lost their copy. */
 export class KeyReport {
   readonly #options: KeyReportOptions;
-  /** The cached encrypted key. Encryption is randomized, so repeating it would change the status each time. */
+  /** Caches the encrypted corosync key. Encryption is randomized, so redoing it would change ClusterNode.status. */
   #sealed: { readonly of: string; readonly text: string } | undefined;
 
   constructor(context: ContextOf<KeyReportOptions>, collaborators: Collaborators<KeyReportOptions>) {

@@ -16,12 +16,12 @@ export interface MembershipOptions extends Pick<NodeContext, "node" | "host" | "
   readonly key: CorosyncKey;
 }
 
-/** How often corosync's files are checked for outside changes, once they are correct. */
+/** How often an already applied corosync.conf and authkey are checked for changes made outside Quorate. */
 const FILES_MS = 10_000;
 
 /**
- * Keeps this host's corosync in step with the published configuration, and takes the host out of the cluster when its
- * node is removed.
+ * Applies the corosync.conf that the controllers publish to this host. Removes the host's corosync setup when its
+ * ClusterNode is deleted or detached.
  */
 export class Membership {
   readonly #options: MembershipOptions;
@@ -40,7 +40,7 @@ export class Membership {
     return this.#lastLoad;
   }
 
-  /** The key revision in the corosync ConfigMap that this agent last processed. It installs no older key later. */
+  /** The revision of the corosync key that this agent last processed. The agent never returns to a lower one. */
   get keyRevision(): number | undefined {
     return this.#keyRevision;
   }

@@ -1,4 +1,4 @@
-/** Checks a host's corosync, guests and addresses before it joins. Pure. */
+/** Checks a host's corosync, guests and IP addresses before the host joins the cluster. Pure. */
 import type { ClusterNode, Precheck } from "../../../crds/index.ts";
 import { type CorosyncStatus, classifyConf, type PresentConf } from "../corosync/index.ts";
 
@@ -7,7 +7,7 @@ export interface HostFacts {
   readonly corosync: CorosyncStatus | undefined;
   /** The version of the installed corosync binary. */
   readonly version: string | undefined;
-  /** Versions of corosync on the members, by node. */
+  /** The corosync version of each existing cluster member, by node name. */
   readonly memberVersions: ReadonlyMap<string, string>;
   /** /etc/corosync/corosync.conf of the host. */
   readonly conf: string | undefined;
@@ -18,7 +18,7 @@ export interface HostFacts {
   /** The host's IP addresses, with or without prefix length. */
   readonly addresses: readonly string[];
   readonly links: NonNullable<ClusterNode["status"]>["links"];
-  /** Guests with a process on this host that are not bound to it, as `web1` or `quorate-guest-other.web1.service`. */
+  /** The names, or else systemd units, of guests that have a process on this host but are not bound to it. */
   readonly strayGuests: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Evaluates the network between this host and the others, before it joins. Pure. */
+/** Checks the network between this host and the others, before this host joins the corosync cluster. Pure. */
 import type { Precheck } from "../../../crds/index.ts";
 import { bestSample, isFresh } from "./contact.ts";
 import type { PathContact } from "./probes.ts";
@@ -13,11 +13,11 @@ const QUICK_MS = 5;
  */
 const SLOW_MS = 10;
 const FEW_NODES = 3;
-/** The samples needed before a network counts as slow, since a busy host delays single packets. */
+/** The round trips to measure before a link may count as slow, since a busy host delays single packets. */
 const ENOUGH_SAMPLES = 8;
 /** The clock offset that causes a warning. Synchronized clocks never differ this much. */
 const CLOCK_OFF_MS = 1_000;
-/** The clock offset that fails the check: it distorts ages of copies, log times and schedules. */
+/** The clock offset between hosts that fails TimeInSync. It would distort replica ages, log times and schedules. */
 const CLOCK_WRONG_MS = 10_000;
 
 /**
@@ -57,7 +57,7 @@ function ports(contacts: readonly PathContact[], now: number): Precheck {
   return { name: "Ports", passed: true, reason: "Open" };
 }
 
-/** One message for each blocked direction of a link. */
+/** One error message for each direction in which a corosync link's UDP port is blocked. */
 function closedOn(link: number, bad: readonly PathContact[], now: number): string[] {
   const here = bad.filter(({ path }) => path.link === link);
   const port = `UDP ${here[0]?.path.port} (link ${link})`;
@@ -102,7 +102,7 @@ function roundTripTime(working: readonly PathContact[], nodes: number): Precheck
   return { name, passed: false, reason: "TooSlow", message };
 }
 
-/** Compares wall clocks. This host's counts as wrong unless at least half of the others agree with it. */
+/** Checks this host's wall clock. It counts as wrong if it differs from that of more than half of the other hosts. */
 function timeInSync(working: readonly PathContact[]): Precheck {
   const name = "TimeInSync";
   const clocks = new Map(working.map((one) => [one.path.peer, bestSample(one.contact)?.aheadMs ?? 0]));

@@ -1,7 +1,7 @@
-/** Which hosts test the network between them, and by which addresses. Pure. */
+/** Selects the hosts and addresses between which the network is probed before a corosync join. Pure. */
 import { type ClusterNode, findCondition, isLeaving } from "../../../crds/index.ts";
 
-/** One link between this host and another one. */
+/** One corosync link to probe: the addresses and UDP port between this host and one other host. */
 export interface Path {
   readonly peer: string;
   /** Each probe carries the uids of both ClusterNodes, so that it cannot be attributed to other nodes. */
@@ -22,8 +22,8 @@ export interface Path {
 const FIRST_PORT = 5405;
 
 /**
- * The links to probe: between joining hosts and members, or among all available hosts while there are no members.
- * @param members names of the nodes in the published configuration
+ * The corosync links to probe: between joining hosts and members or, in a new cluster, among all available hosts.
+ * @param members the node names in the corosync.conf that the controllers published
  */
 export function pathsOf(self: ClusterNode, nodes: readonly ClusterNode[], members: ReadonlySet<string>): Path[] {
   const isMember = ({ metadata }: ClusterNode) => members.has(metadata.name);

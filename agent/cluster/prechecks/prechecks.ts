@@ -15,11 +15,11 @@ export interface PrechecksOptions extends Pick<NodeContext, "node" | "namespace"
   readonly corosync: CorosyncObserver;
   readonly guests: Pick<Guests, "remaining">;
   readonly addresses: () => readonly { readonly address: string }[];
-  /** Called when the checks' results change, to publish them at once: the host cannot join corosync without them. */
+  /** Called when the precheck results change, to write them to ClusterNode.status: the host's join waits for them. */
   readonly onChange: () => Promise<void>;
 }
 
-/** The interval of the host checks. The network is probed continuously. */
+/** How often a joining host's corosync, guests and addresses are checked. The network is probed continuously. */
 const HOST_MS = 5_000;
 const TIMEOUT_MS = 3_000;
 

@@ -34,7 +34,7 @@ export class Probes {
     this.#openPort = openPort;
   }
 
-  /** Receives and sends probes on these paths, and closes the ports of all other paths. */
+  /** Receives and sends UDP probes on the given corosync links, and closes the sockets of links not given. */
   exchange(paths: readonly Path[]): PathContact[] {
     const known = new Map(this.#open.map((one) => [endsOf(one.path), one]));
     this.#open = paths.map((path) => Object.assign(known.get(endsOf(path)) ?? this.#begin(path), { path }));

@@ -4,7 +4,7 @@ import { IDENTITY_PASSWORD } from "../../../crds/index.ts";
 import type { Host } from "../../host/index.ts";
 
 const FOLDER = "/etc/corosync/qdevice/net/nssdb";
-/** A file with the digest of the credentials from which the database was built. */
+/** A file with the digest of the certificates from which corosync-qdevice's NSS database was built. */
 const DIGEST_PATH = `${FOLDER}/quorate`;
 const KEPT = `${FOLDER}.before-quorate`;
 const COMMAND_TIMEOUT_MS = 20_000;
@@ -34,7 +34,7 @@ export async function ensureDatabase(host: Host, { identity, authority }: Creden
     await host.writeFileAtomic(`${FOLDER}/${name}`, data, { mode: 0o600 });
     return `${FOLDER}/${name}`;
   };
-  // corosync-qdevice opens the database without a password.
+  // The NSS database gets an empty password, because corosync-qdevice supplies none.
   const noPassword = await write("pwdfile.txt", "\n");
   const password = await write("identity.password", IDENTITY_PASSWORD);
   const pem = await write("authority.crt", authority);

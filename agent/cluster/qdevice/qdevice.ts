@@ -40,7 +40,7 @@ RestartSec=1s
 export class QDevice {
   readonly #options: QDeviceOptions;
   readonly #found: Recheck;
-  /** The Cluster's `spec.qdevice.host` at the last check, so that a result for an earlier server is not reported. */
+  /** The qnetd server that was last checked. The check's result is not reported once `spec.qdevice.host` differs. */
   #server: string | undefined;
   #state: QDeviceState | undefined;
 

@@ -31,7 +31,7 @@ interface Listing {
   readonly missingStorages?: string[];
 }
 
-/** How long a listing of the disks is cached. */
+/** How long the list of disks found in this host's storages is cached. */
 const RESCAN_MS = 10_000;
 const MOST_GUESTS = 1024;
 const MOST_DISKS = 4096;
@@ -43,7 +43,7 @@ const MOST_DISKS = 4096;
 export class AdoptionScanner {
   readonly #options: FoundOptions;
   #disks: { readonly atMs: number; readonly storages: string; readonly found: Listing } | undefined;
-  /** Caches each reported disk's run number and data age, until the next listing. */
+  /** Caches the run number and data age of each disk found on this host, until the storages are scanned again. */
   readonly #lineages = new WeakMap<FoundDisk, Partial<FoundDisk>>();
 
   constructor(context: ContextOf<FoundOptions>, collaborators: Collaborators<FoundOptions>) {
@@ -158,7 +158,7 @@ export class AdoptionScanner {
           });
         }
       } catch (error) {
-        // A missing storage must not fail the scan: it should delay only the guests that use it.
+        // Skip a storage that this host lacks, so that guests on the other storages can still adopt their disks.
         if (classify(error).reason !== "StorageMissing") throw error;
         if (driver?.shared !== true) missingStorages.push(name);
         log.debug({ storage: name }, classify(error).message);

@@ -10,9 +10,8 @@ export interface NodeEventsOptions {
 }
 
 /**
- * Events about changes of this node's status: the host was reset, a storage has failed, or the agent's client
- * certificate ends soon. Each compares the new status with the one on the API server. So a restarted agent does not
- * repeat an event.
+ * Emits Kubernetes events when the host was reset, a storage has failed, or the agent's client certificate expires
+ * soon. It compares the new ClusterNode.status with the stored one, so a restarted agent repeats no event.
  */
 export class NodeEvents {
   readonly #options: NodeEventsOptions;

@@ -14,13 +14,13 @@ export interface LinkFacts {
   readonly optionalLinks?: ReadonlySet<number>;
 }
 
-/** A host with a higher latency is reported as slow, since corosync is designed for fast networks. */
+/** A host whose round-trip time on a corosync link exceeds this is reported as slow in `status.linkStatus`. */
 const SLOW_MS = 3;
 
 export function linkStatus(corosync: CorosyncStatus | undefined): NonNullable<ClusterNodeStatus["linkStatus"]> {
   return (corosync?.running?.links ?? []).map((link) => {
     const slow = link.peers.flatMap(({ nodeId, connected, latencyMicroseconds = 0 }) => {
-      // Whole milliseconds, so that the status does not change with every ping.
+      // Round the latency, so that ClusterNode.status does not change with every ping.
       const milliseconds = Math.round(latencyMicroseconds / 1000);
       return connected && milliseconds > SLOW_MS ? [{ nodeId, milliseconds }] : [];
     });

@@ -33,7 +33,7 @@ export interface NodeReportOptions extends Pick<NodeContext, "node" | "namespace
   readonly containers: () => NodeFacts["containers"];
   readonly found: AdoptionScanner;
   readonly qdevice: () => NodeFacts["qdevice"];
-  /** Overrides the addresses and capacity that are read from the kernel. */
+  /** Overrides the host's IP addresses, CPU count and memory size, which are otherwise read from the kernel. */
   readonly hardware: Hardware | undefined;
   /** Called after the status was written, with the new status and the one before. */
   readonly onWritten: (before: ClusterNodeStatus | undefined, now: ClusterNodeStatus) => void;
@@ -43,7 +43,7 @@ type Answers = () => Pick<NodeFacts, "fencing" | "prechecks">;
 
 const CAPACITY_MS = 60_000;
 
-/** Writes this node's part of ClusterNode.status, where it changed. */
+/** Writes the agent's fields of ClusterNode.status whenever they have changed. */
 export class NodeReport {
   readonly #options: NodeReportOptions;
   readonly #hardware: Hardware;
@@ -60,7 +60,7 @@ export class NodeReport {
     this.#hardware = options.hardware ?? { addresses: hostAddresses, capacity: hostCapacity };
   }
 
-  /** Sets the provider of fence device and precheck results. It is built after NodeReport, so cannot be injected. */
+  /** Sets the source of the status's fence device and precheck results, which is constructed after this object. */
   include(answers: Answers): void {
     this.#answers = answers;
   }
@@ -73,7 +73,7 @@ export class NodeReport {
 
   /** Resolves once the API server has a status at least as recent as this call. */
   async write(bootId: string): Promise<void> {
-    // One write after the other. Otherwise an older status could arrive later and replace a newer one.
+    // Serialize the writes of ClusterNode.status, so that an older one cannot overtake and replace a newer one.
     const written = this.#writing.then(() => this.#write(bootId));
     this.#writing = written.catch(() => undefined);
     await written;
@@ -108,7 +108,7 @@ export class NodeReport {
     try {
       return { sought: await found.searchFor(await found.prepareChosen(guests, node)) };
     } catch (error) {
-      // Write the rest of ClusterNode.status even if the search for unbound Guests' disks fails. They stay unbound.
+      // If the search for unbound Guests' disks fails, omit only `status.sought`. The Guests then stay unbound.
       log.warn(
         { reason: classify(error).reason },
         `cannot search for guests without a node: ${classify(error).message}`,

@@ -63,11 +63,11 @@ export interface NodeFacts extends LinkFacts {
   readonly fencing?: Pick<ClusterNodeStatus, "fenceAnswers" | "fenceDeviceChecks">;
   /** The state of the corosync-qdevice service. Undefined while the Cluster has no QDevice. */
   readonly qdevice?: QDeviceState | undefined;
-  /** The results of the checks before a join. Undefined unless the host is about to join. */
+  /** The results of the checks that the host must pass to join corosync. Undefined unless it is about to join. */
   readonly prechecks?: readonly Precheck[] | undefined;
   /** The corosync.conf, guests and disks already on this host. Reported until a Cluster has adopted the host. */
   readonly found?: ClusterNodeStatus["found"];
-  /** What this host has of Guests that are not bound to a node: processes, state files and disks. */
+  /** The processes, state files and disks on this host that belong to Guests not yet bound to a node. */
   readonly sought?: ClusterNodeStatus["sought"];
 }
 
@@ -77,7 +77,7 @@ export function hostAddresses(): { interface: string; address: string }[] {
     .flatMap(([name, list]) => (list ?? []).map((entry) => ({ name, entry })))
     .filter(
       ({ entry }) =>
-        // Filter by address, not by interface: in a routed network, the host's real address may be on `lo`.
+        // Exclude loopback addresses, not all of `lo`: in a routed network, the host's real address may be on `lo`.
         !entry.address.startsWith("127.") &&
         entry.address !== "::1" &&
         entry.cidr !== null &&
@@ -199,7 +199,7 @@ function watchdogStatus(
     longestWatchdogTimeoutSeconds === undefined
       ? before?.watchdog?.longestTimeoutSeconds
       : Math.max(longestWatchdogTimeoutSeconds, timeoutSeconds ?? 0);
-  // Without a keeper, keep the watchdog driver's last known name: the wait before a fence depends on the driver.
+  // While the keeper is down, report the last known watchdog driver: it affects how long the CRM waits to fence.
   const identity = (watchdog ?? before?.watchdog)?.identity;
   const times = {
     ...(identity === undefined ? {} : { identity }),

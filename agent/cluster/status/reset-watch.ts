@@ -10,7 +10,7 @@ const KEEPER_STATE = new StateFile<Of<typeof SCHEMA>>(SCHEMA, { use: undefined }
 
 /**
  * Detects that the host was reset: the previous boot ended with an armed watchdog, which an orderly shutdown would have
- * closed. It is reported once, when the node's status changes to the new boot id.
+ * closed. The HostWasReset event is emitted once, when ClusterNode.status gets the new boot id.
  */
 export class ResetWatch {
   readonly #host: Host;

@@ -17,7 +17,7 @@ const NAME_OFFSETS = [1, 3, 5, 7, 9, 14, 16, 18, 20, 22, 24, 28, 30];
 /** The date of every file, 1 January 1980 in FAT encoding. It is fixed, so that the image is reproducible. */
 const DATE = (1 << 5) | 1;
 
-/** @throws RangeError if the files do not fit */
+/** Builds a FAT12 floppy image that contains `files`. @throws RangeError if they do not fit */
 export function floppyOf(label: string, files: ReadonlyMap<string, Buffer>): Buffer {
   const image = Buffer.alloc(SECTORS * SECTOR);
   const entries = [shortEntry(label, ATTRIBUTES.label)];

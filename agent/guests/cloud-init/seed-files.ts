@@ -1,11 +1,11 @@
-/** Builds the files of a cloud-init NoCloud seed. They are JSON, which is valid YAML and prevents injection. */
+/** Builds the files of a cloud-init NoCloud seed. They are written as JSON, so that no value can inject YAML. */
 import { type Guest, type GuestNetwork, instanceIdOf } from "../../../crds/index.ts";
 import { macAddressOf, StartRefused, vmidOf } from "../drivers/index.ts";
 
 /** The size limit of all cloud-init files together, which must fit on a floppy image of 1.44 MB. */
 const MAX_BYTES = 1024 * 1024;
 
-/** What the guest's Secrets and ConfigMaps hold. */
+/** The cloud-init data read from the Secrets and ConfigMaps that the Guest refers to. */
 export interface SeedInputs {
   readonly password?: Buffer;
   readonly userData?: Buffer;

@@ -38,7 +38,10 @@ export class Seeds {
     return this.#options.host.readFile(`${this.#folderOf(name)}/seed.raw`);
   }
 
-  /** Stores a seed disk and returns its path. A live migration stores the source's, as a rebuilt one could differ. */
+  /**
+   * Stores a cloud-init seed disk, and returns its path. A live migration's target stores the source host's seed disk,
+   * because a rebuilt one could differ.
+   */
   async put(name: string, seed: Buffer): Promise<string> {
     const { host } = this.#options;
     const folder = this.#folderOf(name);

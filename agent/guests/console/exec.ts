@@ -8,7 +8,10 @@ import type { ConsoleAccess, Execution } from "../drivers/index.ts";
 type Request = Execution & { readonly followsSize: boolean };
 type Start = (execution: Execution) => ReturnType<NonNullable<ConsoleAccess["exec"]>>;
 
-/** Runs a user's command in a guest. It may hold secrets, so it comes over the tunnel, not in the ConsoleSession. */
+/**
+ * Runs a user's command in a guest. The command line may contain secrets, so it is read from the user's connection, and
+ * is not stored in the ConsoleSession.
+ */
 export async function serveExec(tunnel: Duplex, start: Start): Promise<void> {
   const { followsSize, ...execution } = executionOf((await readFrame(tunnel)).data);
   const child = await start(execution);

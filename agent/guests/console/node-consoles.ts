@@ -29,7 +29,7 @@ export function nodeConsoles(
     namespace,
     node,
     random,
-    // The relay, which connects users to agents, runs in the same namespace that holds the cluster's keys.
+    // The console relay, which connects users to agents, runs in the namespace of the corosync key's Secret.
     relayNamespace: () => caches.corosyncConfig()?.data?.[KEYS_NAMESPACE],
     guest: (name) => caches.guest(name),
     console: (guest) => {

@@ -37,13 +37,13 @@ export class ConsoleSessions {
   constructor(options: ConsoleSessionsOptions) {
     const { client, clock, log, node } = options;
     this.#options = options;
-    // The events are an audit trail of console access, so no rate limit may drop one.
+    // Disable the rate limit for Kubernetes events, because they are the audit trail of console access.
     const burst = Number.POSITIVE_INFINITY;
     this.#events = new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log, burst });
     this.#targets = new Targets({ ...options, events: this.#events });
   }
 
-  /** Runs until the signal aborts. Then all sessions end. */
+  /** Watches and serves this node's ConsoleSessions. Aborting `signal` ends them all. */
   async run(signal: AbortSignal): Promise<void> {
     const { namespace, node } = this.#options;
     const cache: WatchCache<ConsoleSession> = watchOf(this.#options, CONSOLE_SESSIONS, {

@@ -109,7 +109,7 @@ export class Targets {
     const { clock, namespace } = this.#options;
     const name = spec.targetName;
     let sent: Buffer | undefined;
-    // The tunnel must be read, or its end goes unnoticed.
+    // Discard the user's input: a Node.js stream that is never read does not report that the user has disconnected.
     tunnel.resume();
     while (tunnel.writable) {
       if (tunnel.writableLength < BACKLOG_BYTES) {

@@ -16,7 +16,7 @@ export interface Executed extends ChildProcessWithoutNullStreams {
 export interface ConsoleAccess {
   /** Opens a console until the guest exits. The caller destroys the stream. Errors: `NotStarted`, `NotSupported`. */
   connect(guest: GuestKey, kind: "Serial" | "VNC"): Promise<Duplex>;
-  /** What the serial console printed on this host, as far as it is kept. Empty if the guest never ran here. */
+  /** The retained tail of the guest's serial console output on this host. Empty if the guest never ran here. */
   log(guest: GuestKey): Promise<Buffer>;
   /** Runs a command as the guest's root. The caller handles `error` and ends the process. @throws NotStarted */
   exec?(guest: GuestKey, execution: Execution): Promise<Executed>;

@@ -12,7 +12,7 @@ export function vmidOf(guest: Guest): number {
   return vmid;
 }
 
-/** The data needed to find the guest on a host. Undefined if no driver of this version runs it. */
+/** The guest's name, driver and systemd unit. Undefined if this agent has no driver for the Guest. */
 export function guestProcess(guest: Guest, namespace: string): GuestProcess | undefined {
   for (const shape of SHAPES) {
     const process = shape.process(guest, namespace);

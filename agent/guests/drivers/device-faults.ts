@@ -2,7 +2,7 @@
 import { classify, NO_SPACE } from "../../../lib/errors.ts";
 import type { GuestFault } from "./driver.ts";
 
-/** Matches the error reasons that a restart of the guest would not resolve. */
+/** Matches the reasons of hot-plug failures that a restart of the guest would not resolve. */
 const OUTLASTS_RESTART = /^(Storage|Image|BridgeMissing$|NoSpace$|StaleData$)/;
 
 export function notChanged(cause: string): GuestFault {

@@ -14,7 +14,7 @@ export interface GuestProcess extends GuestKey {
 
 export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus" | "image" | "limits"> {
   readonly sizeBytes: number;
-  /** The volume holds UEFI variables or TPM state. The guest sees no disk, and the content determines the size. */
+  /** Set if the volume holds UEFI variables or TPM state. It is not a guest disk, and is sized to fit that state. */
   readonly isState?: true;
   /** The volume may be a copy-on-write clone of its image. Set for guests of a template, which share images. */
   readonly mayClone?: true;
@@ -30,7 +30,10 @@ export interface GuestDefinition<Spec = unknown> extends GuestProcess {
   readonly cpus: number;
   readonly memoryBytes: number;
   readonly cpuWeight?: number;
-  /** The guest has an I/O limit or CPU weight. Stays set while it runs, so that removing the last one is applied. */
+  /**
+   * Set if the guest has an I/O limit or CPU weight. The definition saved for a running guest keeps this flag, so that
+   * the driver still lifts the limits after the last one is removed from the spec.
+   */
   readonly hasLimits?: true;
   readonly volumes: readonly VolumeDefinition[];
   readonly spec: Spec;
@@ -77,7 +80,7 @@ export interface GuestDetails {
   readonly fault?: GuestFault;
   /** Why a live change of the spec, such as a hot-plug, is not in effect. The guest still works. */
   readonly obstacle?: GuestFault;
-  /** The virtual hardware, if it changed while the guest ran and is not recorded yet. */
+  /** The new value for `Guest.status.hardware`, if the machine's devices changed while it ran. */
   readonly hardware?: GuestHardware;
   /** The volumes to hot-plug. Absent if the guest's volumes can only change at a start. */
   readonly volumes?: VolumeChanges;
@@ -96,7 +99,7 @@ export interface VolumeChanges {
  */
 export interface HotPlug<Spec = unknown> {
   attach(guest: GuestDefinition<Spec>, disk: Disk): Promise<void>;
-  /** @returns false until the guest has released the volume */
+  /** Hot-unplugs a volume. @returns false until the guest's operating system has released it */
   detach(guest: GuestDefinition<Spec>, volume: string): Promise<boolean>;
 }
 
@@ -109,7 +112,7 @@ export interface DiskMirrors extends Disposable {
   progress(): Promise<ReadonlyMap<string, { readonly leftBytes: number; readonly totalBytes: number }>>;
   /** Resolves when the disks on the new storage have all data of the old disks. The machine must be paused. */
   drain(signal: AbortSignal): Promise<void>;
-  /** Pauses the machine and switches all disks atomically. Even on failure, only `DiskSwitcher.resume` resumes it. */
+  /** Pauses the machine, and switches it to all new disks atomically. Call `DiskSwitcher.resume` even on failure. */
   switchOver(signal: AbortSignal): Promise<void>;
 }
 
@@ -137,7 +140,7 @@ export interface Disk {
   readonly device?: DeviceNumber;
 }
 
-/** Read-only files of the host that a guest gets beside its disks. */
+/** The host paths of a machine's read-only media: CD images and the cloud-init seed disk. */
 export interface Media {
   /** Image paths by CD drive name. A drive without an entry is empty. */
   readonly cds?: Readonly<Record<string, string>>;
@@ -146,7 +149,7 @@ export interface Media {
 }
 
 export interface StartOptions {
-  /** One for each volume of the definition. */
+  /** The host's block device or path for each of the guest's volumes. */
   readonly disks: readonly Disk[];
   readonly media?: Media;
   readonly signal?: AbortSignal;
@@ -163,9 +166,9 @@ export interface StopOptions {
 export interface ReconcileOptions {
   /** Grows a volume on its storage to the defined size. */
   readonly grow: (volume: VolumeDefinition) => Promise<void>;
-  /** The path of an image on this host. @throws while it is not ready */
+  /** The host path of a guest image, such as a CD. @throws if the image is not yet available on this host */
   readonly image: (name: string) => Promise<string>;
-  /** Reset a crashed machine (QMP `system_reset`) instead of killing it. Set if HA would not restart it. */
+  /** Whether to reset a crashed machine (QMP `system_reset`) instead of killing it. Set if HA would not restart it. */
   readonly resetsFailed: boolean;
   /** Keep network interfaces that the Guest's spec lacks, because an etcd restore may have reverted the spec. */
   readonly keepsDevices?: boolean;
@@ -173,7 +176,7 @@ export interface ReconcileOptions {
 
 /** The guests that a driver finds, or expects, on this host. */
 export interface Suspects {
-  /** Guests whose state on this host must be checked. */
+  /** The guests that may have a process on this host, to be queried with `GuestDriver.states`. */
   readonly ask: readonly GuestProcess[];
   /** Names of running guests without a Guest object. */
   readonly nameless: readonly string[];
@@ -242,7 +245,7 @@ export interface GuestDriver<Spec = unknown> {
 
   readonly hotPlug?: HotPlug<Spec>;
 
-  /** Absent if volumes can move to another storage only while the guest is stopped. */
+  /** Moves a running guest's volumes to another storage. Without it, the guest must be stopped for a move. */
   readonly switcher?: DiskSwitcher;
 
   /** Set if the host's normal shutdown already stops this driver's guests gracefully. */
@@ -257,7 +260,7 @@ export interface GuestDriver<Spec = unknown> {
   /** Applies definition changes that need no restart to a running guest, and repairs its host-side setup. */
   reconcile?(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<GuestDetails>;
 
-  /** Why the guest can never run on this host, whatever its unit's state. Undefined if it can. */
+  /** An error message if the guest can never run here, as when another Guest owns its systemd unit. */
   conflict?(guest: Guest): string | undefined;
 
   /** Periodic maintenance, such as truncating large logs. */

@@ -28,7 +28,7 @@ export interface GuestPollOptions extends Pick<NodeContext, "node" | "namespace"
 
 /** How long a poll of the host's guests stays valid. After that, their states count as unknown. */
 export const FRESH_MS = 5_000;
-/** A guest that is paused for longer is reported as faulty, since no snapshot takes this long. */
+/** A guest that stays paused for longer than this is reported as faulty. Pauses for snapshots are shorter. */
 const PAUSED_MS = 30_000;
 const PAUSED: GuestFault = {
   reason: "Paused",
@@ -44,7 +44,7 @@ export class GuestPoll {
   #askedAt = Number.NEGATIVE_INFINITY;
   /** Guests that are being started. The first poll after the start attempt's end (`endedAt`) removes an entry. */
   readonly #expected = new Map<string, { since: string; endedAt?: number }>();
-  /** Guests whose run number was raised before their start. Finding their new process must not raise it again. */
+  /** Guests whose run number `recordStart` has already raised, so that their new process is not counted again. */
   protected readonly intended = new Set<string>();
   protected readonly hangs = new Hangs();
   readonly #killing = new Set<string>();
@@ -62,7 +62,7 @@ export class GuestPoll {
     return state !== undefined && state !== "Stopped";
   }
 
-  /** Why the guest failed, or whether it has run for `STABLE_AFTER_MS`. Empty from its start until the next poll. */
+  /** Why the guest failed, or whether it has run for `STABLE_AFTER_MS`. Both are unknown while it is being started. */
   lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
     const reported = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
     if (reported === undefined) return {};
@@ -80,8 +80,8 @@ export class GuestPoll {
   }
 
   /**
-   * The running guests for this node's Lease: all from the last poll, however old, plus any started since. No running
-   * guest may be missing.
+   * The guests to list as running in this node's Lease. The list must never omit a running guest, so it has all that
+   * the last poll of the drivers found, however long ago, and all whose start began since.
    */
   listed(): RunningGuests {
     const listed = new Map(this.here().map((name) => [name, this.#startedAt.get(name) ?? ""]));
@@ -89,13 +89,13 @@ export class GuestPoll {
     return listed;
   }
 
-  /** Lists a guest in the node's Lease ahead of its start. */
+  /** Adds a guest that is about to start to the running guests that this node's Lease lists. */
   expect(guest: string): void {
     this.hangs.forget(guest);
     this.#expected.set(guest, { since: rfc3339(this.#options.clock.wallMs()) });
   }
 
-  /** Notes that a start attempt has ended. The Lease lists the guest at least until the next poll. */
+  /** Records that a guest's start attempt has ended. The node's Lease lists it as running until a poll disagrees. */
   settled(guest: string): void {
     const expected = this.#expected.get(guest);
     if (expected !== undefined) this.#expected.set(guest, { ...expected, endedAt: this.#options.clock.elapsedMs() });
@@ -121,7 +121,7 @@ export class GuestPoll {
     return { status: this.#statuses.get(name), pause: isPaused ? PAUSED : undefined };
   }
 
-  /** Polls the host's guests. The result is never older than the call: calls during a poll share the next one. */
+  /** Polls the states of the host's guests. A call during a poll waits for the next poll, to get a current result. */
   observe(): Promise<void> {
     return this.#observe();
   }

@@ -40,7 +40,7 @@ const DETAILS = record({
   generation: optional(count),
 });
 
-/** Reads a guest's file on this host. Drops invalid optional fields, since the vmid suffices to find the disks. */
+/** Reads a `HostGuestRecord`. If an optional field is invalid, keeps only name, vmid and uids, which find the disks. */
 async function read(host: Host, path: string): Promise<HostGuestRecord | undefined> {
   const stored = await RECORD.read(host, path);
   if (stored === undefined || DETAILS.invalidField(stored) === undefined) return stored;
@@ -52,7 +52,7 @@ function fileOf(namespace: string, guest: string): string {
   return `${PATHS.guestRecords}/${namespace}.${guest}.json`;
 }
 
-/** The ids and volumes of a Guest that a host saves, to find its disks without Kubernetes. Needs a vmid. */
+/** Builds the record from which a host finds a Guest's disks without Kubernetes. Undefined without a vmid or uid. */
 export function recordOf(guest: Guest): HostGuestRecord | undefined {
   const { metadata, status } = guest;
   const template = templateRecord(guest);
@@ -102,7 +102,7 @@ export class GuestRecords {
     this.hardware = new HardwareRecords(host, namespace);
   }
 
-  /** Stores the Guest's ids, volumes and hardware on this host, if they have changed. */
+  /** Saves the Guest's vmid, uids, volume list and virtual hardware in files on this host, if they have changed. */
   keep(guest: Guest, { isStart = false } = {}): Promise<void> {
     return this.#mutex.run(guest.metadata.name, () => this.#keep(guest, isStart));
   }
@@ -129,7 +129,7 @@ export class GuestRecords {
     });
   }
 
-  /** Saves on this host that volumes have moved to other storages. The next Guest status write includes it. */
+  /** Saves the new storages of moved volumes in the `HostGuestRecord`, from which Guest.status is later updated. */
   moved(name: string, moved: readonly GuestVolumeStatus[]): Promise<void> {
     return this.#mutex.run(name, async () => {
       const before = await this.#read(name);
@@ -140,7 +140,7 @@ export class GuestRecords {
     });
   }
 
-  /** Adds a recreated Guest's uid to the record of the disks that it adopted, in case it is recreated once more. */
+  /** Adds a recreated Guest's uid to the `HostGuestRecord`, so that it can be recreated again and keep its disks. */
   adopted(guest: Guest): Promise<void> {
     const { name, uid } = guest.metadata;
     return this.#mutex.run(name, async () => {
@@ -177,7 +177,7 @@ export class GuestRecords {
     const reported = guest.status?.volumes ?? [];
     const here = (await this.#of(guest))?.volumes ?? (runs && reported.length === 0 ? presumed(guest) : []);
     const [best, other] = runs ? [here, reported] : [reported, here];
-    // If either Guest.status or this host's file says that the guest has used a volume, it counts as used.
+    // A volume gets `unused: false` if either Guest.status or the `HostGuestRecord` has that value.
     const isUsed = ({ name }: GuestVolumeStatus) => other.some((each) => each.name === name && each.unused === false);
     const placed = runs ? best : reported.map((volume) => withLaterMove(volume, here, guest.status?.run?.number ?? 0));
     const volumes = [
@@ -203,9 +203,7 @@ export class GuestRecords {
     return stored?.uids[0] === uid ? (stored?.generation ?? 0) : 0;
   }
 
-  /**
-   * What this host has saved about the Guest, or about the Guest that it adopted. Ignores other guests of that name.
-   */
+  /** The Guest's `HostGuestRecord`, if it matches the vmid, and the uid or one in `status.adoptedFrom`. */
   async #of({ metadata, status }: Guest): Promise<HostGuestRecord | undefined> {
     const stored = await this.#read(metadata.name);
     const uids = [metadata.uid, ...(status?.adoptedFrom ?? [])];
@@ -219,8 +217,8 @@ export class GuestRecords {
 }
 
 /**
- * Corrects a volume's entry in Guest.status (`reported`) if only this host's record (`here`) has its move to another
- * storage. The move is ignored if the guest has since run on another node, where it used the old storage.
+ * Adds a storage move to a volume's entry in Guest.status (`reported`), if only this host's record (`here`) has that
+ * move. Ignores the move if the guest has since run on another node, where it used the old storage.
  */
 function withLaterMove(
   reported: GuestVolumeStatus,
@@ -232,7 +230,7 @@ function withLaterMove(
   return isLater ? { ...reported, storageName, moveCount, movedInRun } : reported;
 }
 
-/** If a running guest's `status.volumes` is lost, all volumes of its spec count as existing: none is created empty. */
+/** Rebuilds a running guest's lost `status.volumes` from its spec, so that no volume is later recreated empty. */
 function presumed(guest: Guest): GuestVolumeStatus[] {
   return volumesOf(guest).map(({ name }) => ({ name }));
 }

@@ -33,7 +33,7 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly runOnDisks: (guest: Guest) => number;
   /** Whether HA is about to start the guest, or keeps it running. */
   readonly isToStart: (guest: string) => boolean;
-  /** Supplies the status fields and conditions of volume moves. */
+  /** Supplies the Guest's status fields and conditions about moves of its volumes to other storages. */
   readonly moveReports: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };
   readonly onFault: (guest: Guest, fault: GuestFault) => void;
 }
@@ -55,7 +55,7 @@ export class GuestWatch extends GuestPoll {
     this.#options = options;
   }
 
-  /** Returns this agent's last write of the Guest if it is newer than the given one, since the caches lag. */
+  /** The newer of `guest` and the result of this agent's last status write, which the watch cache may still lack. */
   latest(guest: Guest): Guest {
     const own = this.#own.get(guest.metadata.name);
     if (own === undefined || own.guest.metadata.uid !== guest.metadata.uid) return guest;
@@ -110,8 +110,8 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Sets a stopped Guest's `status.lastNodeName` to this node, which has its newest data. Fails on a write conflict.
-   * @param changes the disks are about to be modified: raise the run number, which marks other copies as outdated
+   * Records in `status.lastNodeName` that this node has a stopped guest's newest data. Fails on a write conflict.
+   * @param changes whether the disks will be modified. If so, a new run number marks other nodes' copies as outdated
    * @returns the guest's run number
    */
   async holds(guest: Guest, changes: boolean): Promise<number | undefined> {
@@ -160,8 +160,8 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Writes the changed statuses of this node's guests. If a slow API server lets the poll go stale meanwhile, the
-   * remaining guests wait for the next poll instead of being reported as unknown.
+   * Writes Guest.status for each of this node's guests that has changed. Stops early if the writes are so slow that the
+   * polled guest states expire, because the remaining guests would be reported as Unknown.
    */
   async report(): Promise<void> {
     const { guests, node, clock } = this.#options;
@@ -182,7 +182,7 @@ export class GuestWatch extends GuestPoll {
     }
   }
 
-  /** Writes one Guest's status at once, so that the CRM sees it no later than the result of its start command. */
+  /** Writes one Guest's status at once, so that it is current when the CRM reads the result of a start command. */
   async reportNow(name: string): Promise<void> {
     const { guests, node } = this.#options;
     await this.observe();
@@ -199,8 +199,8 @@ export class GuestWatch extends GuestPoll {
     if (migrations.isUnsettled(name)) return;
     const status = await this.#status(guest, this.stateOf(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
-    // While the controllers set Ready to NotConfirmed, the agent's own Ready differs from it, and so gets a new
-    // `lastTransitionTime` at every poll. Ignore those times when checking whether the status has changed.
+    // Ignore `lastTransitionTime` when comparing statuses while the controllers override Ready with NotConfirmed (this
+    // host seemed lost). The agent's own Ready condition then looks like a new transition at every poll.
     const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
@@ -219,8 +219,9 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Whether to write Guest.status again because the controllers set Ready to NodeChanged (the guest was rebound) or
-   * NotConfirmed (this host seemed lost). NotConfirmed waits for a Lease renewal, or they would set it again.
+   * Whether the agent must rewrite a Ready condition that the controllers overrode with NodeChanged (the guest was
+   * rebound) or NotConfirmed (this host seemed lost). The latter is rewritten only after a recent Lease renewal, since
+   * the controllers would otherwise override it again.
    */
   #wasWithdrawn(guest: Guest): boolean {
     const renewedAt = this.#options.renewedAt() ?? Number.NEGATIVE_INFINITY;
@@ -251,7 +252,7 @@ export class GuestWatch extends GuestPoll {
     // keep the addresses that the guest's previous node wrote.
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
     const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
-    // A volume that was added to the spec enters the status only once it has a disk.
+    // Take `status.volumes` from the existing status and this host's record: the spec may have volumes without a disk.
     const complete = await this.#options.memory.complete(guest, running);
     const { volumes = [], hardware } = complete.status ?? {};
     const { findings, ...moves } = this.#options.moveReports.of(complete);
@@ -261,7 +262,7 @@ export class GuestWatch extends GuestPoll {
       state,
       // Where the guest runs, or ran last. That node's disks hold the newest data.
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
-      // A failover's target checks `startTime` to detect that the guest ran again after the target prepared its copies.
+      // A failover's target compares `startTime` to detect that the guest restarted after its copies were prepared.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
       ...this.#run(guest, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
@@ -299,8 +300,8 @@ function runOf(number: number, startTime: string | undefined): NonNullable<Guest
 }
 
 /**
- * The Guest's `status.volumes` for a start. It lists every volume of the spec, because a listed volume is never created
- * again. A volume removed from the spec keeps its disk, so it stays listed, with the node that last used it.
+ * The `status.volumes` to write when a guest starts. Listing a volume there marks its disk as created, so that it is
+ * never recreated empty. A volume removed from the spec stays listed, with the node that last used its disk.
  */
 function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
   const { volumes: known = [], lastNodeName } = guest.status ?? {};

@@ -100,8 +100,8 @@ export class Guests {
   /** Blocks a guest's writes for a snapshot. @throws QuorateError CannotPause if its driver cannot do a `Pause` */
   async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const { quiesce } = this.#driver(guest);
-    // A recreated Guest may still run under its previous driver. A failed query for that can be ignored, because
-    // quiescing then fails to query the host too.
+    // A recreated Guest may still run under its previous driver. Errors of this check can be ignored: if the host
+    // cannot be queried, `quiesce.hold` below fails too.
     const earlier = await this.#earlier(guest).catch(() => undefined);
     if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
     if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;
@@ -145,7 +145,7 @@ export class Guests {
     return this.#drivers.find((driver) => driver instanceof ContainerDriver)?.offer;
   }
 
-  /** Undefined for a guest that has no console. */
+  /** Access to the guest's consoles and console log. Undefined if its driver has none. */
   console(guest: GuestProcess): ConsoleAccess | undefined {
     return this.#driver(guest).console;
   }
@@ -175,7 +175,7 @@ export class Guests {
     return details ?? { pendingChanges: [], addresses: [] };
   }
 
-  /** Why the guest can never run on this host, whatever its unit's state. Undefined if it can. */
+  /** An error message if the guest can never run here, as when another Guest owns its systemd unit. */
   conflict(guest: Guest): string | undefined {
     for (const driver of this.#drivers) {
       const conflict = driver.conflict?.(guest);
@@ -223,7 +223,7 @@ export class Guests {
     return (await this.#running(this.#drivers)).map(labelOf);
   }
 
-  /** For a host shutdown, stops the guests of drivers without `stopsWithHost`. Tries all before it throws. */
+  /** Stops the guests that a host shutdown would not stop gracefully. One failure does not prevent the other stops. */
   async stopMachines(timeoutSeconds: number): Promise<void> {
     const running = await this.#running(this.#drivers.filter(({ stopsWithHost }) => stopsWithHost !== true));
     await eachOf(running, (guest) => this.stop(guest, { timeoutSeconds }));
@@ -321,7 +321,7 @@ function labelOf({ namespace, name, unit }: GuestProcess): string {
   return name === "" ? unit : `${namespace}.${name}`;
 }
 
-/** Runs all items concurrently to completion, then throws the first failure. */
+/** Runs `work` on all items concurrently. Waits for every call to settle before it throws the first failure. */
 async function eachOf<T>(all: readonly T[], work: (each: T) => Promise<unknown>): Promise<void> {
   const failed = (await Promise.allSettled(all.map(work))).find((one) => one.status === "rejected");
   if (failed !== undefined) throw failed.reason;

@@ -14,7 +14,7 @@ const MAX_GAP_MS = 5_000;
 const KILLED: GuestFault = { reason: HUNG, message: "its QEMU hung and was killed; see the kernel log of the host" };
 
 export interface HangContext {
-  /** Why the guest must not be killed, whatever its process does. */
+  /** Why the guest must not be killed even if its QEMU hangs, such as HA being disarmed. */
   readonly spared?: string | undefined;
   readonly isMigrating: boolean;
 }

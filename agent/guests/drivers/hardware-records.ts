@@ -71,8 +71,8 @@ export class HardwareRecords {
     const record = { vmid: status.vmid, uid, hardware };
     const before = await this.#read(name);
     if (isDeepStrictEqual(record, before)) return;
-    // A recreated Guest does not overwrite the deleted Guest's hardware record before it inherits that hardware: it has
-    // no `status.hardware` until it has adopted the old disks.
+    // This write cannot destroy the hardware record that a recreated Guest is to inherit: such a Guest has no
+    // `status.hardware` until it has adopted the old disks, so the function returns above.
     await RECORD.write(this.#host, this.#file(name), record);
     this.#known.set(name, record);
   }

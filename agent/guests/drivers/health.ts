@@ -29,7 +29,7 @@ export interface GuestHealthOptions extends Pick<NodeContext, "namespace" | "clo
 
 /** The results of reconciling and probing a running guest. */
 export interface Health {
-  /** Absent until the guest has been reconciled once. */
+  /** The last result of `GuestDriver.reconcile`, such as IP addresses and pending changes. Absent before the first. */
   readonly details?: GuestDetails;
   /** Why the guest's readiness probe fails. */
   readonly notServing?: string;

@@ -47,7 +47,7 @@ export class UnitFreezer {
       ),
     );
     const failed = units.filter((_, i) => results[i]?.status === "rejected");
-    // A unit that has ended meanwhile needs no thaw.
+    // Ignore a failed `systemctl thaw` if the unit is not frozen, as when it has exited meanwhile.
     const still = verb === "freeze" ? failed : await this.#stillFrozen(failed);
     if (still.length === 0) return;
     const why = results.find((one) => one.status === "rejected")?.reason;

@@ -24,7 +24,7 @@ const TICK_MS = 10;
 /** Mount points of systemd's cgroup hierarchy: unified, hybrid and legacy. */
 const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"];
 
-/** The loads of running units, by name. Units without readable data are left out. */
+/** The CPU time and memory of running systemd units, by unit name. Omits units whose usage cannot be read. */
 export async function unitLoads(host: Host, units: readonly string[]): Promise<Map<string, UnitLoad>> {
   if (units.length === 0) return new Map();
   const unitProperties = (await host.systemd?.watch(units, PROPERTIES, COUNTERS)) ?? (await show(host, units));
@@ -34,7 +34,7 @@ export async function unitLoads(host: Host, units: readonly string[]): Promise<M
     const mainPid = Number(value("MainPID"));
     if (!(mainPid > 0)) continue;
     const { pids, folder } = await processes(host, value("ControlGroup"), mainPid);
-    // systemd's counter includes exited processes. Without accounting it is "not set", or the maximum integer.
+    // Prefer CPUUsageNSec, which includes exited processes. Without CPU accounting, it is "not set" or UINT64_MAX.
     const counted = /^[0-9]{1,18}$/.test(value("CPUUsageNSec")) ? Number(value("CPUUsageNSec")) / 1e6 : undefined;
     const all = await Promise.all(pids.map((pid) => processLoad(host, pid, counted === undefined)));
     const used = all.filter((load) => load !== undefined);
@@ -67,7 +67,7 @@ async function processes(host: Host, group: string, mainPid: number): Promise<Om
   return { pids: [mainPid], folder };
 }
 
-/** The memory used by a cgroup and its descendants, where a container's processes are. */
+/** The anonymous and shared memory of a container's cgroup and its descendants, in bytes. */
 async function groupMemory(host: Host, group: string): Promise<number | undefined> {
   for (const hierarchy of ["/sys/fs/cgroup", "/sys/fs/cgroup/memory"]) {
     const stat = String(await host.readFile(`${hierarchy}${group}/memory.stat`).catch(() => ""));

@@ -38,7 +38,7 @@ export function runtimeFolder(key: GuestKey): string {
   return `${RUNTIME}/${guestId(key)}`;
 }
 
-/** The path of a file in the image folder. The name cannot lead out of the folder. */
+/** The path of a file in the host's image folder. Throws if `name` could escape that folder. */
 export function imageFile(name: string): string {
   if (!FILE.test(name) || name.includes("..")) {
     throw invalid(
@@ -48,7 +48,7 @@ export function imageFile(name: string): string {
   return `${IMAGES}/${name}`;
 }
 
-/** A hardware address that stays the same wherever the guest runs. */
+/** Derives the MAC address of a guest's network card, which is the same on every host. */
 export function macAddressOf(key: GuestKey, vmid: number, network: string): string {
   return macAddressFor(guestId(key), vmid, network, (text) => createHash("sha256").update(text).digest("hex"));
 }

@@ -11,7 +11,7 @@ interface Load {
   readonly memoryBytes: number;
 }
 
-/** The total CPU time so far, and the memory in use. */
+/** The cumulative CPU time and the current memory use of a guest or of the host. */
 export interface Sample {
   readonly cpuMilliseconds: number;
   readonly memoryBytes: number;
@@ -24,7 +24,7 @@ export interface Reading {
   readonly guests: ReadonlyMap<string, UnitLoad>;
 }
 
-/** The time constant for smoothing the load. Shorter peaks should not cause a guest to move. */
+/** The time constant of the load's moving average, so that the scheduler does not move guests for brief peaks. */
 const SMOOTHED_OVER_MS = 60_000;
 /** The minimum interval between load updates in the ClusterNode's status, unless a guest starts or stops. */
 const SHOWN_EVERY_MS = 60_000;
@@ -81,12 +81,12 @@ export interface NodeLoadOptions extends Pick<NodeContext, "namespace" | "host" 
   readonly drivers: Pick<Guests, "loads">;
 }
 
-/** How much of this host its guests use, each and all together, for the scheduler `Dynamic` and for metrics. */
+/** Measures the CPU and memory usage of this host and of each guest, for the `Dynamic` scheduler and for metrics. */
 export class NodeLoad {
   readonly #options: NodeLoadOptions;
   #guests = new Map<string, MovingAverage>();
   #host: Sample | undefined;
-  /** The host's load without its guests. Smoothed separately, so that a guest's move changes the total at once. */
+  /** The host's average load without its guests. Kept apart, so that the total drops at once when a guest leaves. */
   #rest: MovingAverage | undefined;
   #shown: { readonly usage: NodeUsage; readonly at: number } | undefined;
 

@@ -9,7 +9,7 @@ import { folderOf } from "./shape.ts";
 
 const LOG_BYTES = 1024 * 1024;
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-/** lxc-console parses this as key code 0, which disables its escape key: all bytes reach the container. */
+/** An escape character that lxc-console parses as key code 0, meaning none. All input then reaches the container. */
 const NO_ESCAPE = "`";
 
 export function containerConsole(host: Host): ConsoleAccess {
@@ -41,7 +41,7 @@ export function containerConsole(host: Host): ConsoleAccess {
       const [attach = "lxc-attach"] = await programPaths(host, "lxc-attach");
       const variables = [`PATH=${PATH}`, "HOME=/root", "USER=root", ...(terminal ? [`TERM=${terminal.name}`] : [])];
       const argv = [
-        // An unusable PATH keeps LXC from finding newuidmap, which refuses ids that /etc/subuid does not list.
+        // Hide newuidmap from lxc-attach with a bogus PATH: it refuses uid ranges that /etc/subuid does not list.
         ...["env", "PATH=/nonexistent", attach, ...named(guest), "--clear-env"],
         ...variables.map((variable) => `--set-var=${variable}`),
         ...["--", ...command],

@@ -39,7 +39,7 @@ export interface ContainerOptions {
   readonly allowedToContainers?: () => ClusterContainers | undefined;
 }
 
-/** System containers. Each is an lxc-start in a transient systemd unit of the host: they outlive the agent. */
+/** Runs each LXC system container as `lxc-start` in a transient systemd unit, so that it outlives the agent. */
 export class ContainerDriver implements GuestDriver<ContainerSpec> {
   readonly name = "LXC";
   readonly quiesce: Freezer;
@@ -63,7 +63,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     this.console = containerConsole(host);
   }
 
-  /** For `ClusterNode.status.containers`, as of the last `upkeep`. Null: the host has no LXC. */
+  /** The host's LXC version for `ClusterNode.status.containers`. Null without LXC; undefined until detected. */
   get offer(): NodeContainers | null | undefined {
     const { version: lxcVersion } = this.#installed ?? {};
     return this.#installed && (lxcVersion === undefined ? null : { lxcVersion });
@@ -154,7 +154,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     return (await this.#state(guest, await this.#units.status(guest.unit))).state === "Stopped";
   }
 
-  /** Checks the cgroup, because systemd marks a unit as failed even if processes remain blocked in the kernel. */
+  /** Whether the container's cgroup has processes. Even a failed systemd unit may have some, blocked in the kernel. */
   async #hasProcesses({ unit }: GuestProcess): Promise<boolean> {
     for (const hierarchy of HIERARCHIES) {
       const file = `${hierarchy}/quorate.slice/quorate-guests.slice/${unit}/cgroup.events`;

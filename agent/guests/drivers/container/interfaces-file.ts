@@ -5,7 +5,7 @@ import { splitAtBlock, withBlock } from "./marked-block.ts";
 /** Matches the stanza options that Quorate derives from the Guest's spec. */
 const OF_THE_SPEC = /^(address|netmask|gateway|broadcast|network|hwaddress)\s|^pre-up ip .* 2>\/dev\/null \|\| :$/;
 
-/** The lines that the container's owner has added to stanzas, by `NAME FAMILY`. */
+/** The lines that a user added to the `iface` stanzas of /etc/network/interfaces, by a key such as `eth0 inet`. */
 type Options = Map<string, string[]>;
 
 export function asksDhcp({ address, dhcp = true }: GuestContainerNetwork): boolean {

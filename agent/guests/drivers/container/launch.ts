@@ -16,7 +16,7 @@ import { writeStarted } from "./started.ts";
 
 const TIMEOUT_MS = 15_000;
 export const LXC_LOG = "lxc.log";
-/** Runs a command with an fstab mounted in a private namespace. AppArmor forbids these mounts in an LXC hook. */
+/** A command prefix that mounts a container's fstab in a new mount namespace. AppArmor forbids that in LXC hooks. */
 const MOUNTING = [
   "unshare",
   "--mount",
@@ -52,7 +52,7 @@ export async function launchContainer(
   const problems = await prepareVolumes(host, guest, mounts);
   await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();
-  // The unit starts only while this file exists, so no person or tool can bypass the agent's start checks.
+  // The container's unit starts only while this file exists, so `systemctl start` cannot bypass the agent's checks.
   const permit = permitFileOf(guest);
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   try {
@@ -106,8 +106,8 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
   if (!isVolume) {
     if ((await ask("realpath", "-e", "--", `${source}/`)) !== source)
       throw refuse(`${source} is not a folder on this node, or has a symbolic link in its path; make it on every node`);
-    // Only root may write to the parents of a mounted host folder. Anyone else could replace it with a symlink, and
-    // expose any host folder to the container at its next reboot.
+    // Require that only root can write to the parents of a bind-mounted host folder. Another user could otherwise swap
+    // the folder for a symlink, and expose any host path to the container at its next reboot.
     const parents = source
       .split("/")
       .slice(1)

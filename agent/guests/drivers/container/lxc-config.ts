@@ -18,7 +18,7 @@ export interface Mount {
   readonly source: string;
   /** Where the host path is bind-mounted for LXC, since the container's root user cannot reach the original path. */
   readonly staged: string;
-  /** The path inside the container. */
+  /** The mount point inside the container. */
   readonly path: string;
   readonly isVolume: boolean;
   readonly readOnly: boolean;
@@ -74,7 +74,7 @@ export function lxcFiles(guest: Container, mounts: readonly Mount[], host: LxcHo
     ...mounts.map(({ source, staged, isVolume, readOnly }) => {
       return `${source} ${staged} none bind,nodev,${isVolume ? "suid" : "nosuid"}${readOnly ? ",ro" : ""}`;
     }),
-    // Hide newuidmap and newgidmap: LXC would use them, and they refuse even root the ids missing from /etc/subuid.
+    // Hide newuidmap and newgidmap from LXC: even for root, they refuse id ranges that /etc/subuid does not list.
     ...host.idMapHelpers.map((helper) => `/dev/null ${helper} none bind`),
   ];
   const seccomp = [
@@ -112,8 +112,8 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
   const unprivileged = [
     `lxc.include = ${LXC_DEFAULTS}/userns.conf`,
     ...ids,
-    // Keep /sys read-only, or systemd-networkd would wait for udev. Drop the capabilities for which the container's
-    // systemd would start units that fail.
+    // Keep /sys read-only, or the container's systemd-networkd would wait for udev. Drop capabilities that are unusable
+    // in a user namespace: systemd would otherwise start the units that are conditional on them, which then fail.
     "lxc.mount.auto = sys:mixed",
     "lxc.cap.drop = sys_module sys_rawio sys_time",
   ];
@@ -137,7 +137,7 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
     "lxc.console.size = 256KB",
     "lxc.console.rotate = 1",
     "lxc.hook.version = 1",
-    // Omit create=dir, which would follow symlinks in the container.
+    // Omit LXC's mount option `create=dir`, which would follow the container's symlinks to create the mount point.
     ...mounts.map(({ staged, path }) =>
       path === "/" ? `lxc.rootfs.path = dir:${staged}` : `lxc.mount.entry = ${staged} ${path.slice(1)} none bind 0 0`,
     ),
@@ -146,7 +146,7 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
   ];
 }
 
-/** LXC sets static addresses itself, so they work whatever system the container has. */
+/** The `lxc.net.*` lines of a container's config. LXC sets static IP addresses, so they work in any distribution. */
 function networkLines(guest: Container): string[] {
   const lines = vethsOf(guest).flatMap(({ name, bridge, device, macAddress, vlan }, i) => {
     const { address, gateway, ipv6Address, ipv6Gateway } = guest.spec.networks?.[i] ?? {};

@@ -1,4 +1,4 @@
-/** An error that LXC logs at every start: it enables cgroup v2 controllers while still in the unit's own cgroup. */
+/** A harmless error that LXC logs at every start, when it enables cgroup v2 controllers in a cgroup that it is in. */
 const HARMLESS = /^Device or resource busy - Could not enable "[^"]*" controllers/;
 
 /** The first two errors of an LXC log, without C source positions. Later errors are only their consequences. */

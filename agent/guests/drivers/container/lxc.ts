@@ -25,7 +25,7 @@ export async function initPid(host: Host, key: GuestKey): Promise<number | undef
   return Number(info?.stdout) || undefined;
 }
 
-/** Undefined on a host without LXC. */
+/** The installed LXC version. Undefined on a host without LXC. */
 export async function lxcVersion(host: Host): Promise<string | undefined> {
   if ((await programPaths(host, "lxc-start")).length === 0) return undefined;
   return (await host.run("lxc-start", ["--version"], { timeoutMs: TIMEOUT_MS })).stdout.trim().slice(0, 64);

@@ -1,4 +1,4 @@
-/** What is written into a container's root before each start: host name, DNS, keys and networks. */
+/** Writes host name, DNS, SSH keys and network settings into a container's root file system before each start. */
 import type { GuestContainerNetwork } from "../../../../crds/index.ts";
 import type { UntrustedTree } from "../../../host/index.ts";
 import { asksDhcp, interfacesFile } from "./interfaces-file.ts";
@@ -17,8 +17,8 @@ interface RootFile {
 }
 
 /**
- * Writes only the files that differ, so that a container can start on a full volume.
- * @returns the failed writes. They do not fail the start: a user's symlink must not prevent a failover.
+ * Writes a container's configuration files. Skips unchanged ones, so that it can start on a full volume.
+ * @returns a message per failed write. The start continues, since an unwritable file must not prevent a failover
  */
 export async function writeRootFiles(root: UntrustedTree, guest: Container): Promise<string[]> {
   const problems: string[] = [];

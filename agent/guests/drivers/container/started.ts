@@ -10,8 +10,8 @@ export interface Started {
   /** Messages about files that could not be written into the container's root. */
   readonly problems: readonly string[];
   /**
-   * The number of interfaces that LXC created. Absent if an earlier release started the container, in which case
-   * interface changes wait for the next start.
+   * The number of network interfaces that LXC created at the container's start. Absent if an older Quorate release
+   * started the container; its interfaces are then not hot-plugged.
    */
   readonly interfacesAtStart?: number;
 }
@@ -39,7 +39,7 @@ export function pendingChanges(started: Container, wanted: Container): string[] 
 function fieldsOf(guest: Container): Record<string, unknown> {
   const { image: _image, mountPaths: _paths, networks = [], ...others } = guest.spec;
   const container = { ...others, networks: networks.map(({ limits: _limits, ...network }) => network) };
-  // An explicit `false` equals the default, and is not a change.
+  // Treat `false` in `spec.container` like an omitted field, so that spelling out that default needs no restart.
   const given = Object.entries(container).filter(([, value]) => value !== false);
   return {
     "resources.cpu": guest.cpus,

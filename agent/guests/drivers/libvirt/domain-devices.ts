@@ -1,4 +1,4 @@
-/** The devices of a domain: its volumes, media, cards, console and TPM. Pure. */
+/** Fills in the <devices> of a libvirt domain's XML: volumes, CDs, network cards, consoles and TPM. Pure. */
 import type { Disk, Media, VolumeDefinition } from "../driver.ts";
 import { bootVolumes, diskVolumes, TPM_SOCKET } from "../machine/index.ts";
 import { invalid, macAddressOf, runtimeFolder } from "../names.ts";
@@ -93,8 +93,8 @@ function labelOf(device: Tag): string {
 }
 
 /**
- * Refuses a domain whose XML boots from a host disk although the Guest has a boot volume: its system would not be
- * replicated. A boot volume has an image, a `bootOrder`, or the name root or rootfs.
+ * Refuses a domain whose XML boots from a host disk instead of the Guest's boot volume: the guest's operating system
+ * would not be replicated. A boot volume has an image, a `bootOrder`, or the name root or rootfs.
  */
 function requireBootVolume(devices: Tag, guest: DomainGuest): void {
   const { name, spec } = guest;
@@ -139,8 +139,8 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
   if (active === undefined) throw invalid(`volume "${volume}" has nothing on the host`);
   const { direct } = active;
   disk.remove(disk.all("backingStore", "auth", "encryption", "mirror", "transient"));
-  // Flushes must reach the volume. A failed write pauses the machine and is repeated, so a full pool damages no file
-  // system.
+  // Both cache modes pass the guest's flushes to the volume. With `error_policy=stop`, a failed write pauses the
+  // machine and is retried, so a full storage pool does not corrupt the guest's file systems.
   const how = { name: "qemu", type: "raw", cache: direct ? "none" : "writeback", error_policy: "stop" };
   const { attributes } = disk.ensure("driver");
   Object.assign(attributes, { discard: "unmap", ...attributes, ...how, ...(!direct && { io: "threads" }) });
@@ -163,7 +163,7 @@ function fillImage(disk: Tag, alias: string, file: string | undefined): void {
   if (file !== undefined) setSource(disk, { path: file });
 }
 
-/** Adds the spec's cards, and gives all cards stable MAC addresses. libvirt would pick new ones at each start. */
+/** Adds `machine.networks` to the XML. Every NIC gets a fixed MAC address, or libvirt would pick one at each start. */
 function fillCards(devices: Tag, guest: DomainGuest): void {
   const { isClone, networks = [] } = guest.spec;
   for (const [i, card] of devices.all("interface").entries())
@@ -198,7 +198,9 @@ function fillConsoles(devices: Tag, guest: DomainGuest): void {
     devices.add("channel", { type: "unix" }, new Tag("target", { type: "virtio", name: AGENT_CHANNEL }));
 }
 
-/** Uses Quorate's TPM emulator. libvirt's keeps its state on one host, and deletes it with a transient domain. */
+/**
+ * Connects the domain to Quorate's swtpm. A TPM run by libvirt would lose its state when the transient domain stops.
+ */
 function fillTpm(devices: Tag, guest: DomainGuest): void {
   const emulated = devices.all("tpm").find((tpm) => tpm.one("backend")?.attributes.type === "emulator");
   if (guest.spec.tpm === "Enabled") {

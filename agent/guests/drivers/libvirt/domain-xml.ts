@@ -30,7 +30,10 @@ export interface DomainSetup extends Backends {
   readonly isIncoming?: boolean;
 }
 
-/** Completes the XML in place. @returns the tags of its host devices. @throws QuorateError InvalidDefinition */
+/**
+ * Applies the Guest's settings to a libvirt domain's XML, in place.
+ * @returns the tags of host-specific devices, such as `<hostdev>`. @throws QuorateError InvalidDefinition
+ */
 export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup): string[] {
   checkDefinition(guest);
   const { spec } = guest;
@@ -73,7 +76,7 @@ function removeIoThreads(devices: Tag): void {
   }
 }
 
-/** Adapts the topology to the CPU count, keeping sockets and threads if possible. libvirt refuses a mismatch. */
+/** Fits the XML's CPU <topology> to the Guest's CPU count, as libvirt requires. Tries to keep sockets and threads. */
 function fitCpus(domain: Tag, { name, cpus, spec }: DomainGuest): void {
   const cpu = spec.cpuModel === undefined ? domain.one("cpu") : undefined;
   const cells = cpu?.one("numa")?.all("cell") ?? [];
@@ -114,7 +117,7 @@ function fillBoot(domain: Tag, { name, spec }: DomainGuest, { uefi, disks, isInc
   if (uefi.needsSmm) domain.ensure("features").set("smm", { state: "on" });
 }
 
-/** QEMU arguments that limit the UEFI variable store to the start of its larger volume. libvirt's XML cannot. */
+/** QEMU arguments that expose only the first `variablesBytes` of the UEFI volume. libvirt has no setting for that. */
 function variablesOf({ uefi }: DomainSetup): string[] {
   if (uefi === undefined) return [];
   const node = { driver: "raw", "node-name": "uefi-vars", size: uefi.variablesBytes, file: "libvirt-pflash1-storage" };
@@ -129,7 +132,7 @@ function padding(domain: Tag, { paddedBytes }: DomainSetup): string[] {
   return ["-object", backend, "-machine", "memory-backend=padded.ram", "-m", `size=${paddedBytes / 1024}k`];
 }
 
-/** Derives a UUID that is the same on every host. */
+/** Derives the domain's UUID from the guest's namespace, name and vmid, so that it is the same on every host. */
 function uuidOf(guest: DomainGuest): string {
   const digest = createHash("sha256").update(`${guestId(guest)}/${guest.vmid}`);
   return digest.digest("hex").replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");

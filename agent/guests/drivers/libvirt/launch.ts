@@ -42,7 +42,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
   using domain = await Domain.connect(host, guest, true).catch((cause: Error) => {
     throw new QuorateError("StartFailed", `guest "${guest.name}": ${cause.message}`, { cause });
   });
-  // Remove what libvirt still has of an earlier start.
+  // Remove any libvirt domain of this name that is left from an earlier start.
   await domain.destroy().catch(() => {});
   await domain.makeTransient();
   await writeRecord(host, started);
@@ -63,7 +63,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
   }
   const pid = await pidOf(host, guest);
   if (pid !== undefined) return writeRecord(host, { ...started, pid, startedAt: rfc3339(clock.wallMs()) });
-  // No QEMU pid was found. Destroy the domain, because the agent could not detect that it runs.
+  // Destroy a domain whose QEMU pid cannot be found: if it kept running, the agent would report it as stopped.
   await domain.destroy().catch(() => {});
   throw new QuorateError("StartFailed", `guest "${guest.name}" ended at once; see /var/log/libvirt/qemu on its node`);
 }
@@ -106,7 +106,7 @@ async function planDomain(
 }
 
 /**
- * Reads the XML from a file that only root can change, never from the API: controlling it gives root on the host.
+ * Reads the domain's XML from a host file that only root can change: whoever controls the XML can become root.
  * @throws QuorateError ImageMissing, InvalidDefinition
  */
 async function readXml(host: Host, { name, spec }: DomainGuest): Promise<string> {
@@ -138,7 +138,7 @@ async function prepareFiles(
   { uid, gid }: { uid: number; gid: number },
   { host, tpms, confinement }: LaunchParts,
 ): Promise<void> {
-  // Tolerate a network share that refuses chown or chmod. QEMU reports it if it then cannot open a disk.
+  // Tolerate a network share that refuses chown or chmod. If a disk stays inaccessible, QEMU's start reports that.
   const run = (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   const folder = await makeRuntimeFolder(host, guest);

@@ -47,7 +47,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return running;
   }
 
-  /** Lists running domains, even if their Guest has changed drivers, and failed ones, whose fault must be reported. */
+  /** Lists this host's running and failed libvirt domains. A running one counts even if its Guest changed drivers. */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const ofCluster = (keys: GuestKey[]) => keys.filter((key) => key.namespace === namespace).map(({ name }) => name);
     const [started, running] = [ofCluster(await tracedGuests(this.host, "Records")), ofCluster(await this.running())];
@@ -161,7 +161,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     const started = await readRecord(host, key);
     if (await this.isGone(key)) {
       this.runStates.forget(key);
-      // Fail while libvirtd is down: the domain's devices are not released yet, and it could not be restarted.
+      // Throw instead of reporting Stopped while libvirtd is down: it has yet to release the exited domain's devices.
       if (started !== undefined) (await Domain.connect(host, key))[Symbol.dispose]();
       const fault = await this.faults.last(key);
       return { state: "Stopped", ...(fault && { fault }) };

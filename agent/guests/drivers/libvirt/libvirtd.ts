@@ -83,7 +83,7 @@ export class Domain implements Disposable {
     await this.#wire.call(CALLS.destroy, [await this.#found()], TIMEOUT_MS);
   }
 
-  /** Removes any persistent definition, with its autostart and managed save. A running domain keeps running. */
+  /** Undefines the domain in libvirt, which removes its autostart and managed save. A running domain keeps running. */
   async makeTransient(): Promise<void> {
     try {
       const domain = await this.#found();

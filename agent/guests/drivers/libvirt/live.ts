@@ -19,7 +19,7 @@ import { readRecord } from "./traces.ts";
 
 export type Live = Pick<LiveMachines, Exclude<keyof LiveMachines, "isSending">>;
 
-/** Dispatches each call to the driver that started the guest on this host, even if the Guest is deleted. */
+/** Routes live migration calls to the driver, QEMU or libvirt, that started the guest here. Needs no Guest object. */
 export function eitherLive(host: Host, qemu: Live, libvirt: Live): Live {
   const of = async (key: GuestKey) => ((await readRecord(host, key)) === undefined ? qemu : libvirt);
   return {

@@ -38,7 +38,7 @@ function isClone({ metadata: { name }, spec: { source = {} } }: Guest): boolean 
   return (source.snapshotName ?? source.copyOf) !== undefined || (source.backup?.guestName ?? name) !== name;
 }
 
-/** Reduces a domain's definition for detecting pending changes: drops `nodeNames` and the fields the driver added. */
+/** A domain's definition without the fields whose change needs no restart: `nodeNames`, and the driver's own fields. */
 export function ofSpec(guest: DomainGuest): DomainGuest {
   const {
     isClone: _clone,

@@ -7,7 +7,7 @@ import { type DomainGuest, domainName } from "./shape.ts";
 
 const PID_FILES = "/run/libvirt/qemu";
 
-/** A host file with what a domain was started with. It exists from before the start until QEMU has exited. */
+/** The settings that a libvirt domain was started with. Kept in a host file from before the start until QEMU exits. */
 export interface Started {
   readonly guest: DomainGuest;
   readonly hostDevices: readonly string[];
@@ -35,7 +35,10 @@ export async function removeRecord(host: Host, key: GuestKey): Promise<void> {
   await host.removeFile(recordOf(key));
 }
 
-/** The guests that have a `Started` file or, unless `only` is set, a libvirt pid file. Their QEMU may have exited. */
+/**
+ * The guests for which the agent saved a libvirt domain's settings or, unless `only` is set, for which libvirt has a
+ * pid file. Their QEMU may have exited.
+ */
 export async function tracedGuests({ folders }: Host, only?: "Records"): Promise<GuestKey[]> {
   const files = (await Promise.all([folders.list(PATHS.libvirt), only ? [] : folders.list(PID_FILES)])).flat();
   const keys = files.flatMap((file) => {
@@ -55,7 +58,7 @@ export async function pidOf(host: Host, key: GuestKey): Promise<number | undefin
     if (!(pid > 0)) continue;
     const commandLine = await ofProcess(host, pid, "cmdline");
     if (commandLine.includes(`guest=${domainName(key)},`)) return pid;
-    // A process that is ending has no command line, but a thread of it may still be writing.
+    // An exiting QEMU has an empty /proc/PID/cmdline, but still counts: one of its threads may be writing to a disk.
     const status = commandLine === "" ? await ofProcess(host, pid, "status") : "";
     if (/^Name:\tqemu/.test(status) && !(/^State:\tZ/m.test(status) && /^Threads:\t1$/m.test(status))) return pid;
   }

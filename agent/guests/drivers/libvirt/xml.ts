@@ -40,7 +40,7 @@ export class Tag {
     return child;
   }
 
-  /** Replaces the children of this name. */
+  /** Replaces all child elements called `name` with one new element, and returns it. */
   set(name: string, attributes: Attributes = {}, ...content: (Tag | string)[]): Tag {
     this.remove(this.all(name));
     return this.add(name, attributes, ...content);
@@ -59,7 +59,7 @@ export class Tag {
   }
 }
 
-/** @param file the name to use in error messages. @throws QuorateError InvalidDefinition */
+/** Parses a libvirt domain's XML. @param file its name in error messages. @throws QuorateError InvalidDefinition */
 export function parseDomain(file: string, text: string): Tag {
   const refusal = (problem: string) => invalid(`${file}${problem}; check it with virt-xml-validate`);
   if (text.includes("<!DOCTYPE")) throw refusal(" has a DOCTYPE");

@@ -12,9 +12,9 @@ export interface Needs {
   readonly writes: readonly string[];
   /** Files that the unit reads, and that its mount namespace might otherwise hide. */
   readonly reads?: readonly string[];
-  /** Device files owned by the guest's user, by the host device path that each covers in the mount namespace. */
+  /** Maps a host device's path to a device file that the guest's uid owns, which is bind-mounted over that path. */
   readonly nodes?: ReadonlyMap<string, string>;
-  /** The unit runs as root. Otherwise its command first changes to another user, and needs root only for that. */
+  /** Whether the unit's process stays root. If false, it gets only the capabilities to switch to another user. */
   readonly root: boolean;
 }
 
@@ -40,7 +40,7 @@ const BASE = [
   "SystemCallArchitectures=native",
   "KeyringMode=private",
   "UMask=0077",
-  // A virtio disk takes two descriptors for each CPU, and QEMU before 9.0 does not raise its own limit.
+  // A virtio disk takes two file descriptors per vCPU, and QEMU before 9.0 does not raise its own RLIMIT_NOFILE.
   "LimitNOFILE=524288",
 ];
 
@@ -84,8 +84,8 @@ export class HostConfinement {
   }
 
   /**
-   * The sandbox settings for a unit. Where units cannot have a mount namespace, as in some containers, the guest starts
-   * without one and the problem is reported. Each start tests again.
+   * The systemd sandbox properties for a guest's unit. If systemd cannot create mount namespaces, as on some hosts that
+   * are containers, the properties that need one are omitted, and `problem` is set.
    * @throws QuorateError UnfitPath
    */
   async of({ writes, reads = [], nodes = new Map(), root }: Needs): Promise<Confinement> {

@@ -20,14 +20,14 @@ export function checkDefinition({ cpus, memoryBytes, spec }: Machine): void {
 }
 
 /**
- * Under emulation, QEMU before 9.0 misses writes during a migration if the size of the memory is a multiple of 256 KiB
- * (upstream's 03bfc2188f).
+ * Whether a live migration would corrupt the guest's memory. With TCG, QEMU before 9.0 misses dirty pages if the memory
+ * size is a multiple of 256 KiB (fixed in QEMU commit 03bfc2188f).
  */
 export function losesPages(accelerator: MachineAccelerator, majorVersion: number, memoryBytes: number): boolean {
   return accelerator === "TCG" && majorVersion < 9 && memoryBytes % (256 * 1024) === 0;
 }
 
-/** A memory size just above the guest's, if QEMU would lose pages when migrating the exact size (`losesPages`). */
+/** The guest's memory size plus 8 KiB, if that is needed to avoid the QEMU migration bug of `losesPages`. */
 export function paddedMemory(guest: Machine, accelerator: MachineAccelerator, version: string): number | undefined {
   const bytes = Math.floor(guest.memoryBytes / MIB) * MIB;
   return losesPages(accelerator, Number.parseInt(version, 10), bytes) ? bytes + 8192 : undefined;
@@ -55,7 +55,7 @@ function fieldsOf(guest: Machine, hardware: GuestHardware | undefined): Fields {
   } = guest.spec;
   const { cpuModel = hardware?.cpuModel, machineType = hardware?.machineType } = machine;
   const volumes = diskVolumes(guest).map(({ volume, bus, bootOrder }) => ({ volume, bus, bootOrder }));
-  // An empty list equals an absent one.
+  // Treat `networks: []` like an omitted field, so that the difference does not require a restart.
   if (machine.networks?.length === 0) delete machine.networks;
   const fields = {
     "resources.cpu": guest.cpus,

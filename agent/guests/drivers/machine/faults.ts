@@ -9,7 +9,7 @@ import type { QmpEvent } from "./qmp.ts";
 
 /** A folder with the last QEMU run state of each machine that was killed because it had failed. */
 const FAILED = PATHS.failed;
-/** How long a machine's fault is still reported after it is resumed. A retried disk write ends within this time. */
+/** How long a write error is still reported after the machine is resumed, since QEMU's retry may fail again. */
 const RETRY_MS = 2_000;
 
 /** The QEMU run states from which a machine cannot resume without a reset. */
@@ -72,7 +72,7 @@ export class Faults {
     });
   }
 
-  /** Returns QEMU's run state unless it is fatal, such as a panic. A fatal one is saved, and `end` stops QEMU. */
+  /** If QEMU's run state is fatal, such as a panic, saves it and calls `end` to stop QEMU. Otherwise returns it. */
   async endIfFailed(key: GuestKey, runState: string, end: () => Promise<void>): Promise<string | undefined> {
     if (!FAILURES.has(runState)) return runState;
     await this.#host.writeFileAtomic(mark(key), runState, { mode: 0o600, untilReset: true });

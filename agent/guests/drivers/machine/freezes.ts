@@ -56,7 +56,7 @@ export class Freezes {
       if ((await this.#inTime(agent.command("guest-fsfreeze-freeze"), timeoutMs)) === 0)
         throw new QuorateError("QmpRefused", "the guest agent found no file system that it can freeze");
     } catch (error) {
-      // A freeze cannot be cancelled, so queue a thaw right behind it.
+      // A timed-out `guest-fsfreeze-freeze` may still run and cannot be cancelled, so queue a thaw behind it.
       this.#thawing(key).catch(() => {});
       throw error;
     }

@@ -6,20 +6,20 @@ import { withShortPath } from "../../../host/index.ts";
 
 /** The guest agent's socket in the machine's runtime folder. */
 export const AGENT_SOCKET = "agent.sock";
-/** The read limit per connection. The largest valid reply lists the interfaces of a guest with many containers. */
+/** The most bytes read from one QEMU guest agent connection: enough to list a guest's many network interfaces. */
 const MOST_BYTES = 256 * 1024;
 /** A byte that is invalid in JSON. It makes the guest agent drop a partial message from an earlier connection. */
 const RESET = "\xff";
 
 /**
  * One connection to the QEMU guest agent in a machine. The guest is not trusted: it may send anything, or never answer.
- * So the caller limits the time. Errors: `NoAnswer`, `QmpRefused`.
+ * Commands have no timeout, so the caller must add one. Errors: `NoAnswer`, `QmpRefused`.
  */
 export class GuestAgent implements Disposable {
   readonly #socket: Socket;
   /** The commands that await a reply, oldest first. The QEMU guest agent replies in that order. */
   readonly #waiting: PromiseWithResolvers<unknown>[] = [];
-  /** Until the guest echoes this number, its responses belong to an earlier connection. */
+  /** The id sent on connecting. Replies before the QEMU guest agent echoes it belong to an earlier connection. */
   #greeting: number | undefined = randomInt(2 ** 16, 2 ** 31);
   #unfinished = "";
 
@@ -32,7 +32,7 @@ export class GuestAgent implements Disposable {
     this.#send({ execute: "guest-sync-delimited", arguments: { id: this.#greeting } });
   }
 
-  /** Connects without waiting for the guest, since QEMU accepts the connection. */
+  /** Connects to the guest agent's socket. QEMU accepts the connection even if no guest agent runs in the machine. */
   static async connect(folder: string): Promise<GuestAgent> {
     return withShortPath(folder, AGENT_SOCKET, async (path) => {
       const agent = new GuestAgent(connect({ path }));

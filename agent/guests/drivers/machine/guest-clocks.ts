@@ -6,13 +6,13 @@ import { answerWithin } from "./answer-within.ts";
 import type { AgentConnection } from "./freezes.ts";
 
 const ANSWER_WITHIN_MS = 3_000;
-/** A guest clock that lags by less is left to the guest's NTP client, which corrects it gradually. */
+/** A guest clock that lags the host's by at most this is not set. The guest's NTP client corrects it gradually. */
 const TOLERATED_LAG_MS = 1_000;
 const NS_PER_MS = 1_000_000;
 
 /**
- * Corrects machines' clocks, which stop during a pause. Each is checked once after a pause, and once when this agent
- * first sees the machine, in case it missed one. Checking more often would fight the guest's NTP client.
+ * Corrects machines' clocks, which stop during a pause. A clock is checked once after each pause, and once when this
+ * agent first sees the machine. Setting it more often would interfere with the guest's NTP client.
  */
 export class GuestClocks {
   readonly #clock: Clock;
@@ -40,7 +40,7 @@ export class GuestClocks {
     // Mark the guest's clock as checked first. If the machine is paused meanwhile, `forget` then causes a new check.
     this.#checked.add(guestId(key));
     try {
-      // The host's time is read first, so that a slow answer does not count as lag.
+      // Read the host's clock before the guest's, so that a slow `guest-get-time` does not look like a lagging clock.
       const lagMs = clock.wallMs() - Number(await ask("guest-get-time")) / NS_PER_MS;
       if (lagMs > TOLERATED_LAG_MS) await ask("guest-set-time", { time: clock.wallMs() * NS_PER_MS });
     } catch (error) {

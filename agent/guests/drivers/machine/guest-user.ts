@@ -26,13 +26,13 @@ export interface Opens {
 }
 
 export interface GuestUser {
-  /** The uid. Absent if the process runs as root. */
+  /** The uid of the guest's process. Absent if it runs as root. */
   readonly user?: number;
   /** The command prefix that runs a program under the guest's uid. */
   readonly prefix: readonly string[];
   /** The private device files that were created for the guest's user, by the path of the host's device. */
   readonly nodes?: ReadonlyMap<string, string>;
-  /** Why the process must run as root. */
+  /** Why the guest's process must run as root instead of under its own uid. */
   readonly problem?: string;
 }
 
@@ -75,9 +75,8 @@ export class GuestUsers {
   }
 
   /**
-   * Gives the guest's files to its user and checks that this user can open all of them. If not (a share that does not
-   * let root change owners, a device that only root can open), the guest runs as root. That is better than a guest that
-   * does not start.
+   * Chowns the guest's files to its own uid, and checks that this uid can open them all. If not, as on a network share
+   * that refuses chown, falls back to root, so that the guest still starts.
    */
   async of(vmid: number, opens: Opens): Promise<GuestUser> {
     try {
@@ -161,7 +160,7 @@ export class GuestUsers {
     return [...new Set(groups)].filter((group) => group > 0);
   }
 
-  /** The paths that the user cannot open. Tests them all in one process first, since usually all can be opened. */
+  /** The paths that the guest's uid cannot open. First tests all with one command, which usually succeeds. */
   async #closedOf(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<string[]> {
     if (paths.length > 1 && (await this.#canOpen(prefix, how, paths))) return [];
     const areOpen = await mapSettled(paths, (path) => this.#canOpen(prefix, how, [path]));

@@ -36,7 +36,7 @@ import type { SyncMachines } from "./sync/sync-machines.ts";
 import { Tpms } from "./tpm.ts";
 
 export interface MachineOptions extends SupportOptions {
-  /** Detects the host's QEMU, firmware and TPM emulator. By default, the driver creates its own instance. */
+  /** Detects the host's QEMU, firmware and TPM emulator. Default: a new `MachineSupport`. */
   readonly support?: MachineSupport;
   /**
    * Called when a machine shuts down or fails. To receive these events, the driver stays connected to each machine's
@@ -45,7 +45,7 @@ export interface MachineOptions extends SupportOptions {
   readonly onEvent?: () => void;
 }
 
-/** The outcome of applying the changes that need no restart. */
+/** The outcome of applying spec changes, such as hot-plugs, to a running machine. */
 export type Changes = Pick<GuestDetails, "obstacle" | "hardware" | "volumes">;
 
 const QUIT_WITHIN_MS = 5_000;
@@ -58,7 +58,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   readonly quiesce: SnapshotHolds;
   console: ConsoleAccess;
   readonly live: LiveMachines;
-  /** Absent if the driver does not support synchronous replication. */
+  /** The machines' synchronous replication. Absent if the driver does not support it. */
   readonly sync?: SyncMachines;
   protected readonly host: Host;
   protected readonly clock: Clock;
@@ -111,14 +111,17 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   }
 
   protected abstract state(guest: GuestProcess): Promise<GuestStatus>;
-  /** Whether the machine already runs. @throws Locked if it is starting or stopping, or blocks a migration to here */
+  /**
+   * Whether the machine already runs on this host.
+   * @throws QuorateError Locked if it is starting or stopping, or if an incoming migration finds it already here
+   */
   protected abstract isStarted(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<boolean>;
-  /** Starts the process, and resolves when it runs. */
+  /** Starts the machine's QEMU process, and resolves when it runs. */
   protected abstract launch(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void>;
   /** A file without which the machine cannot start. The agent creates it for each start, to block starts by others. */
   protected abstract permitFileOf(key: GuestKey): string;
   protected abstract pidOf(guest: GuestProcess): Promise<number | undefined>;
-  /** Whether the machine has no process, and none is being started. @param pid a pid that it had */
+  /** Whether the machine has no QEMU process, and none is being started. @param pid its last known QEMU pid */
   protected abstract isGone(guest: GuestProcess, pid?: number): Promise<boolean>;
   /** Presses the power button, or has QEMU exit. */
   protected abstract request(key: GuestKey, command: "system_powerdown" | "quit"): Promise<unknown>;
@@ -153,7 +156,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   }
 
   async #start(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void> {
-    // An interrupted start may have left the file that allows the machine to start.
+    // Remove a permit file left by an interrupted start. While it exists, tools other than the agent can start QEMU.
     await this.host.removeFile(this.permitFileOf(guest));
     if (await this.isStarted(guest, options)) return;
     await this.#cleanUp(guest);

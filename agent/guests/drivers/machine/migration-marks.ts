@@ -1,6 +1,6 @@
 /**
- * Marker files for machines that are the source or target of a live migration. Only the migration may resume them,
- * because QEMU would not prevent both from running.
+ * Marker files for machines that are the source or target of a live migration. Only the migration may resume a marked
+ * machine, because QEMU would not prevent source and target from running at the same time.
  */
 import type { Host } from "../../../host/index.ts";
 import { PATHS } from "../../../runtime/index.ts";

@@ -17,7 +17,9 @@ export interface PausesOptions {
 const TIMEOUT_MS = 15_000;
 const RESUME_ATTEMPTS = 3;
 const RESUME_PAUSE_MS = 500;
-/** The folder of markers for machines paused for a snapshot. A guest's own tmpfs could be full of console logs. */
+/**
+ * The folder of marker files for machines paused for a snapshot. It is outside the guests' tmpfs, which can fill up.
+ */
 const PAUSED = PATHS.paused;
 /** The content of a pause marker if only the machine's disk writes are blocked. */
 const WRITES = "writes";
@@ -30,7 +32,7 @@ export class Pauses {
     this.#options = options;
   }
 
-  /** Resumes a machine that a snapshot left paused, as the agent crashed or `cont` failed. Returns whether it did. */
+  /** Resumes a machine left paused after a snapshot, by an agent crash or a failed QMP `cont`. Returns true if so. */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if ((await this.#markOf(key)) === undefined) return false;
     await this.#options.withQmp(key, (qmp) => this.#continue(key, qmp));
@@ -81,7 +83,7 @@ export class Pauses {
     return async () => (await completedWrites(qmp)) === before;
   }
 
-  /** Resumes the machine. Retries promptly, as a busy host may time out and the guest is paused meanwhile. */
+  /** Resumes the machine after a snapshot. Retries a few times, because QMP may time out on a busy host. */
   async resume(key: GuestKey): Promise<void> {
     const { clock, withQmp } = this.#options;
     for (let attempt = 1; ; attempt++) {
@@ -100,7 +102,7 @@ export class Pauses {
   async #continue(key: GuestKey, qmp: Commands): Promise<void> {
     const held = await this.#markOf(key);
     if (held === WRITES) await limitWrites((name, args) => qmp.command(name, args, TIMEOUT_MS), 0);
-    // Resume only if a snapshot's marker file exists. Otherwise a live migration may have paused the machine.
+    // Send `cont` only if the marker file shows a pause for a snapshot. A live migration's pause must not be ended.
     else if (held !== undefined) await qmp.command("cont", undefined, TIMEOUT_MS);
     await this.forget(key);
   }

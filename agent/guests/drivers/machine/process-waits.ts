@@ -2,9 +2,9 @@ import { dirname } from "node:path";
 import type { Host } from "../../../host/index.ts";
 
 /**
- * Whether the host explains why a process does nothing: a thread waits for a disk or for memory (`D`) or is held by a
- * debugger (`t`), the main thread gets too little CPU (`R`), or its cgroup is frozen. A deadlock (`S`) and SIGSTOP
- * (`T`) are no such explanation.
+ * Whether an unresponsive process is stalled by the host, and not hung: a thread is in state `D` (disk or memory wait)
+ * or `t` (debugger), the main thread is in `R` (starved of CPU), or the cgroup is frozen. The states `S` (deadlock) and
+ * `T` (SIGSTOP) count as hung.
  */
 export async function waitsForHost(host: Host, pid: number): Promise<boolean> {
   const read = async (path: string) => String((await host.readFile(path)) ?? "");

@@ -35,13 +35,13 @@ export class QmpClient implements Disposable {
   private constructor(socket: Socket, onEvent: (event: QmpEvent) => void) {
     this.#socket = socket;
     this.#onEvent = onEvent;
-    // No readline here: it takes over the socket's errors, and our listeners would miss them.
+    // Split lines without `node:readline`, which would intercept the socket's errors before the listeners below.
     socket.setEncoding("utf8").on("data", (text: string) => this.#received(text));
     socket.on("error", (error) => this.#fail(error.message));
     socket.on("close", () => this.#fail("the connection was closed"));
   }
 
-  /** Connects to `<folder>/<name>` and agrees on capabilities. The folder may have a path of any length. */
+  /** Connects to the QMP socket `<folder>/<name>`, and sends `qmp_capabilities`. The path may have any length. */
   static async connect(
     folder: string,
     name: string,
@@ -89,7 +89,7 @@ export class QmpClient implements Disposable {
     }
   }
 
-  /** Gives QEMU a copy of a descriptor, under this name. */
+  /** Passes a file descriptor to QEMU with `getfd`. Later QMP commands refer to it as `fdname`. */
   async giveDescriptor(fdname: string, descriptor: number): Promise<void> {
     await sendOpenDescriptor(this.#socket, descriptor);
     await this.command("getfd", { fdname });
@@ -176,7 +176,7 @@ async function connected(path: string, timeoutMs: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ path });
     const timer = setTimeout(() => socket.destroy(new Error(`not connected within ${timeoutMs} ms`)), timeoutMs);
-    // This listener stays for the socket's whole life, so that every error has a listener.
+    // Keep this listener after connecting: a socket error without a listener would crash the agent.
     socket.on("error", (error) => {
       clearTimeout(timer);
       reject(noAnswer(error.message));

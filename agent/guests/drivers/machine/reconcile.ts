@@ -14,7 +14,7 @@ import { hasSyncSession } from "./sync/marks.ts";
 import type { Tpms } from "./tpm.ts";
 
 const AGENT_WITHIN_MS = 3_000;
-/** A guest agent that has reported an address is asked again after this long. */
+/** How long a machine's IP addresses from its QEMU guest agent are cached, once it has any. */
 const AGENT_AGAIN_MS = 10_000;
 
 /** What a driver knows of a running machine. */
@@ -43,7 +43,7 @@ export class Reconciler {
   readonly #parts: ReconcileParts;
   /** The last poll of each guest agent. `addresses` is absent if it did not respond. */
   readonly #answers = new Map<string, { readonly at: number; readonly addresses?: string[] }>();
-  /** Each machine's disk sizes, as JSON, once all resizes are done. QEMU is not queried again until they change. */
+  /** The volume sizes, as JSON, to which each machine's disks were grown. Saves QMP queries until the spec changes. */
   readonly #reached = new Map<string, string>();
 
   constructor(parts: ReconcileParts) {
@@ -104,7 +104,7 @@ export class Reconciler {
     return { isPending };
   }
 
-  /** The IP addresses from the guest agent, or undefined if it does not respond. Cached during a snapshot. */
+  /** The IP addresses from the QEMU guest agent; undefined without a reply. During a snapshot, the last known ones. */
   async #askAgent(guest: Machine, { cards, isAgentListening }: Inspection): Promise<string[] | undefined> {
     const { clock, guestClocks, holds, monitors } = this.#parts;
     const interfaces = async () => {

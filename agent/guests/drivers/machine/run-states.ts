@@ -9,9 +9,9 @@ import { migrationEnd } from "./migration-marks.ts";
 import type { MonitorAccess } from "./monitors.ts";
 import { waitsForHost } from "./process-waits.ts";
 
-/** The timeout of one machine's state query. Well below `FRESH_MS`, after which all guests' states are unknown. */
+/** The timeout of one machine's state query. Far below `FRESH_MS`, so a hung QEMU cannot make all states Unknown. */
 const ANSWER_WITHIN_MS = 2_000;
-/** The grace period before QEMU counts as unresponsive: queries fail briefly while it starts or exits. */
+/** How long QMP queries must keep failing before QEMU counts as unresponsive. They fail briefly at start and exit. */
 const UNRESPONSIVE_AFTER_MS = 5_000;
 
 const STATES: Readonly<Record<string, GuestState>> = {
@@ -63,7 +63,7 @@ export class RunStates {
 
   async status(key: GuestKey): Promise<GuestStatus> {
     const runState = await this.query(key);
-    // A migration's target counts as starting until it is allowed to resume, even once it has received everything.
+    // Report a live migration's target QEMU as Starting until it is resumed, even if it has all memory and disks.
     if (runState !== "running" && (await migrationEnd(this.#parts.host, key)) === "Target")
       return { state: "Starting" };
     const held = runState === "io-error" || runState === "paused" ? await this.#parts.whyHeld(key) : undefined;

@@ -40,7 +40,7 @@ export async function logTail(host: Host, key: GuestKey, log: string): Promise<s
     .replaceAll(/[^ -~]/g, "?");
 }
 
-/** Moves the tail of a large console log to `console.log.1`. A full folder would lose further output. */
+/** Moves the tail of a large console log to `console.log.1` and empties the log, so that its tmpfs does not fill up. */
 export async function rotateConsoleLog(host: Host, key: GuestKey): Promise<void> {
   const log = `${runtimeFolder(key)}/console.log`;
   // Delete the copy that libvirt's virtlogd leaves when it rotates the console log itself, to save space.

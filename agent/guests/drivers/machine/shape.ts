@@ -16,8 +16,8 @@ export interface MachineSpec extends Partial<GuestMachine> {
 /** A virtual machine's definition. The fields added here are set only in the copy saved for a running machine. */
 export interface Machine extends GuestDefinition<MachineSpec> {
   /**
-   * Device changes in the Guest's spec are applied while the machine runs. Absent if a Quorate release without hot-plug
-   * started the machine: whoever edited the spec then expected the changes to wait for a restart.
+   * Set if device changes in the Guest's spec may be hot-plugged. Absent if an older Quorate release started the
+   * machine, so that an upgrade does not apply spec edits that were meant for the next restart.
    */
   readonly followsSpec?: true;
   /** The index in the name of each card's tap device; by default the card's position in `networks`. */
@@ -52,7 +52,7 @@ export function bootVolumes(guest: Machine): VolumeDefinition[] {
 export interface Replica {
   readonly accelerator: MachineAccelerator;
   readonly memoryBytes: number;
-  /** The MTU that each card advertises to the guest, by network name. */
+  /** The MTU that each virtual network card advertises to the guest, by network name. */
   readonly mtus: Readonly<Record<string, number>>;
 }
 

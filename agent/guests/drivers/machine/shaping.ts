@@ -6,7 +6,7 @@ import type { Host } from "../../../host/index.ts";
 
 const TIMEOUT_MS = 15_000;
 const NET = "/sys/class/net";
-/** The minimum burst must exceed the largest packet of segmentation offload. */
+/** The smallest `burst` of a `tc` rate limit. It must exceed the largest packet that segmentation offload produces. */
 const LEAST_BURST_BYTES = 128 * 1024;
 
 /** Limits a device's bandwidth in each direction. Without `bytesPerSecond`, removes the limit. */

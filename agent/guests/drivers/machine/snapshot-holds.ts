@@ -14,7 +14,7 @@ const WRITES_LIMIT_MS = 10_000;
 
 interface Hold {
   sinceMs?: number;
-  /** Set if the machine was already stopped or paused. */
+  /** Set if the machine was already stopped or paused before the snapshot. */
   atRest?: "Stopped" | "Paused" | undefined;
   frozen: boolean;
   paused: boolean;
@@ -63,8 +63,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
-      // Release the mutex early only for a stopped machine. For a machine that a failed disk write has paused, the
-      // mutex keeps the agent from resuming it between the snapshots of its volumes.
+      // A stopped machine needs no mutex during its snapshots. A paused one does: if a write error paused it, the agent
+      // could otherwise resume it between the snapshots of two volumes.
       if (hold.atRest === "Stopped") unlock();
       return async (): Promise<QuiesceResult> => {
         const after = await this.#pauses
@@ -81,8 +81,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
     const heldMs = () => this.#clock.elapsedMs() - sinceMs;
-    // If `freezeTimeoutSeconds` exceeds LIMIT_MS, the guest may stay frozen longer: by the time that freezing it took,
-    // up to that excess.
+    // Extend the snapshots' time limit by the time that freezing the guest's file systems took, but by no more than
+    // `freezeTimeoutSeconds` minus LIMIT_MS.
     const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
     const done = new AbortController();
     // Resume the guest when `limitMs` expires, even if the snapshots are not done. They get at least half of `limitMs`,
@@ -144,7 +144,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     };
   }
 
-  /** Undoes a pause or freeze left by an agent crash or a lost command. Returns whether there was one. */
+  /** Resumes and thaws a machine that a snapshot left paused or frozen, as after an agent crash. Returns true if so. */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if (this.#mutex.isTaken(guestId(key))) return false;
     return this.#mutex.run(guestId(key), async () => {
@@ -153,7 +153,9 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** Runs `work` between snapshots, after undoing any leftover pause or freeze, which a migration must not inherit. */
+  /**
+   * Runs `work` while no snapshot of the machine is in progress. First undoes a pause or freeze that one left behind.
+   */
   async afterHolds(key: GuestKey, work: () => Promise<void>): Promise<void> {
     await this.#mutex.run(guestId(key), async () => {
       await this.#pauses.resumeForgotten(key);

@@ -13,7 +13,7 @@ import { canRunTpm } from "./tpm-trial.ts";
 
 export interface SupportOptions {
   readonly host: Host;
-  /** `Auto` (default) takes KVM where QEMU can use it. */
+  /** QEMU's accelerator. `Auto` (default) selects KVM if QEMU can use it, and otherwise TCG. */
   readonly accelerator?: "Auto" | MachineAccelerator;
   readonly clock?: Clock;
 }
@@ -36,7 +36,7 @@ export interface Support {
   readonly vhostNet: boolean;
 }
 
-/** Finds out what this host has for virtual machines. */
+/** Detects this host's support for virtual machines: QEMU, KVM, UEFI firmware, swtpm and bridges. */
 export class MachineSupport {
   #features: { readonly of: string; readonly names: string[] } | undefined;
   readonly #options: SupportOptions;
@@ -59,7 +59,7 @@ export class MachineSupport {
     return this.#offer;
   }
 
-  /** Computes `ClusterNode.status.machines`. @param maxAgeMs how old cached facts about packages may be */
+  /** Computes `ClusterNode.status.machines`. @param maxAgeMs how long the detected QEMU, UEFI and swtpm are cached */
   async observe(maxAgeMs = PACKAGES_AGAIN_MS): Promise<NodeMachines> {
     const at = this.#clock.elapsedMs();
     if (this.#installed === undefined || at - this.#installed.at >= maxAgeMs)
@@ -101,7 +101,7 @@ export class MachineSupport {
 
   /** Returns the host's QEMU features for a start. @throws QuorateError ToolMissing without QEMU or a needed swtpm */
   async require(guest: string, { tpm }: MachineSpec): Promise<Support> {
-    // /dev/kvm may have appeared since the last probe.
+    // Probe QEMU again if it last fell back to TCG emulation: /dev/kvm may have appeared since.
     if (this.#emulator?.found.accelerator === "TCG" && (await this.#accelerators()).includes("KVM"))
       this.#emulator = undefined;
     if (this.#emulator === undefined) this.#askedWith = undefined;
@@ -113,7 +113,7 @@ export class MachineSupport {
     return { offer: { ...offer, ...emulator }, ioUring, ioThreads: mayUseIoThreads(emulator.version), vhostNet };
   }
 
-  /** The features of the CPU that the model `host` gives a machine here. */
+  /** The CPU flags that a machine gets on this host with QEMU's `-cpu host`, or `-cpu max` under TCG. */
   async cpuFeatures({ emulator, accelerator, version }: Emulator): Promise<string[]> {
     const of = `${emulator} ${accelerator} ${version}`;
     if (this.#features?.of === of) return this.#features.names;
@@ -128,8 +128,8 @@ export class MachineSupport {
   }
 
   /**
-   * The UEFI that can read the machine's variables. Undefined for a machine with a BIOS.
-   * @throws QuorateError ToolMissing
+   * Selects an installed UEFI build that matches the machine's Secure Boot setting and the size of its variable store.
+   * Undefined for a machine with a BIOS. @throws QuorateError ToolMissing
    */
   async uefi(guest: string, { firmware, secureBoot, hardware }: MachineSpec): Promise<Uefi | undefined> {
     if (firmware !== "UEFI") return undefined;
@@ -177,7 +177,7 @@ interface Named {
   readonly "unavailable-features"?: string[];
 }
 
-/** Probes a QEMU. Undefined if it is missing or cannot use the accelerator. A timeout proves neither, and throws. */
+/** Queries a QEMU binary's features. Undefined if it is missing or cannot use the accelerator. Throws on a timeout. */
 async function ask(host: Host, emulator: string, accelerator: MachineAccelerator): Promise<Emulator | undefined> {
   const queries = ["query-version", "query-machines", "query-cpu-definitions"];
   const accel = accelerator === "KVM" ? "kvm" : "tcg,tb-size=1";
@@ -211,14 +211,16 @@ async function isIoUringDisabled(host: Host): Promise<boolean> {
   return String((await host.readFile("/proc/sys/kernel/io_uring_disabled")) ?? "0").trim() !== "0";
 }
 
-/** Whether QEMU can use io_uring. The test runs as root, so `kernel.io_uring_disabled` is checked for other users. */
+/**
+ * Whether QEMU can use io_uring. Also checks `kernel.io_uring_disabled`, since the test QEMU, as root, may be exempt.
+ */
 async function hasIoUring(host: Host, emulator: string): Promise<boolean> {
   const disabled = await isIoUringDisabled(host);
   const file = "driver=file,node-name=probe,filename=/etc/passwd,read-only=on,locking=off,aio=io_uring";
   return !disabled && (await withoutMachine(host, emulator, ["-blockdev", file], [])) !== undefined;
 }
 
-/** Runs QMP queries in a QEMU with `-machine none`. Undefined if it does not start. */
+/** Runs QMP queries in a temporary QEMU with `-machine none`. Undefined if QEMU fails to start. */
 async function withoutMachine(
   host: Host,
   emulator: string,

@@ -12,7 +12,7 @@ const NET = "/sys/class/net";
 const IFF_UP = 1;
 
 export interface Tap extends Pick<GuestNetwork, "name" | "bridge" | "vlan"> {
-  /** The interface name on the host. */
+  /** The name of the tap or veth device on the host. */
   readonly device: string;
   /** The MAC address of the guest's card. */
   readonly macAddress: string;
@@ -51,7 +51,7 @@ export async function plug(host: Host, taps: readonly Tap[], user: number): Prom
   await unplug(host, taps);
   for (const tap of taps) {
     await run(host, "ip", "tuntap", "add", "dev", tap.device, "mode", "tap", "user", String(user));
-    // No IPv6 link-local address: the host must not send into the guest's network from this port.
+    // Give the tap no IPv6 link-local address, so that the host sends no packets of its own to the guest.
     await run(host, "ip", "link", "set", "dev", tap.device, "addrgenmode", "none").catch(() => {});
     await join(host, tap);
   }
@@ -97,8 +97,8 @@ export async function replug(host: Host, taps: readonly Tap[]): Promise<GuestFau
 }
 
 /**
- * A bridge takes the lowest MTU and hardware address of its ports. So the tap gets the bridge's MTU and a high address
- * before it joins. It comes up last, so that no frame gets into another VLAN.
+ * Adds a tap to its bridge. A bridge adopts the lowest MTU and MAC address of its ports, so the tap first gets the
+ * bridge's MTU and a high MAC address. It is brought up only once its VLAN is set, so no frame leaks to another VLAN.
  */
 async function join(host: Host, tap: Tap): Promise<void> {
   const { device, bridge, vlan } = tap;

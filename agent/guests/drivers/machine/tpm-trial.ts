@@ -4,11 +4,11 @@ import type { Host } from "../../../host/index.ts";
 import { PATHS } from "../../../runtime/index.ts";
 
 /**
- * Whether swtpm can make a state file and a socket among the guests' folders. Ubuntu's AppArmor profile forbids that,
- * until it is extended.
+ * Whether swtpm can create a state file and a socket below `PATHS.guests`. Ubuntu's default AppArmor profile for swtpm
+ * forbids that.
  */
 export async function canRunTpm(host: Host): Promise<boolean> {
-  // The folder is unique, because the agent and its `check` command may test swtpm at the same time.
+  // Use a random folder name, because the agent and `quorate check` may test swtpm at the same time.
   const folder = `${PATHS.guests}/tpm-trial-${randomUUID()}`;
   await host.folders.make(PATHS.guests, 0o755);
   await host.folders.make(folder, 0o700);

@@ -11,7 +11,7 @@ import { logTail } from "./runtime-folder.ts";
 export const TPM_SOCKET = "tpm.sock";
 const WITHIN_MS = 15_000;
 
-/** The TPMs of machines: swtpm in a unit of its own, as confined as the machine. */
+/** Runs each machine's TPM emulator, swtpm, in its own systemd unit, sandboxed like the machine's QEMU. */
 export class Tpms {
   readonly #host: Host;
   readonly #units: HostUnits;

@@ -49,7 +49,7 @@ export async function areWritesLimited(qmp: Qmp): Promise<boolean> {
 }
 
 /**
- * Blocks a machine's disk writes with a limit of 1 byte/s. QEMU still lets one write pass, which is briefly awaited.
+ * Blocks a machine's disk writes with a throttle of 1 byte/s. Waits briefly for the one write that QEMU still admits.
  * @returns the count of `completedWrites` afterwards
  */
 export async function stallWrites(qmp: Qmp, clock: Clock): Promise<number> {

@@ -43,7 +43,7 @@ export class LiveMachines {
     this.#parts = parts;
   }
 
-  /** Whether the machine is a migration's source. Its devices must not change, since the target is built from them. */
+  /** Whether the machine is migrating away. Its devices must then not change: the target QEMU needs the same ones. */
   isSending(key: GuestKey): boolean {
     return this.#sending.has(guestId(key));
   }
@@ -57,7 +57,8 @@ export class LiveMachines {
   }
 
   /**
-   * Starts to track disk writes, ahead of the migration's snapshots. Call `abort` after any failure.
+   * Begins a live migration on its source: makes QEMU track the machine's disk writes. Call it before taking the
+   * snapshots that are sent to the target, and call `abort` after any failure.
    * @param carried selects the volumes to transfer
    */
   async begin(
@@ -84,8 +85,8 @@ export class LiveMachines {
   }
 
   /**
-   * Stops tracking disk writes for a migration. Waits for snapshots in progress, because `abort` also removes the QEMU
-   * throttle that blocks the guest's writes during them.
+   * Stops tracking disk writes for a migration, by calling `abort`. First waits for a snapshot in progress, because
+   * `abort` would lift the QEMU throttle with which that snapshot blocks the guest's writes.
    */
   stopTracking(key: GuestKey): Promise<void> {
     return this.#parts.holds.afterHolds(key, () => this.abort(key));
@@ -96,7 +97,7 @@ export class LiveMachines {
     return this.#parts.holds.holdWrites(key);
   }
 
-  /** Marks the machine as a migration's source. From then on, only `abort` resumes it on this host. */
+  /** Marks the machine as a live migration's source. If it is then paused, only `abort` may resume it on this host. */
   async reserve(key: GuestKey): Promise<void> {
     await this.#parts.holds.afterHolds(key, () => markMigration(this.#parts.host, key, "Source"));
   }
@@ -117,7 +118,7 @@ export class LiveMachines {
     await markMigration(host, key);
   }
 
-  /** Kills the source's QEMU after a successful migration, then calls `then`. Spares a machine restarted since. */
+  /** Kills the source QEMU after a live migration, and calls `then`. Does nothing if the guest has restarted here. */
   async finish(key: GuestKey, then: () => Promise<void>): Promise<void> {
     const { host, stop } = this.#parts;
     this.#sending.delete(guestId(key));
@@ -128,7 +129,7 @@ export class LiveMachines {
   }
 
   /**
-   * Starts a machine that waits for the migration of `machine`. Call `discard` after any failure.
+   * Starts the target QEMU of a live migration, configured like the source `machine`. Call `discard` after any failure.
    * @param local the volumes that are not on shared storage
    */
   async receive(machine: RunningMachine, local: readonly VolumeId[], options: LaunchOptions): Promise<MigrationTarget> {
@@ -143,7 +144,7 @@ export class LiveMachines {
     return target;
   }
 
-  /** Resumes the machine if it is a migration's target. @param target its connection, if still open; this closes it */
+  /** Resumes a machine that has migrated to this host. @param target an open QMP connection to use, and then close */
   async resume(key: GuestKey, target?: MigrationTarget): Promise<void> {
     const { host } = this.#parts;
     if (target === undefined && ((await migrationEnd(host, key)) !== "Target" || (await this.#isStopped(key)))) return;

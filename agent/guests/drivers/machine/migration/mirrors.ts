@@ -62,7 +62,7 @@ async function startMirror(qmp: MigrationMonitor, node: string, to: string, sync
     sync,
     granularity: GRANULARITY,
     "auto-dismiss": false,
-    // Pause the job on an error: QEMU 7.2 crashes if a job ends by itself just when the machine is being paused.
+    // Pause the mirror job on a write error: QEMU 7.2 crashes if a job fails just when the machine is being paused.
     "on-target-error": "stop",
   });
 }
@@ -92,7 +92,10 @@ export function linkOf(node: string): string {
   return named("link", node);
 }
 
-/** Mirrors a disk to the existing block node `link`: in full, or with `isHeld` by resuming its paused job. */
+/**
+ * Copies the disk `node` to the QEMU block node `link` with a mirror job.
+ * @param isHeld whether a paused job has tracked the disk's writes. If so, only the written blocks are copied
+ */
 export async function mirrorToLink(
   qmp: MigrationMonitor,
   node: string,
@@ -106,8 +109,8 @@ export async function mirrorToLink(
 }
 
 /**
- * The bytes that the QEMU mirror jobs have yet to copy, from both their dirty bitmaps and their progress counters. A
- * bitmap omits writes in flight, the counters are stale after a job's pause, and a job is "ready" from its start.
+ * The bytes that the QEMU mirror jobs have yet to copy. Takes the larger of two estimates, because the dirty bitmaps
+ * omit writes in flight, and a job's progress counters are stale after it was paused.
  */
 export async function bytesLeft(qmp: MigrationMonitor): Promise<number> {
   const jobs = await soundJobs(qmp);
@@ -153,8 +156,8 @@ function dirtyBytes(of: readonly BlockNode[]): number {
 }
 
 /**
- * Sends the remaining blocks while the guest is paused; the target flushes them. The NBD connections stay open until
- * the target stops its server: QEMU 7.2 aborts when a client leaves a disk that has an I/O thread.
+ * Completes the QEMU mirror jobs while the guest is paused. Leaves their NBD connections open until the target stops
+ * its NBD server: QEMU 7.2 aborts when a client disconnects from a disk that has an I/O thread.
  */
 export async function finishMirrors(
   qmp: MigrationMonitor,
@@ -183,7 +186,7 @@ export async function retainFiles(qmp: MigrationMonitor, disks: readonly DiskNod
     await qmp.run("blockdev-add", { driver: "raw", "node-name": named("old", node), file: files.get(node) });
 }
 
-/** Removes all mirror jobs and nodes. Close their sockets first: a job blocked on the target cannot be cancelled. */
+/** Removes QEMU's mirror jobs and their block nodes. Close the NBD sockets first: a stalled job cannot be cancelled. */
 export async function dropMirrors(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
   // Ignore a failed cancel: the job may have ended by itself meanwhile.
   for (const { id } of await ownJobs(qmp))

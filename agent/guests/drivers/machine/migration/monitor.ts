@@ -14,7 +14,7 @@ export interface MigrationInfo {
   readonly ram?: { readonly remaining: number; readonly "dirty-sync-count": number };
 }
 
-/** The QMP connection of one migration. It always polls for state; events only shorten the waits. */
+/** The QMP connection of one migration. It waits by polling QEMU; a QMP event only triggers the next poll early. */
 export class MigrationMonitor implements Disposable {
   timeoutMs = TIMEOUT_MS;
   onEvent: (event: QmpEvent) => void = () => {};

@@ -62,8 +62,8 @@ export function diskNodes(machine: RunningMachine, volumes: readonly VolumeId[])
 }
 
 /**
- * The QEMU block node of each device. The UEFI variables count as a disk although the migration stream has them too:
- * the target saves those only when it resumes, so they would be lost if it had to boot the guest instead.
+ * The QEMU block node of each drive, and of the UEFI variables. QEMU also migrates the variables with the memory, but
+ * writes them to the target's volume only on resuming. So that volume is mirrored too, in case the target must reboot.
  */
 function blockNodes({ definition: { spec }, nodes }: WithNodes): { name: string; node: string }[] {
   if (nodes !== undefined) return Object.entries(nodes).map(([name, node]) => ({ name, node }));

@@ -25,7 +25,7 @@ const CLEAN_UP_MS = 60_000;
 
 /** Forwards the source QEMU's streams to the target's QEMU. */
 export interface Relay {
-  /** Opens the stream `memory`, or a disk's, to the target. @returns a function that pipes a local socket to it */
+  /** Connects to the target host, for `memory` or a disk's block node. @returns a function that pipes a socket there */
   open(stream: string): Promise<(socket: Socket) => void>;
   sentBytes(): number;
 }
@@ -60,10 +60,10 @@ export class MigrationSource implements Disposable {
     this.#disks = disks;
   }
 
-  /** Resolves when the machine is paused, and has sent all disks and memory. */
+  /** Sends the machine's disks and memory to the target host. Resolves when all is sent, with the machine paused. */
   async copy(options: CopyOptions): Promise<void> {
-    // Time out QMP commands: an unresponsive target can block QEMU with the guest halted and no STOP event. Only
-    // closing the migration's sockets then unblocks it.
+    // Limit QMP commands to the longest allowed pause. An unresponsive target host can block the source QEMU, and halt
+    // the guest, without a STOP event. A QMP timeout reveals that, and closing the migration's sockets unblocks QEMU.
     this.#qmp.timeoutMs = options.longestPauseMs;
     try {
       await this.#copy(options);
@@ -157,7 +157,7 @@ export class MigrationSource implements Disposable {
   }
 }
 
-/** Refuses a machine that a person or a fault has paused, because the target would resume it. */
+/** Refuses to migrate a machine that a user or a fault has paused, because the target host would resume it. */
 export async function requireRunning(qmp: MigrationMonitor): Promise<void> {
   const state = await qmp.runState();
   if (state !== "running")
@@ -167,7 +167,7 @@ export async function requireRunning(qmp: MigrationMonitor): Promise<void> {
     );
 }
 
-/** Cancels a migration, its mirrors and its write limit. @param resumes whether to also undo the migration's pause */
+/** Cancels QEMU's migration, mirror jobs and write throttle. @param resumes whether to resume the source machine */
 export async function undoMigration(qmp: MigrationMonitor, resumes: boolean): Promise<void> {
   const signal = AbortSignal.timeout(CLEAN_UP_MS);
   await qmp.run("migrate_cancel");

@@ -38,7 +38,7 @@ export class MigrationTarget implements Disposable {
       await qmp.run("nbd-server-start", { addr: { type: "unix", data: { path: qmp.pathOf(NBD_SOCKET) } } });
     for (const { node } of disks)
       await qmp.run("block-export-add", { type: "nbd", id: node, "node-name": node, writable: true });
-    // Lock shared disks only when the guest resumes here, so that the source can still abort and take them back.
+    // `late-block-activate` locks shared disks only when the guest resumes here, so the source QEMU can still abort.
     await qmp.enable("events", "late-block-activate");
     await qmp.run("migrate-incoming", { uri: `unix:${qmp.pathOf(MEMORY_SOCKET)}` });
   }
@@ -66,7 +66,7 @@ export class MigrationTarget implements Disposable {
     this.qmp[Symbol.dispose]();
   }
 
-  /** Builds the error from QEMU's log: QEMU exits if it cannot load the state, and reports the cause only there. */
+  /** The error for a failed incoming migration. Quotes qemu.log, the only place where QEMU reports why it exited. */
   async #failure(otherwise: string): Promise<QuorateError> {
     const lastLog = await logTail(this.#host, this.#machine.definition, "qemu.log");
     return new QuorateError("StartFailed", `QEMU on the target did not take the machine: ${lastLog || otherwise}`);

@@ -10,8 +10,8 @@ import { syncLinkOf } from "./graph.ts";
 const REST_MS = 100;
 
 /**
- * Runs the QEMU mirror jobs to a synchronous copy, until the rest can be copied during a short pause of the machine.
- * Throttles a guest that writes faster than the jobs copy.
+ * Copies a machine's dirty blocks to its synchronous copy with QEMU mirror jobs, until so few remain that a short pause
+ * of the machine suffices to finish. Throttles a guest that writes faster than the jobs copy.
  */
 export async function catchUp(
   qmp: MigrationMonitor,

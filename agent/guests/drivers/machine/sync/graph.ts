@@ -23,13 +23,13 @@ export function syncLinkOf(node: string): string {
   return named("link", node);
 }
 
-/** Makes QEMU write each disk to its remote copy too. Both must have equal content, and the machine be paused. */
+/** Makes QEMU write to each disk's synchronous copy too. The machine must be paused, and the copies up to date. */
 export async function insertQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   const files = await filesBelow(qmp);
   for (const { node } of disks) {
-    // QEMU's quorum driver cannot open the local file while the disk's node still writes to it. So the child `here`
-    // points to the NBD client until the `blockdev-reopen` below. With `null-co` as that placeholder, the quorum node
-    // would inherit its inability to deallocate zeroed blocks.
+    // QEMU's quorum driver cannot open the local file while the disk's block node still writes to it. So its local
+    // child uses the NBD client as a placeholder until the `blockdev-reopen` below. A `null-co` placeholder would leave
+    // the quorum node unable to deallocate zeroed blocks.
     await qmp.run("blockdev-add", here(node, syncLinkOf(node)));
     await qmp.run("blockdev-add", {
       driver: "quorum",
@@ -75,9 +75,9 @@ export async function removeQuorums(
 }
 
 /**
- * Replaces a disk's NBD client with a null node, by a mirror job that copies nothing. The finished job is kept, so a
- * retry sees that this is done. `blockdev-reopen` would flush, which fails on a dead connection, and
- * `x-blockdev-change` crashes QEMU 7.2 if the disk has an I/O thread.
+ * Replaces a disk's NBD client with a `null-co` block node, using `blockdev-mirror` with `replaces`. The finished job
+ * is not dismissed, so that a retry skips the replacement. The simpler commands do not work: `blockdev-reopen` flushes,
+ * which fails on a dead connection, and `x-blockdev-change` crashes QEMU 7.2 if the disk has an I/O thread.
  */
 async function replaceLink(qmp: MigrationMonitor, node: string, signal: AbortSignal): Promise<void> {
   const id = named("job", node);

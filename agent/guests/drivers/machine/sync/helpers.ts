@@ -1,4 +1,4 @@
-/** Shared code of the socat relays and NBD servers. Both run in their own systemd units, and outlive the agent. */
+/** Runs the socat relays and NBD servers of synchronous replication in systemd units, which outlive the agent. */
 import type { Clock } from "../../../../../lib/clock.ts";
 import { QuorateError } from "../../../../../lib/errors.ts";
 import type { Host } from "../../../../host/index.ts";
@@ -19,7 +19,7 @@ export interface HelperParts {
   readonly confinement: HostConfinement;
 }
 
-/** Starts a socat relay or an NBD server in a systemd unit, sandboxed like a machine. It cannot be restarted. */
+/** Starts a synchronous copy's socat relay or NBD server in a sandboxed systemd unit, which cannot be restarted. */
 export async function startHelper(
   { host, confinement }: HelperParts,
   key: GuestKey,

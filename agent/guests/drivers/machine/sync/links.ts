@@ -36,7 +36,7 @@ export class Links {
   readonly #mark: SyncMark;
   readonly #endpoint: NbdEndpoint;
   readonly #probes: ReadonlyMap<SyncDisk, NbdProbe>;
-  /** For each disk with an unanswered health check of its target: since when, and the bytes sent by then. */
+  /** For each disk whose NBD server has a health check outstanding: since when, and the bytes sent to it by then. */
   readonly #unanswered = new Map<SyncDisk, { readonly at: number; readonly bytes: number }>();
 
   constructor(parts: HelperParts, mark: SyncMark, endpoint: NbdEndpoint) {
@@ -62,7 +62,7 @@ export class Links {
       startHelper(this.#parts, mark, {
         name: relayOf(mark, disk),
         user,
-        // At a host shutdown, socat must keep forwarding writes until the machine has stopped.
+        // `Before=` makes a host shutdown stop the machine first, so socat forwards its last writes to the copy.
         properties: [...network, `Before=${unitOf(mark)}`],
         command: ["socat", "-t0", "-b131072", `UNIX-LISTEN:${disk.node}.sock,unlink-early`, target],
       }),

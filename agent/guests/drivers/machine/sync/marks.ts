@@ -20,7 +20,7 @@ export interface SyncMark extends GuestKey {
   readonly disks: readonly SyncDisk[];
   readonly phase: "Joining" | "Joined" | "Leaving";
   readonly endpoint?: NbdEndpoint;
-  /** Attaching or detaching the synchronous copy may have paused the machine, which must then be resumed. */
+  /** Whether the agent paused the machine to attach or detach its synchronous copy, and so must resume it. */
   readonly resumes?: boolean;
 }
 

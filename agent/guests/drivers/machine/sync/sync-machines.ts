@@ -81,7 +81,7 @@ export class SyncMachines {
     return lacking && `the QEMU of this host lacks the block driver ${lacking}`;
   }
 
-  /** Attaches a synchronous copy, so that every write also goes to the target. Call `leave` after any failure. */
+  /** Attaches a synchronous copy, which then receives every disk write of the machine. Call `leave` on any failure. */
   async join(key: GuestKey, { id, volumes, prepare, signal: outer }: Join): Promise<void> {
     if (this.#mutex.isTaken(guestId(key))) throw new QuorateError("Locked", `guest "${key.name}" joins or leaves`);
     const ended = new AbortController();
@@ -162,7 +162,7 @@ export class SyncMachines {
     const { host, holds, monitors } = this.#parts;
     return holds.betweenHolds(key, async () => {
       if (!(await this.#isHeld(key))) return;
-      // Do not resume the machine while its synchronous copy is half detached: a disk may still use a `null-co` node.
+      // Stay paused while the synchronous copy is half detached: a disk may still use a `null-co` placeholder node.
       if ((await this.#read(key))?.phase === "Leaving")
         throw new QuorateError("Locked", `guest "${key.name}" has not left its copy yet`);
       await monitors.command(key, "cont");
@@ -217,7 +217,7 @@ export class SyncMachines {
     if (phase !== "Joined" || endpoint === undefined)
       return { state: "Broken", message: `${phase.toLowerCase()} has not finished` };
     const problem = await this.#linksOf(mark, endpoint).problem();
-    // Check for QEMU's exit last: it also breaks the NBD connections, which must not count as a target failure.
+    // Check for QEMU's exit after checking the NBD connections. An exit breaks them too, through no fault of the copy.
     if ((await this.#pidOf(mark)) !== mark.pid || this.#exiting.has(guestId(mark)))
       return { state: "Broken", message: "the machine has ended", hasEnded: true };
     const error = this.#writeErrors.get(guestId(mark));
@@ -289,7 +289,7 @@ export class SyncMachines {
     await dropMirrors(qmp, signal);
     this.#writeErrors.delete(guestId(mark));
     await insertQuorums(qmp, mark.disks);
-    // If the machine ran between `finishMirrors` and `insertQuorums`, the synchronous copy lacks its writes.
+    // Any write that the guest made between `finishMirrors` and `insertQuorums` is missing from the synchronous copy.
     if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
     if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
   }
@@ -308,7 +308,7 @@ export class SyncMachines {
     });
   }
 
-  /** Pauses the machine. @returns whether to resume it afterwards: not if a person had paused it */
+  /** Pauses the machine to attach or detach its copy. @returns whether to resume it: false if a user had paused it */
   async #pause(qmp: MigrationMonitor, mark: SyncMark): Promise<boolean> {
     const resumes = mark.resumes === true || ["running", "io-error"].includes(await qmp.runState());
     await this.#save({ ...mark, resumes });

@@ -15,9 +15,8 @@ const TRIM_WITHIN_MS = 30_000;
 const MINIMUM_BYTES = [4 * 1024 * 1024, 0];
 
 /**
- * Runs fstrim in each synchronously replicated guest once a day, while its copy is detached. While the copy is
- * attached, QEMU drops the guest's discards. A dirty bitmap cannot reliably show if any were dropped, so fstrim always
- * runs.
+ * Runs fstrim in each synchronously replicated guest once a day, while its copy is detached. This frees unused blocks,
+ * because QEMU drops the guest's discards while the copy is attached, and does not reliably record them.
  */
 export class Trims {
   readonly #clock: Clock;
@@ -28,7 +27,7 @@ export class Trims {
     this.#clock = clock;
   }
 
-  /** Whether the daily fstrim is due; if so, restarts its timer. False for a new QEMU pid: the guest may be booting. */
+  /** Whether a guest's daily fstrim is due; if so, restarts its timer. False for a new QEMU, which may be booting. */
   takeTurn(key: GuestKey, pid: number): boolean {
     const now = this.#clock.elapsedMs();
     const last = this.#known.get(guestId(key)) ?? { pid, since: now };
