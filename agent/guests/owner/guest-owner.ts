@@ -21,7 +21,7 @@ import {
 } from "../drivers/index.ts";
 import { adoptionFingerprint, reassignAdoptedDisks } from "./adopted-disks.ts";
 import type { Departures } from "./departures.ts";
-import { stampRun, unstamped } from "./lineage.ts";
+import { finalizePromoted, stampRun, unstamped } from "./lineage.ts";
 import type { GuestMedia } from "./media.ts";
 import type { StartChecks, StartPermit } from "./start-checks.ts";
 import { activateAll, prepareDisks, type StartDisksOptions, takeOver } from "./start-disks.ts";
@@ -241,6 +241,7 @@ export class GuestOwner {
     if (guest.status?.lastNodeName === node) {
       const behind = unstamped(guest, inventory.disksOf(guest), this.#options);
       await stampRun(behind, currentRun(guest), this.#options);
+      await finalizePromoted(guest, inventory.disksOf(guest), this.#options);
       if (behind.length > 0) await inventory.flush();
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
       await this.#options.replication.abortReceives(vmidOf(guest));
