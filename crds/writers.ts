@@ -53,13 +53,13 @@ export const MANAGERS = {
   ha: "quorate-ha",
   /** The CRM's field manager for the Cluster's condition StoreWentBack, which reports an etcd restore. */
   haStore: "quorate-ha-store",
-  /** Writes a Guest's condition VmidUnique, and its state and Ready while no agent reports them. */
+  /** The field manager for a Guest's condition VmidUnique, and for its state and readiness while no agent sets them. */
   haGuests: "quorate-ha-guests",
   /** The CRM's field manager for `Guest.status.lifecycle`, the state of a guest without an HAResource. */
   haLifecycle: "quorate-ha-lifecycle",
-  /** Owns a ClusterNode's fence progress messages. It is separate so that a late write cannot revert `status.state`. */
+  /** The field manager for fence progress. It is separate so that a late write cannot revert a node's state. */
   haProof: "quorate-ha-proof",
-  /** Owns a ClusterNode's power-off order for fence devices. It is separate so that it cannot revert `status.state`. */
+  /** The field manager for power-off orders. It is separate so that a late write cannot revert a node's state. */
   haFence: "quorate-ha-fence",
   assignment: "quorate-agent-assignment",
 } as const;

@@ -146,8 +146,8 @@ export class Invariants {
   }
 
   /**
-   * Whether no temporary snapshot, clone, lock or file remains, and each guest that should run does, unless it is in
-   * the state Error or has no usable data.
+   * Whether the cluster has recovered: no temporary snapshot, clone, lock or file remains, and all guests that should
+   * run are up. Guests in the state Error or without usable data are excused.
    */
   get isWell(): boolean {
     const waits = ({ metadata, status }: HAResource) =>

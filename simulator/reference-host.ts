@@ -48,7 +48,7 @@ export class ReferenceHost {
   network = false;
   boot = 0;
   agent: LrmState | undefined;
-  /** When the host's agent, and its CRM replica while that leads, last petted the watchdog, in virtual seconds. */
+  /** When the host's agent and its leading CRM (`coordinator`) each last petted the watchdog, in virtual seconds. */
   readonly watchdogs: { agent: number | undefined; coordinator: number | undefined } = {
     agent: undefined,
     coordinator: undefined,

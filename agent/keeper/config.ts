@@ -9,13 +9,13 @@ export interface KeeperConfig {
   /** How recently corosync must have confirmed quorum for the watchdog to be petted. */
   proofMaxAgeMilliseconds: number;
   /**
-   * Timeout of a corosync query. It may exceed `proofMaxAgeMilliseconds`: an answer that is too old to permit a pet
-   * still shows that corosync has not stalled, provided that it arrives within the token timeout.
+   * Timeout of a corosync query. It may exceed `proofMaxAgeMilliseconds`, because an answer that comes too late to
+   * prove quorum can still show that corosync has not stalled.
    */
   corosyncTimeoutMilliseconds: number;
-  /** A pet also needs ping replies this recent from a majority of the votes. If absent, quorum alone suffices. */
+  /** If set, petting the watchdog on quorum also needs ping replies this recent from hosts with a majority of votes. */
   contactMaxAgeMilliseconds?: number;
-  /** How long a Lease renewal, from when it was sent, permits pets without quorum. If absent, pets need quorum. */
+  /** If set, the watchdog is petted without quorum for this long after a successful Lease renewal was sent. */
   leaseMaxAgeMilliseconds?: number;
   /** Corosync's token timeout (default 3000). A corosync that stalled for longer may report outdated quorum. */
   tokenMilliseconds: number;
@@ -25,9 +25,8 @@ export interface KeeperConfig {
    */
   settleMilliseconds: number;
   /**
-   * Required (default): arm only if systemd holds a copy of the device's descriptor. The kernel pets a watchdog that is
-   * closed without the magic character, so a crashing keeper would otherwise delay the reset by up to one timeout.
-   * None: for tests.
+   * Whether arming the watchdog requires systemd's file descriptor store (the default; `None` is for tests). The store
+   * keeps the device open if the keeper crashes. Closing it would pet the watchdog, and so delay the host's reset.
    */
   descriptorStore: "Required" | "None";
   /** The watchdogs' directory in sysfs. Default: /sys/class/watchdog. */

@@ -91,8 +91,8 @@ export function observerInput({ cluster, nodes, resources, leases }: ClusterObje
 }
 
 /**
- * Nodes that may still apply the Cluster's `spec.quorumOverride`, and so be quorate alone. Returns all nodes if
- * `observedGeneration` lags by two or more: an override may have been set and removed without a trace in the status.
+ * Nodes that may still apply `spec.quorumOverride`, and so be quorate alone. If the Cluster's status is two or more
+ * generations behind its spec, that is every node: one edit may have set an override, and the next removed it.
  */
 function mayRunOverride(
   { metadata, status }: ClusterObjects["cluster"],

@@ -37,8 +37,8 @@ export function recordedEvents(
   applied: readonly CrmEffect[],
 ): HaEvent[] {
   const recorded = new Set(applied.map(recordOf));
-  // Omit a fenced node's events while one of its guests is still stored in state `Fence`: the next `crmStep` call
-  // completes the fence again, and would emit them a second time.
+  // Omit a fenced node's events if a write that moves one of its guests out of state `Fence` was not applied. The CRM
+  // then processes the node's fence again, and emits the events at that time.
   for (const effect of effects.slice(applied.length)) {
     const old = effect.type === "setResource" ? named(before.guests, effect.guest) : undefined;
     if (old?.state === "Fence") recorded.delete(`node ${old.node}`);

@@ -47,7 +47,7 @@ export interface ObserverInput extends SampleInput {
 /** Node -> the delays to wait before fencing it, overriding the cluster's. Undefined: it must not be fenced. */
 export type OwnTimings = ReadonlyMap<string, GateParameters | undefined>;
 
-/** An agent's notice of an etcd restore is ignored once it has not renewed its Lease for this long (three renewals). */
+/** If an agent has not renewed its Lease for this long (three renewals), its report of an etcd restore is ignored. */
 const REPORT_MAX_AGE_MS = 6_000;
 /** How long a rebooted host may run without its agent before its guests fail over. Safety does not depend on it. */
 const ABANDONED_MS = 180_000;
@@ -61,14 +61,14 @@ export class LeaseObserver {
   #parameters: GateParameters | undefined;
   #own: OwnTimings = new Map();
   #observations: FenceObservations = {};
-  /** The Lease history for fencing. Empty during `spec.quorumOverride`, which can keep a cut-off host running. */
+  /** The Lease history that can prove nodes off. Empty while `spec.quorumOverride` lets cut-off hosts keep running. */
   #gate: FenceObservations = {};
   /** Node -> when this controller replica last saw it as a corosync member. */
   readonly #lastMember = new Map<string, Milliseconds>();
   /** Node -> since when it is known to have rebooted and rejoined corosync without its agent starting. */
   #vacantSince = new Map<string, Milliseconds>();
   #overriddenAt: Milliseconds | undefined;
-  /** Node -> when it may last have applied `spec.quorumOverride`. Only absence after that counts towards a fence. */
+  /** Node -> the last time that it may have run with `spec.quorumOverride`. Its fencing delay counts only from then. */
   readonly #overriddenUntil = new Map<string, Milliseconds>();
   #verdict = "";
   readonly #beats = new Map<string, LeaseBeat>();
@@ -118,7 +118,7 @@ export class LeaseObserver {
     this.#verdict = [quorate, [...members], [...confirmed], [...alive], this.returns, abandoned].join("|");
   }
 
-  /** If the host rebooted and has had no agent for `ABANDONED_MS`: the guests known to have stopped. Else undefined. */
+  /** The guests known to be stopped on a rebooted host. Undefined unless it has lacked its agent for `ABANDONED_MS`. */
   #abandoned(node: string, leases: readonly Lease[], now: Milliseconds): readonly string[] | undefined {
     if (now - (this.#vacantSince.get(node) ?? now) < ABANDONED_MS) return undefined;
     return vacatedIn(leaseOf(node, leases)) ?? (this.#isVacant(node, this.#gate, now) ? [] : undefined);
@@ -129,7 +129,7 @@ export class LeaseObserver {
     return parameters !== undefined && isProvenVacant(observations, node, now, parameters);
   }
 
-  /** Messages that describe how etcd restores were detected. They differ for each restore, and so identify it. */
+  /** The evidence of etcd restores, as messages. Each restore yields different text, so a message also serves as id. */
   get returns(): readonly string[] {
     return [...this.#wentDown.values(), ...this.#reportedReturns];
   }
@@ -175,7 +175,7 @@ export class LeaseObserver {
     return this.#verdict;
   }
 
-  /** Whether a lost node's fencing delay has just run out, so that the next Lease renewal may prove it off. */
+  /** Whether a lost node's fencing delay has just ended, so that other nodes' next Lease renewals may prove it off. */
   isProofClosing(now: Milliseconds): boolean {
     const isClosing = (forMs: number, delay: number | undefined) =>
       delay !== undefined && forMs >= delay && forMs < delay + CLOSING_MS;
@@ -330,8 +330,8 @@ const UNSAFE: FenceVerdict = {
 };
 
 /**
- * A lower bound on the total corosync votes, of which fencing needs a majority. It includes QDevice votes that only
- * agents report so far. These are capped, so that a faulty agent cannot inflate the total and block all fencing.
+ * A lower bound on the total corosync votes, of which fencing needs a majority. QDevice votes in agents' Leases count
+ * only up to `qdeviceAtMost`, so that a faulty agent cannot inflate the total and block all fencing.
  */
 function leastTotal({ byNode, leastTotal: known, qdeviceAtMost }: VotesInForce, seen: FenceObservations): number {
   const reported = Math.max(0, ...Object.values(seen).map(({ report }) => report?.qdeviceVotes ?? 0));

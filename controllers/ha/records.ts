@@ -15,8 +15,8 @@ import { type GuestObservation, readiness } from "./readiness.ts";
 import { answerOf, type GuestRecord, type Milliseconds, type NodeRecord, type NodeState } from "./step/index.ts";
 
 /**
- * Loads the CRM's state of a guest from HAResource.status. Undefined for a Queued or Ignored guest, which the CRM later
- * treats as new. The guest's time in its state counts from `now`, because a previous leader's clock is not trusted.
+ * Loads the CRM's state of a guest from HAResource.status; undefined if the CRM does not manage the guest at present.
+ * Timeouts restart at `now`, because a previous leader's clock is not trusted.
  */
 export function guestRecordOf(
   resource: AnyResource,
@@ -93,8 +93,8 @@ export function nodeStateOf(node: ClusterNode): NodeState | undefined {
 }
 
 /**
- * The CRM's fields of ClusterNode.status. An empty `fence` is omitted: if an earlier apply had filled it, the API
- * server would turn it into null and refuse the write.
+ * Builds the CRM's fields of ClusterNode.status. It never applies `fence: {}`: server-side apply would turn a
+ * previously filled `status.fence` into null, and reject the write.
  * @param fence the new `lastFence`, if this leader fenced the node; otherwise the stored one is kept
  */
 export function nodeStatus(
@@ -207,7 +207,7 @@ function givenUp(
     result?.outcome === "Ok" || result?.message === undefined ? "" : ` (${result.message.trim().slice(-500)})`;
   const patch = (state: string) =>
     `kubectl patch haresource ${name} -n ${namespace} --type=merge -p '{"spec":{"state":"${state}"}}'`;
-  // Only a Kubernetes cluster administrator may run this command: see crds/admission/guest-binding.yaml.
+  // Only a Kubernetes cluster administrator may patch a Guest's node: see crds/admission/guest-binding.yaml.
   const bindTo = (place: string) =>
     `kubectl patch guest ${name} -n ${namespace} --subresource=status --type=merge -p '{"status":{"nodeName":"${place}"}}'`;
   const out = `${patch("Disabled")}; wait for status.state Stopped; ${patch("Started")}`;
@@ -259,8 +259,8 @@ function isRecorded(
   const isSameFence =
     failover.fenceTime === notes?.fenceTime &&
     (notes?.fenceTime !== undefined || (nodeName === record.node && !isJustRecovered));
-  // Comparing `fenceTime` is not enough: it is converted from the monotonic clock, and can vary for one failover. So
-  // `lastFailover` also counts as current if the stored status already shows the guest on a new node.
+  // The same fence can yield different `fenceTime` values, as they are converted from the monotonic clock. So a
+  // failover also counts as recorded if HAResource.status already shows the guest on a new node.
   const showsNewNode = nodeName !== failover.sourceNodeName && state !== "Fence" && state !== "Recovery";
   return isSameFence || showsNewNode;
 }

@@ -79,9 +79,8 @@ export function membershipController(options: MembershipOptions): Controller<Mem
 }
 
 /**
- * Whether the namespace is being deleted or its Cluster is gone; read uncached while a ClusterNode is being deleted.
- * Kubernetes marks a namespace before it deletes anything in it, so a node that is deleted with its namespace is never
- * mistaken for one that leaves the cluster.
+ * Whether the namespace is being deleted or its Cluster is gone. A ClusterNode's deletion then does not mean that its
+ * host should leave the cluster. The reads are uncached, since a watch could show the ClusterNode's deletion first.
  */
 async function isEnding(client: MembershipOptions["client"], namespace: string): Promise<boolean> {
   const [found, clusters] = await Promise.all([
@@ -128,8 +127,8 @@ export function planNamespace(
       ...disconnectionEvents(plan.cluster, view),
       workOf(view, plan, { namespace, releaseNamespace, config }),
     ),
-    // `memory.rest` lets later reconciles skip `planMembership` until an object changes. This plan's own writes cause
-    // watch events, so they count as changes too.
+    // Cache a stable plan as `rest`, so that later reconciles skip `planMembership` until an object changes. The plan's
+    // own writes invalidate that cache too, through their watch events.
     memory: {
       ...memory,
       ...told,

@@ -22,7 +22,7 @@ import {
   type Step,
 } from "./rollout-types.ts";
 
-/** One step of a corosync.conf rollout. With neither `config` nor `admitted`, the rollout waits, for `reason`. */
+/** One step of a corosync.conf rollout. A step without `config` or `admitted` only waits, and `reason` explains why. */
 export interface Change extends Step {
   readonly config?: CorosyncConfig;
   readonly admitted?: readonly string[];
@@ -52,7 +52,7 @@ export function nextChange(published: Published, desired: Desired, observed: Obs
   return (device && held(device, published, observed)) ?? possible ?? changes[0] ?? STABLE;
 }
 
-/** Returns `change`, or only a reason to wait if it was recently reverted or would end the quorum. */
+/** Postpones a change of corosync.conf that was recently reverted or would end the quorum. Others pass unchanged. */
 function held(change: Change, { config: now, refused }: Published, observed: Observed): Change {
   if (change.config === undefined) return change;
   const { step, node, reason } = change;
@@ -120,8 +120,8 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
 }
 
 /**
- * Blocks all changes of corosync's links and settings while a node that is not leaving lacks an address on some link,
- * so that an edit of the Cluster is never applied in part. Returns undefined if nothing is blocked.
+ * Keeps an edit of the Cluster's corosync links and settings from being applied in part.
+ * @returns a waiting step if a node that stays in the cluster lacks an address on some link; otherwise undefined
  */
 function refusedLinks(config: CorosyncConfig, desired: Desired): Change[] | undefined {
   const staying = config.nodes.filter(({ name }) => !isLeaving(desired, name));

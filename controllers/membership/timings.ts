@@ -25,8 +25,8 @@ export function judgeTimings(
 }
 
 /**
- * The longest time in ms that corosync may need to form a new membership. A host that is cut off may keep any earlier
- * corosync.conf, so the longest timeouts of those versions apply until every node reports running the newest version.
+ * The longest time in ms that corosync may need to form a new membership. Until every node runs the newest
+ * corosync.conf, the timeouts of earlier versions count too, because a cut-off host may still use them.
  */
 function publishedDelay(
   cluster: Cluster,

@@ -41,8 +41,8 @@ export class LeaseAges {
   readonly #clock: Clock;
   readonly #lostMs: number;
   /**
-   * For each fenced node's Lease: when the CRM took it, and (`givenBack`) its spec after the CRM released it. The spec
-   * is kept so that the CRM's write is not mistaken for a renewal by the agent.
+   * Tracks fenced nodes' Leases, so that the CRM's writes are not mistaken for an agent's renewals. `sinceMs` is when
+   * the CRM took the Lease, and `givenBack` is the Lease's spec after the CRM released it.
    */
   readonly #taken = new Map<string, { readonly sinceMs: number; readonly givenBack?: string }>();
   #listeningSinceMs: number;

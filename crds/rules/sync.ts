@@ -22,8 +22,8 @@ export const SYNC_REASONS = {
 } as const;
 
 /**
- * `Guest.status.synchronous`, unless it is OutOfSync or predates the guest's last start, live migration or change of
- * node. Staleness is detected by run numbers, because an older agent does not update the field.
+ * Returns `Guest.status.synchronous` if it describes the guest's current run and node, and is not OutOfSync. The field
+ * can be left over from an earlier run, because agents of older releases do not update it.
  */
 export function syncInForce(guest: Guest | undefined): SyncRecord | undefined {
   const { synchronous: record, run, reservedRun = 0, startTime, lastNodeName } = guest?.status ?? {};

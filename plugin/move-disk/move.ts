@@ -159,8 +159,8 @@ function follow(
     const lost = volumes.find((one) => (targetOf(one) ?? storageOf(one)) !== to);
     if (lost !== undefined)
       throw new QuorateError("Aborted", `${name}: the move of volume "${lost}" was cancelled by a change of the spec`);
-    // If a volume move was cancelled right after its request, the agent may have begun it without listing it in
-    // `status.volumeMoves` yet. So also wait while the Guest has VolumesMoved=False with an old `observedGeneration`.
+    // Wait until the agent has seen a volume move's cancellation, as `observedGeneration` shows. `status.volumeMoves`
+    // is not enough, because the agent may have begun the move without listing it there yet.
     const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
     const isStale = status === "False" && observedGeneration !== guest.metadata.generation;
     const left = volumes.filter(

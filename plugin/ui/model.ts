@@ -30,7 +30,7 @@ export interface Heartbeat {
 export type ConsoleOpening =
   /** The console is connected. `replayed` is the guest's most recent console output, in base64. */
   | { readonly node: string; readonly replayed: string }
-  /** The console could not be opened. The error is known to be transient with `retry`, and permanent with `isFinal`. */
+  /** The console could not be opened. `retry`: the error is transient. `isFinal`: it is permanent. Neither: unknown. */
   | { readonly error: string; readonly retry: boolean; readonly isFinal: boolean };
 
 export type Verb = "start" | "stop" | "restart" | "move" | "drain" | "resume" | "run" | "snapshot" | "backup";

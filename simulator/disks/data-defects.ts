@@ -1,6 +1,4 @@
-/**
- * Deliberate data-loss bugs, to test that the simulator detects them. Each disables all safeguards against one loss.
- */
+/** Deliberate bugs that disable the safeguards against data loss, to test that the simulator detects the loss. */
 import { DISK_INVENTORIES, type DiskReport, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";

@@ -57,9 +57,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
       if (world.disks.giveUp(point))
         change(world, RECOVERY_POINTS, point.metadata.name, { spec: { state: "Discarded" } });
   },
-  /**
-   * Ages all RecoveryPoints by a year. The first use makes agents announce their expiry; the second lets them expire.
-   */
+  /** Ages all RecoveryPoints by a year. Expiring them takes two calls, because agents first announce an expiry. */
   "points.age": (_, { disks }) => {
     disks.pointsAgedMs += YEAR_MS;
   },

@@ -21,7 +21,7 @@ const siteApi: Fault = (site, up) => ({ op: "api.reach", site, up, alone: true }
 const link = (up: boolean) => ({ op: "sites.link", up });
 const promote = once("promote", ({ random }) => ({ site: "$standby", all: random.chance(0.7) }));
 
-/** The primary site fails, and returns after an unplanned promotion. Sometimes it only lost its API server. */
+/** The primary site loses power or its API server, and returns after an unplanned promotion of the standby. */
 function disaster(restoresEtcd: boolean): Motif {
   return ({ random, nodes }) => {
     const seconds = random.between(35, 70);

@@ -23,8 +23,8 @@ export async function pair(sites: Sites): Promise<void> {
 }
 
 /**
- * Creates the Mirrors one at a time, each after the standby has given the previous guest its lowest free vmid. Guests
- * numbered from 100 then have the same vmid at both sites, as the simulated pools require.
+ * Creates the Mirrors one at a time, because the simulated pools need each guest to have the same vmid at both sites.
+ * The standby assigns its lowest free vmid, so this works for guests numbered consecutively from 100.
  */
 export function createMirrors(sites: Sites, [guest, ...rest] = mirroredGuests(sites)): void {
   if (guest === undefined) return;

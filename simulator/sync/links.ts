@@ -15,7 +15,7 @@ export const SYNC_STEPS = ["replicate", "prepare", "copy", "joined", "synced", "
 export interface Clones extends Session {
   readonly source: string;
   readonly node: string;
-  /** The target host's kernel process. Each boot has a new one, which reveals a reboot under this synchronous copy. */
+  /** The simulated kernel of the target host. It is replaced at each boot, so comparing it detects a reboot. */
   machine: Process;
   state: TargetStatus["state"];
   /** Whether the target's agent has recorded this copy as in sync. Only then can discarding it count as data loss. */
@@ -47,7 +47,7 @@ interface Disks {
   openOn(guest: string, node: string): object | undefined;
 }
 
-/** The name of the clone that receives a volume's synchronous writes. As on btrfs, it depends on no snapshot. */
+/** The name of the simulated disk clone that receives a volume's synchronous writes. */
 export function cloneName(ref: VolumeRef): string {
   return `sync-${volumeName(ref)}`;
 }

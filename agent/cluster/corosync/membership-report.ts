@@ -14,8 +14,8 @@ export interface ReportFacts {
 const SHORTEST_SILENCE_MS = 3_000;
 
 /**
- * Corosync's membership for this node's Lease, with no members if corosync did not answer. Node names are included only
- * if every member has one. They distinguish a node from a removed node that had the same corosync node id.
+ * Builds the corosync membership that this node publishes in its Lease; it is empty if corosync did not answer. Members
+ * are named as well as numbered, because a removed node may have had the same corosync node id.
  */
 export function membershipReport(quorum: Quorum | undefined, facts: ReportFacts): NodeMembership {
   if (quorum?.state !== "Running") return { ringId: "", quorate: false, members: [], nodeId: facts.nodeId };

@@ -4,7 +4,7 @@ import { idMapOf } from "./container/index.ts";
 import type { GuestDefinition, GuestProcess } from "./driver.ts";
 import { SHAPES } from "./shapes.ts";
 
-/** @throws QuorateError NoVmid (transient) */
+/** The guest's vmid. @throws QuorateError NoVmid until the controllers have assigned one */
 export function vmidOf(guest: Guest): number {
   const vmid = guest.status?.vmid;
   if (vmid === undefined)

@@ -64,7 +64,7 @@ export interface GuestStatus {
   readonly message?: string;
   /** With `Paused`, what the guest waits for or why it is about to be killed. With `Stopped`, why it failed. */
   readonly fault?: GuestFault;
-  /** Set with `Unknown` if QEMU does not respond. `Waits` means a cause on the host, such as a freeze or slow disk. */
+  /** Why QEMU does not respond. `Waits`: a cause on the host, such as a slow disk. `Hangs`: no such cause is known. */
   readonly unresponsive?: "Hangs" | "Waits";
 }
 
@@ -174,7 +174,7 @@ export interface ReconcileOptions {
   readonly keepsDevices?: boolean;
 }
 
-/** The guests that a driver finds, or expects, on this host. */
+/** The result of a driver's search for guests that may be running on this host. */
 export interface Suspects {
   /** The guests that may have a process on this host, to be queried with `GuestDriver.states`. */
   readonly ask: readonly GuestProcess[];

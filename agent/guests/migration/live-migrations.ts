@@ -115,7 +115,7 @@ export class LiveMigrations {
     return this.#parts.marks.isUnsettled(guest);
   }
 
-  /** @throws StartRefused while the guest's migration is unfinished here; WrongData if a storage error blocks it */
+  /** Throws StartRefused during the guest's live migration, or WrongData if that is stuck on a storage error. */
   requireStartable(guest: string): void {
     const { node, marks } = this.#parts;
     const mark = marks.get(guest);
@@ -125,7 +125,7 @@ export class LiveMigrations {
     throw new QuorateError("WrongData", `${what}, because its storage fails; see the agent's log`);
   }
 
-  /** Arriving guests that this node may have to resume, or has just resumed. */
+  /** The guests whose live migration to this node is unfinished, and not stuck on a storage error. */
   incoming(): string[] {
     return this.#incoming().flatMap(({ move }) => (this.isUnsettled(move.guest) ? [move.guest] : []));
   }

@@ -100,8 +100,8 @@ export interface Sent {
 }
 
 /**
- * Moves a live migration's data and processes. All methods but `send` and `receive` are idempotent, and work after an
- * agent restart or a reboot without the API server.
+ * The QEMU, storage and network operations of a live migration. Except for `send` and `receive`, they are idempotent,
+ * and need no API server to continue after an agent restart or a reboot.
  */
 export interface Mechanics {
   /** Registers the handler for requests from source nodes. Called once, before any other method. */
@@ -118,13 +118,13 @@ export interface Mechanics {
   listen(move: Move, addresses: readonly string[]): Promise<void>;
 
   /**
-   * Source: sends disks and memory, and resolves with the guest paused. The guest's volumes stay locked until
-   * `resumeOnSource` or `leave`, so no snapshot resumes the guest meanwhile.
+   * On the source, sends disks and memory, and resolves with the guest paused. Taking a snapshot would resume the
+   * guest, so its volumes stay locked until `resumeOnSource` or `leave`.
    */
   send(move: Move, guest: Guest, options: SendOptions): Promise<Sent>;
-  /** Aborts the transfer and resumes the guest on the source. Forbidden once the phase `HandedOver` is stored. */
+  /** Aborts the transfer and resumes the guest on the source. Forbidden once the target is allowed to resume it. */
   resumeOnSource(move: Move): Promise<void>;
-  /** Ends the source's QEMU after `HandedOver`. The source's disks keep all writes until a newer copy arrives. */
+  /** Ends the source's QEMU once the migration is committed. The source keeps its data until a newer copy arrives. */
   leave(move: Move): Promise<void>;
 
   /**
@@ -139,8 +139,8 @@ export interface Mechanics {
   /** On the target, after an abort: ends QEMU, cancels `receive` or `complete`, and rolls the guest's copies back. */
   discard(move: Move): Promise<void>;
   /**
-   * Ends the target's QEMU and keeps its disks, if all data arrived but the source was lost before it committed or
-   * aborted. The disks are stamped with `dataTime`; the source may have resumed the guest and written more since.
+   * Keeps the disks that the target received in full, and ends its QEMU, if the source is lost before it commits.
+   * @param dataTime the time for the disks' stamp. The source may have resumed the guest, and have later writes.
    */
   salvage(move: Move, dataTime: string, seconds?: number): Promise<void>;
 }

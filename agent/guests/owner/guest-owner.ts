@@ -53,7 +53,7 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
 export class GuestOwner {
   readonly #options: GuestOwnerOptions;
   readonly #adoptions: TaskRunner;
-  /** Caches `adoptionFingerprint` for each revision of a recreated Guest. */
+  /** Caches the fingerprint that decides whether a recreated Guest's disks must be labelled with its new uid again. */
   readonly #fingerprints = new WeakMap<Guest, string>();
 
   constructor(context: ContextOf<GuestOwnerOptions>, collaborators: Collaborators<GuestOwnerOptions>) {
@@ -198,7 +198,7 @@ export class GuestOwner {
     signal.throwIfAborted();
     await beforeStop?.();
     await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal));
-    // Get the Guest again: a volume may have moved to another storage before the `cutover` lock was granted.
+    // Reread the Guest: a volume may have moved to another storage while this relocation waited for the guest's lock.
     const stopped = this.#owned(name);
     await replication.sendVolumes(stopped, target, signal);
     await this.#release(stopped, this.#newestHere(stopped));
@@ -279,16 +279,16 @@ export class GuestOwner {
       const guest = this.#options.guest(name);
       const mark = await readTakeOver(host, namespace, name);
       const counts = guest !== undefined && mark !== undefined && isAfterLastRun(mark, guest);
-      // Disks prepared here for a failover become stale when the guest runs on another node. Without `mark.startedAt`
-      // such a run cannot be detected, so assume one if the guest is bound elsewhere.
+      // Disks prepared here for a failover become stale when the guest starts on another node. If the marker file has
+      // no start time to compare with the Guest's, assume such a start whenever the guest is bound elsewhere.
       if (!counts || (guest.status?.nodeName !== node && mark.startedAt === undefined))
         await removeTakeOver(host, namespace, name);
     }
   }
 
   /**
-   * Saves each running guest's vmid and volume list on the host, so that its disks are found if the Kubernetes objects
-   * are lost. Also writes recreated Guests' uids to their disks. Called every second while the Cluster object exists.
+   * Lets guests keep their disks when their Guest objects are lost and recreated. Call it every second: it saves each
+   * running guest's vmid and volumes on the host, and labels a recreated Guest's disks with its new uid.
    * @param here guests that have a process on this host
    */
   async recognise(guests: readonly Guest[], here: readonly string[]): Promise<void> {

@@ -44,7 +44,7 @@ export async function finalizePromoted(guest: Guest, disks: readonly DiskReport[
   }
 }
 
-/** The guest's active disks whose stamp lags its run number, after a start outside the agent or an agent crash. */
+/** The guest's active disks that lack the stamp of its current run, as when it was started without the agent. */
 export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, storages }: Parts): GuestVolume[] {
   const run = currentRun(guest);
   const behind = disks.filter((disk) => disk.role === "Own" && run !== undefined && (disk.run ?? 0) < run);

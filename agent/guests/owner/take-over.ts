@@ -4,18 +4,18 @@ import { list, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 import type { VolumeState } from "../../storage/drivers/index.ts";
 
 /**
- * A marker file that exists from when a failover prepares a guest's copies as its disks until the guest has started. It
- * lets a retried start distinguish these disks from stale ones that the guest left here.
+ * Records that a failover has turned a guest's copies into its disks, until the guest has started. Without this file, a
+ * retried start would mistake them for stale disks from an earlier run on this node.
  */
 export interface TakeOver {
   readonly guest: string;
   readonly uid: string;
-  /** The node on which the guest ran before this failover. If it runs again anywhere, the prepared disks are stale. */
+  /** The node on which the guest last ran before this failover. */
   readonly lastOn: string;
   readonly startedAt?: string;
   /** The name of the newest snapshot that all the guest's copies have, from which it starts after the failover. */
   readonly set: string;
-  /** Set if `recoverHandover` replaced the disks after they were prepared, so their `guid` may have changed. */
+  /** Set if the disks were since replaced by ones kept from a live migration, so `volumes[].guid` may be outdated. */
   readonly isReplaced?: true;
   readonly volumes: readonly {
     readonly volume: string;
@@ -26,13 +26,13 @@ export interface TakeOver {
   }[];
 }
 
-/** The file that lists the copies prepared for a failover. If damaged, it is ignored, and a start rechecks them. */
+/** The state file for a `TakeOver`. If it is damaged, the guest's next start checks the disks as if it were absent. */
 const TAKEOVER = new StateFile<TakeOver>(
   record({ guest: text, volumes: list(record({ volume: text, guid: text, snapshot: text })) }),
   { use: undefined },
 );
 
-/** Builds the record of the copies prepared for a failover. Omits any with no id, or not at the snapshot `set`. */
+/** Builds the record of the copies prepared for a failover. @param set the snapshot from which the guest starts */
 export function takeOverOf(guest: Guest, set: string, volumes: readonly VolumeState[]): TakeOver {
   const { metadata, status } = guest;
   return {

@@ -8,8 +8,8 @@ interface Parts extends Pick<NodeContext, "node" | "clock"> {
 }
 
 /**
- * Drops each `unused` (never attached) volume from the returned Guest's status if its local disk is missing or lacks
- * the other volumes' common snapshot. The start then creates it empty. An existing copy becomes a recovery point.
+ * Keeps a never-attached volume from blocking a start when its local copy is missing or outdated. Such a volume is left
+ * out of the returned Guest's status, so the start creates it empty. An outdated copy becomes a recovery point.
  */
 export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }: Parts): Promise<Guest> {
   const unused = unusedVolumes(guest);

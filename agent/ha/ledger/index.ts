@@ -1,6 +1,6 @@
 /**
- * The ledger: a file in which each host records guests' run numbers, mirrors and its count of Lease renewals. Objects
- * that are older than the ledger reveal an etcd restore, even after a reboot, so that no guest starts from them.
+ * Detects an etcd restore even after a reboot, so that no guest starts on outdated objects. Each host compares the
+ * objects with its ledger: a file with guests' run numbers, mirrors, and the host's count of Lease renewals.
  */
 export { Ledger } from "./ledger.ts";
 export { Witnesses, type WitnessReport } from "./witnesses.ts";

@@ -77,8 +77,8 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
 }
 
 /**
- * What this host does without quorum: the Cluster's `spec.ha.isolation`, or `Reset` if its armed keeper ignores Lease
- * renewals. Without a usable Cluster object no guest could fail over, so the host keeps running.
+ * Whether this host resets or keeps running when it loses quorum: `spec.ha.isolation`, unless the keeper would reset it
+ * regardless. Without a usable Cluster object it keeps running, because no guest could fail over.
  */
 function isolationOf(caches: NodeContext["caches"], { keeper, membership }: LrmInputSources): IsolationPolicy {
   const needsQuorum = keeper.status?.armed === true && keeper.status.leaseMaxAgeMs === undefined;

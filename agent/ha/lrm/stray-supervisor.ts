@@ -18,9 +18,8 @@ const END_WITHIN_MS = 60_000;
 const RETRY_MS = 2_000;
 
 /**
- * Ends guests that run here although they certainly run on another node, too. This can happen after a fence that
- * failed, or after a start that was decided on outdated objects. Two processes that write the same disks destroy the
- * data. So the guest is killed at once, and if that fails, the watchdog resets the host.
+ * Kills a guest that runs both here and on its assigned node, before the two instances corrupt its data. If the kill
+ * fails, the watchdog resets this host. A failed fence, or a start based on stale objects, can cause such a duplicate.
  */
 export class StraySupervisor {
   readonly #options: StraySupervisorOptions;

@@ -15,7 +15,7 @@ const UNIT_CHECK_MS = 30_000;
 export class ShutdownWatch {
   readonly #options: ShutdownWatchOptions;
   #request: ShutdownRequest | undefined;
-  /** Set if the agent noticed the host shutdown on SIGTERM. A missing request file then means no cancellation. */
+  /** Set if SIGTERM revealed the host shutdown. Otherwise, a missing request file means that it was cancelled. */
   #signalled = false;
   #withdrawn = false;
   readonly #begun = new AbortController();

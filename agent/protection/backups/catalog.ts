@@ -101,8 +101,8 @@ function ownerOf(parts: BackupParts, found: StoredBackup) {
 }
 
 /**
- * Updates `guestUid`, `clusterUid` and `origin` in a Backup's status. Older releases omit them, and `origin` changes
- * when the Cluster that made the backup is recovered here from an export.
+ * Corrects which guest and cluster a Backup's status attributes it to. Older releases omit these fields, and another
+ * cluster's backup becomes this one's when that cluster is recovered here from an export.
  */
 async function updateOwner(parts: BackupParts, object: Backup, found: StoredBackup): Promise<void> {
   const owner = ownerOf(parts, found);

@@ -38,15 +38,14 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>
     !isComplete && (ended.has(name) || wallMs - timeMs > ABANDONED_MS);
   const unwanted = known.filter(({ id }) => discarded.has(id));
-  // In a damaged store, remove partial uploads only when a user discards a backup. If they shared that backup's lost
-  // data, keeping them would make every later verification fail.
+  // While a store is damaged, keep incomplete backups until a user discards a backup. Then remove them too: they may
+  // reference the same lost data, which would make every later verification of the store fail.
   return [...old, ...unwanted, ...(isPaused && unwanted.length === 0 ? [] : untouched.filter(isLeftOver))];
 }
 
 /**
- * Selects the restic snapshots that this Cluster's retention may remove. A Cluster recovered from an export may remove
- * those of the exported Cluster too. But if the exported Cluster, or another one recovered from it, has written to the
- * store since this one was created, each removes only its own snapshots.
+ * Keeps two live Clusters with one identity (one was recovered from an export) from expiring each other's backups.
+ * @returns all of `stored`, or only this Cluster's snapshots if another has added one since this Cluster's creation
  */
 export function expirable<T extends Pick<StoredBackup, "instance" | "timeMs">>(
   stored: readonly T[],

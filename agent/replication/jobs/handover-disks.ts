@@ -40,11 +40,10 @@ export function forgetHandover(host: Host, vmid: number): Promise<void> {
 }
 
 /**
- * Undoes the rollback that turned a guest's disks into copies after it migrated live from this node. Needed if the
- * guest fails over to this node before its new node has replicated here. Resumable.
+ * Recovers a guest's last writes on this node, if it fails over back here soon after a live migration away. That
+ * migration rolled the local disks back to a snapshot, and kept the later writes as recovery points. Resumable.
  * @param beforeReplace awaited before the first disk is replaced
- * @returns `Lost` if the writes after the migration's snapshot cannot be recovered, although the CRM may have chosen
- * this node because of them
+ * @returns `Lost` if those writes cannot be recovered, although the CRM may have chosen this node because of them
  */
 export async function recoverHandover(
   parts: Parts,

@@ -1,7 +1,7 @@
 /**
- * Replicates guests' volumes to other nodes, and receives theirs. `job-runner.ts` schedules replication runs,
- * `planner.ts` picks the base (the newest common snapshot), and `run.ts` sends the changes. A run that is killed at any
- * point leaves a base. Data that only the target has becomes a recovery point, or fails the run.
+ * Replicates guests' volumes between nodes. `job-runner.ts` schedules replication runs, `planner.ts` picks the base
+ * (the newest common snapshot), and `run.ts` sends the changes. Even a killed run leaves a base for the next one. Data
+ * that only the target has becomes a recovery point, or the run fails.
  */
 export { forward } from "./forward.ts";
 export { gridSpanMs, keptUntilNow } from "./grid.ts";

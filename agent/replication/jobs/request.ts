@@ -17,8 +17,8 @@ export interface ReplicationRequest {
   >;
   readonly job: JobId;
   /**
-   * Set if the target is a standby copy at a peer site. It receives only the mirror's own snapshots, and nothing about
-   * the incremental bases of this cluster's nodes.
+   * Set if the target is a mirror's standby at a peer site. A standby gets neither other jobs' snapshots nor the
+   * records of which snapshots this cluster's nodes have.
    */
   readonly mirror?: { readonly epoch: number };
   /** The name of this node, which sends. */
@@ -56,7 +56,7 @@ export interface ReplicationParts {
   readonly isAtRest?: () => Promise<boolean>;
   /** Whether a live migration is copying the guest's memory. The new node will lack snapshots taken meanwhile. */
   readonly isMigrating?: () => boolean;
-  /** A check for disk writes that many idle jobs share. With `skipsUnchanged`, it saves a query for each job. */
+  /** Detects unchanged disks for `skipsUnchanged`. Idle jobs share it, so that each need not query the storage. */
   readonly survey?: ChangeCheck | undefined;
   /** Writes the success and the log so far to the job's status. Old snapshots are pruned only after this resolves. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
@@ -70,7 +70,7 @@ export interface ReplicationParts {
 export interface ReplicationSuccess {
   /** The name of the replicated snapshot, which is the same on every volume. */
   readonly snapshot: string;
-  /** The time of the copy's data, in Unix seconds. */
+  /** When the replicated data was captured on the source, in Unix seconds. */
   readonly createdAt: number;
   readonly consistency?: SnapshotConsistency | undefined;
   readonly volumes: readonly {

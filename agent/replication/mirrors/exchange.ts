@@ -81,8 +81,7 @@ const guestReport = record({
 /**
  * A request for the peer's GuestMirror states.
  * - `known`: hashes of the states that the requester already has.
- * - `ended`: the `spec.id` of each of the requester's GuestMirrors that the last response lacked. The response repeats
- *   an id under `running` if that guest still runs at the peer.
+ * - `ended`: the `spec.id` of GuestMirrors that the peer no longer lists, to ask whether their guests still run there.
  */
 const question = record({ known: list(text), ended: optional(list(text)) });
 const answer = record({ guests: list(guestReport), running: optional(list(text)), time: optional(text) });
@@ -177,8 +176,8 @@ export class Exchange {
   }
 
   /**
-   * Sets `GuestMirror.status.peerAlive` if an agent of the peer responds although polls fail, as when its API server is
-   * down. It sends the `changed` request, which needs no API server, and which every release answers.
+   * Checks whether a peer that fails polls is still alive, as when only its API server is down, and if so sets
+   * `GuestMirror.status.peerAlive`. The `changed` request serves as a ping: every release answers it from memory.
    */
   async probe(links: readonly Pick<Link, "ask">[]): Promise<void> {
     const unanswered = this.#ofPeer(this.#parts.mirrors()).filter(

@@ -95,8 +95,8 @@ export class Receiver {
       const carryOut = () => answer(local, sender.peer, connection, served, { receives: this.#receives });
       return this.#keepingMarks(local, volume, state, carryOut);
     };
-    // Serialize a guest's requests: after a failover at the peer, two of its hosts may send, and one could delete the
-    // snapshot to which the other has rolled back. A `receive` is exempt: it only adds data, and may take hours.
+    // Serialize the requests for each guest. After a failover at the peer, two of its hosts may be sending, and one
+    // could delete a snapshot that the other needs. A `receive` is exempt: it only adds data, and may take hours.
     return async (request) =>
       request.op === "receive"
         ? respond(request)
@@ -216,9 +216,9 @@ export class Receiver {
   }
 
   /**
-   * Builds the local stamp of a received snapshot. Each site numbers a guest's runs itself, and after a split brain the
-   * peer's numbers may be lower. So all snapshots of an epoch get this site's last run number plus one, and are ordered
-   * by the time in their names, which is the same for all volumes.
+   * Restamps a peer's snapshot so that it ranks as newer than this site's own data. The peer's run number cannot be
+   * used: after a split brain, it may be lower than this site's. All snapshots of an epoch get this site's next run
+   * number instead, and are ordered by the time in their names.
    */
   #stamp(name: string, received: Stamp | undefined, { sender, grant, states }: Context): Stamp {
     // The snapshot's epoch must not exceed the sender's. It may be lower, if an old stream is being resumed.
@@ -227,8 +227,8 @@ export class Receiver {
     const snapshots = states.flatMap((state) => state.versions);
     const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
-    // Only the first snapshot received in an epoch gets a new guest run number. `Guest.status.run.number` follows the
-    // received stamps, so it would otherwise grow with every snapshot.
+    // Reuse the run number of this epoch's earlier snapshots. The Guest's run number is raised to match each received
+    // stamp, so always adding one to it would count every snapshot as a new guest run.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = received;
@@ -260,8 +260,8 @@ export class Receiver {
   }
 
   /**
-   * Runs a peer's request (`work`). A rollback removes snapshots that other nodes' copies may end with, so this first
-   * records the snapshot to roll back to as an incremental base for those nodes.
+   * Runs a peer's request (`work`) without breaking incremental replication within this site. If a rollback removes the
+   * base for another node's copy, the snapshot to roll back to is first marked as a base for that node.
    */
   async #keepingMarks(request: Change, volume: SizedVolume, state: VolumeState, work: () => Promise<Result>) {
     if (request.op !== "branch-off") return work();

@@ -47,7 +47,7 @@ export interface Outcome extends Pick<RecoveryPointStatus, "path" | "basePath" |
   readonly ready: Omit<Finding, "type">;
 }
 
-/** When a recovery point expires, in Unix milliseconds. `excess` names the exceeded limit once a warning is due. */
+/** When a recovery point expires, in Unix ms. If a warning is due, `excess` is the retention limit that it exceeds. */
 export interface Expiry {
   readonly wallMs: number;
   readonly excess?: Excess;
@@ -91,8 +91,8 @@ export function newObject(
 }
 
 /**
- * Whether the RecoveryPoint's spec is unchanged since its creation. Such a spec comes from the agent or from a backup
- * of Kubernetes objects, not from a user's decision, so it must not cause data loss.
+ * Whether the RecoveryPoint's spec was never edited. Only an edit counts as a user's consent to lose data, because the
+ * initial spec comes from the agent or from a backup of Kubernetes objects.
  */
 export function isUnedited({ metadata }: RecoveryPoint): boolean {
   return metadata.generation === 1;

@@ -14,8 +14,8 @@ import type { Session } from "./mechanics/index.ts";
 
 export const READ_EVERY_MS = 5_000;
 /**
- * The longest gap between reads of `Guest.status.synchronous` in which the target still trusts `InSync`. In a longer
- * one, the state could have become `OutOfSync`, and been reverted by an etcd restore.
+ * The target stops trusting `InSync` if its reads of `Guest.status.synchronous` are further apart than this. It could
+ * have missed a change to `OutOfSync` that an etcd restore then reverted.
  */
 const LONGEST_GAP_MS = 30_000;
 const ABOVE_ALL_SECONDS = 2 ** 30;
@@ -30,15 +30,15 @@ export interface Reading {
   readonly restores: string;
 }
 
-/** The snapshot and replication job to which a copy returns, if the synchronous writes applied to it are undone. */
+/** A copy's newest snapshot and owning job, saved so that applying synchronous writes to the copy can be undone. */
 export interface Base extends SnapshotRef {
   readonly volume: string;
   readonly job: JobId;
 }
 
 /**
- * The target node's state for the disk clones that receive one guest's synchronous writes. The `Reading` fields
- * describe the last read of `Guest.status.synchronous` that confirmed the clones as current.
+ * The target node's record of a guest's synchronous copy: the disk clones that receive each write. The inherited
+ * `Reading` fields show when `Guest.status.synchronous` last confirmed that the clones are current.
  */
 export interface SyncCopy extends Session, Reading {
   readonly source: string;
@@ -51,7 +51,7 @@ export interface SyncCopy extends Session, Reading {
   readonly wasInSync?: boolean;
   /** Why the synchronous writes are being applied to this node's volumes. Persisted before that begins. */
   readonly use?: "Start" | "RecoveryPoint" | undefined;
-  /** Each copy's job and newest snapshot before the synchronous writes were applied to it, for rolling back. */
+  /** What to roll each volume back to, if applying the synchronous writes to it must be undone. */
   readonly bases?: readonly Base[];
   /** The disk clones that received the synchronous writes were applied to the volumes, and removed. */
   readonly isPromoted?: true;
@@ -74,8 +74,8 @@ export const FILE = new StateFile<SyncCopy>(
 );
 
 /**
- * Updates a synchronous copy's state after a read of its Guest that was answered at `now`. An etcd restore, a reboot or
- * a long gap between reads permanently clears `isConfirmed`, because `InSync` in the Guest's status may then be stale.
+ * Decides, after each read of the Guest, whether the target can still trust that its synchronous copy is current. An
+ * etcd restore, a reboot or a long gap between reads ends that trust permanently: the Guest's status may be stale.
  */
 export function afterReading(copy: SyncCopy, reading: Reading, now: number): SyncCopy {
   if (copy.restores !== reading.restores) return { ...copy, isConfirmed: false, doubt: "Restore" };
@@ -86,9 +86,10 @@ export function afterReading(copy: SyncCopy, reading: Reading, now: number): Syn
 }
 
 /**
- * The stamp of a synchronous copy whose `InSync` status the target can no longer confirm. The stamp ranks above all
- * snapshots of its guest run. After a reboot or etcd restore, it ranks only above the snapshots taken before the target
- * last confirmed `InSync`. Its `dataTime` is backdated, because etcd may have been restored unnoticed just before then.
+ * Builds the stamp by which a failover ranks a synchronous copy that may have missed writes.
+ * - Normally, the copy ranks above all snapshots of its guest run.
+ * - After a reboot or etcd restore, it ranks only above the snapshots from before the target last read `InSync`.
+ * - `dataTime` is earlier than that read, which may itself have followed an unnoticed etcd restore.
  * @returns undefined if the newest snapshot may have newer data
  */
 export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp): Stamp | undefined {
@@ -99,7 +100,7 @@ export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp
 }
 
 export class SyncCopies {
-  /** By guest: when (monotonic time) applying its synchronous writes ran out of space, which blocks its start here. */
+  /** By guest: when (monotonic time) its synchronous copy could not become its disks for lack of space. */
   readonly noSpaceAt = new Map<string, number>();
   readonly #options: Pick<NodeContext, "host" | "namespace">;
   #all = new Map<string, SyncCopy>();

@@ -55,8 +55,10 @@ export class TransferSlots {
   }
 
   /**
-   * Whether a transfer may start. Full transfers and migrations leave one slot for incremental replication. The slot
-   * limit may be exceeded by one incremental run during a migration, and always to send a stopped guest's last writes.
+   * Whether a transfer of this kind may start.
+   * - `Full` and `Migration` take long, so they leave one slot for incremental replication.
+   * - One `Incremental` may exceed the slot limit while a migration runs.
+   * - `Final`, which sends a stopped guest's last writes, may always start.
    */
   isFree(kind: TransferKind): boolean {
     const count = (of: TransferKind) => [...this.#taken].filter((entry) => entry.kind === of).length;

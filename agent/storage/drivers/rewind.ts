@@ -1,4 +1,4 @@
-/** Interrupts backups that block a volume's rename: zfs-fuse must unmount the snapshot clones that backups read. */
+/** Interrupts backups so that a volume can be renamed. zfs-fuse cannot rename it while a backup reads its snapshot. */
 import { classify } from "../../../lib/errors.ts";
 import type { StorageDriver } from "./driver.ts";
 import type { VolumeId } from "./names.ts";

@@ -27,7 +27,7 @@ export interface RestoreOrder {
   readonly version: string;
   /** The disk's path, as returned by `StorageDriver.activate`. */
   readonly disk: string;
-  /** The time (Unix ms) in the name of the recovery point for the overwritten data. Retries must pass the same time. */
+  /** The overwritten data become a recovery point named after this time (Unix ms). Retries must pass the same time. */
   readonly keptAt: number;
   readonly signal: AbortSignal;
 }

@@ -123,7 +123,7 @@ export class Attempt {
     this.#sources = await Promise.all(pairs.map((pair) => sourceOf(parts, view, pair)));
     await requireSpace(parts, this.#sources);
     for (const { to } of pairs) await adoptLeftover(parts, guest, to);
-    // Keep an earlier move's target disk as a recovery point: it may hold the last writes of a node that failed.
+    // If a disk is already on the target storage, keep it as a recovery point: it may hold writes lost in a failover.
     for (const { to } of pairs) if ((await driverOf(parts, to).inspect([to]))[0]?.exists) await retire(parts, to);
     await (isRunning ? parts.memory.keepRunning(guest) : parts.memory.keep(await parts.memory.complete(guest, false)));
     const run = guest.status?.run?.number ?? 0;
@@ -158,7 +158,7 @@ export class Attempt {
       const stamp = own?.stamp ?? (run === undefined ? undefined : stampOfRun(run, clock.wallMs()));
       await driverOf(this.#parts, pair.to).replication?.stamp(pair.to, stamp);
     }
-    // The disks that the agent copies instead of QEMU. They include all disks with snapshots: QEMU's block mirror
+    // Select the disks that the agent copies itself. Do not leave a disk with snapshots to QEMU: its block mirror
     // rewrites every block, so the new disk would share no blocks with its snapshots.
     const synced = this.#sources.filter(({ snapshots }) => mirrors === undefined || snapshots.length > 0);
     await mirrors?.hold(
@@ -196,8 +196,8 @@ export class Attempt {
     const volumes = this.#replicated(view);
     const onProgress: ReplicationParts["onProgress"] = ({ volume, bytes: copiedBytes, totalBytes }) =>
       moveReports.progress(this.#definition.name, volume, { phase: "Replicating", copiedBytes, totalBytes });
-    // Pause the guest for a snapshot only if QEMU block mirrors write to the new disks. `isAtRest` is false, so that
-    // these preliminary snapshots never claim to have the guest's last writes.
+    // Snapshots of the new disks need a paused guest only if QEMU block mirrors write to them. Report the guest as
+    // running (`isAtRest`) in any case, so that these preliminary snapshots are not stamped as its final state.
     const quiesce = this.#mirrors ? () => this.#pauseInSync() : async () => async () => undefined;
     const own = { quiesce, onProgress, isAtRest: async () => false };
     for (let round = 0; round < MOST_ROUNDS && volumes.length > 0; round++) {
@@ -211,8 +211,8 @@ export class Attempt {
         // If an earlier volume move left a diverged copy on the target node, turn that copy into a recovery point.
         const settings = { setAsideOnNodeName: targetOf(job) };
         const limit = job.spec.bandwidth !== undefined && { bytesPerSecond: bytesOf(job.spec.bandwidth) };
-        // Disks that were copied at different times are sent separately. A common snapshot would make them look
-        // consistent with each other.
+        // If the guest kept writing while its disks were copied one by one, the new disks are from different moments.
+        // Replicate each separately, because a common snapshot would make them look consistent.
         for (const set of isBehind ? volumes.map((volume) => [volume]) : [volumes])
           await replication.sendMoved(job, view.guest, { volumes: set, settings, ...limit }, own, signal);
       }
@@ -220,7 +220,7 @@ export class Attempt {
     }
   }
 
-  /** Requests a container's restart, and copies its last writes to the new storage before it may start again. */
+  /** Waits for a container to stop for a restart, then copies its last writes to the new storage while it is down. */
   async #syncStopped(): Promise<void> {
     const { clock, guests } = this.#parts;
     const { name, namespace } = this.#definition;
@@ -244,14 +244,14 @@ export class Attempt {
     }
   }
 
-  /** Locks the guest for its switch to the new storages, and replicates a common snapshot of its old and new disks. */
+  /** Replicates old and new disks together just before the guest switches storages, so a failover can use either. */
   async #lastRuns(): Promise<void> {
     const { node, replication, storages } = this.#parts;
     await this.#untilOnlyRuns();
     await this.#confirm();
     await this.#untilOnlyRuns(() => this.#lock.convert({ operation: "VolumeSwitch" }));
     this.#show("Switching");
-    // Reread the Guest without checking its ReplicationJobs: the `VolumeSwitch` lock may just have aborted their runs.
+    // Skip `#confirm`, which needs healthy ReplicationJobs: taking the lock above may just have aborted their runs.
     const view = await confirmedView(this.#parts, this.#guest);
     const [{ guest }, moved] = [view, this.#replicated(view)];
     const present = storages.replicatedVolumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node);

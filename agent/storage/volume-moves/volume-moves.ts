@@ -42,8 +42,8 @@ export class VolumeMoves {
     this.#parts = { ...context, ...collaborators };
     this.#journals = new Journals(host, namespace);
     const onMoveEnd: typeof onEnd = (guest, task) => {
-      // Remove the finished task from the TaskRunner, so that the volume move can run again. Even a move that ended
-      // without an error has been rolled back if QEMU exited right after switching disks.
+      // Make the TaskRunner forget a successful task, which it would never rerun. The volume move may need another
+      // attempt, because it is rolled back without an error if QEMU exits right after switching disks.
       if (task.error === undefined) void this.#moves.cancel(guest);
       onEnd(guest, task);
     };
@@ -116,7 +116,7 @@ export class VolumeMoves {
       isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await memory.complete(guest, isRunning)));
     if (!isKnown || this.#isBusy(name)) return;
     const fingerprint = JSON.stringify([moves, generation, isRunning]);
-    // Synchronous replication holds the guest's lock until the volume move requests it, so do not wait for that holder.
+    // Synchronous replication does not count as busy: it gives up the guest's lock when a volume move requests it.
     const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
     const obstacle =
       obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
@@ -146,8 +146,8 @@ export class VolumeMoves {
       throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);
-      // Complete or roll back the volume move; `#settleLater` retries on failure. Removing an aborted move's new disks
-      // is left to `#settleLater` too, so that it does not hold the guest's lock and delay a start.
+      // Clean up here only after a successful volume move. `#settleLater` retries failures, and removes an aborted
+      // move's new disks without holding the guest's lock, which would delay a start.
       const journal = await this.#decide(name).catch(() => undefined);
       if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
       moveReports.ended(name);
@@ -159,9 +159,9 @@ export class VolumeMoves {
     const journal = this.#journals.get(name);
     const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
     if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
-    // Lock the guest only to cancel the volume move's QEMU mirror jobs, whose names a live migration uses too. After
-    // the phase `Copying`, the move's journal already blocks other operations, and waiting for the lock would never end
-    // if the guest has left this node.
+    // Cancelling the volume move's QEMU mirror jobs needs the guest's lock, because a live migration uses the same job
+    // names. Other cleanup must not wait for the lock, which is never granted once the guest has left this node. After
+    // the phase `Copying`, `#isUnfinished` blocks other operations instead.
     const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
     const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
     if (needsLock && lock === undefined) return;
@@ -182,8 +182,8 @@ export class VolumeMoves {
   }
 
   /**
-   * Whether a volume move must block other operations on the guest. It must once the switch to the new disks has begun,
-   * or if another node has completed the move: a start on this node would then use a half-copied disk.
+   * Whether a volume move blocks other operations on the guest: either its switch to the new disks has begun, or
+   * another node has completed the same move, so that a start here would use this node's half-copied disk.
    */
   #isUnfinished(guest: Guest): boolean {
     const { name } = guest.metadata;

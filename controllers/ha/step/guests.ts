@@ -77,7 +77,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   Ignored: [],
 };
 
-/** The state machine for guests without an HAResource. They never enter `Fence` or `Freeze`, nor stay in `Error`. */
+/** The state machine for guests without an HAResource. They wait for a lost node instead of having it fenced. */
 const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
   ...RULES,
   RequestStart: [waitWhileElsewhere, avoidOutdatedData, start],
@@ -141,7 +141,7 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
   // After a cluster boots, wait for the remaining agents, or all guests would be placed on the nodes that are up first.
   const isEarly = world.now - record.since < world.parameters.startGrace;
   if (world.policy.startWaitsForAgents && isEarly && isAgentMissing(world)) return WAIT;
-  // Wait for the agent's first status: a new Guest's systemd unit may already run, and a move would restart it.
+  // Do not move a new Guest before its agent has reported on it: its systemd unit may already be running.
   if (isEarly && view.isUnreported) return WAIT;
   return placeBeforeStart({ id, record, view }, world);
 }
@@ -219,7 +219,7 @@ function stopEnded(outcome: Outcome, guest: Case, world: World): Change | undefi
   return outcome === "WrongNode" ? fail(guest, { what: "stop", reason: "wrong-node" }) : undefined;
 }
 
-/** Fails over a lost node's guest whose HAResource has `spec.state: Stopped`, unless the node is in maintenance. */
+/** Lets a stopped guest (`spec.state: Stopped`) fail over from a lost node too, unless that is in maintenance. */
 function fenceWhatShallStop(guest: Case, world: World): Change | undefined {
   const { node } = guest.record;
   const state = world.nodes.get(node)?.state;
@@ -234,7 +234,7 @@ function startAgain({ record, view }: Case): Change | undefined {
   return view.requested === "Started" ? { to: "RequestStart", shown: { node: record.node } } : undefined;
 }
 
-/** A stopped guest moves only when its node leaves the cluster. */
+/** Moves a stopped guest off a node that is leaving the cluster. */
 function leaveWithoutRunning(guest: Case, world: World): Change | undefined {
   return isDraining(world, guest.record.node) ? moveWhereItBelongs(guest, world) : undefined;
 }
@@ -242,6 +242,6 @@ function leaveWithoutRunning(guest: Case, world: World): Change | undefined {
 /** A guest leaves Error only when a user acknowledges the error with `spec.state: Disabled` in its HAResource. */
 function leaveErrorWhenDisabled({ view }: Case): Change | undefined {
   if (view.requested !== "Disabled") return undefined;
-  // Mark the guest as not covered by a watchdog: the agent may have closed it while the guest ran on in state Error.
+  // Clear `guarded`: the guest may have kept running in state Error, while the agent disarmed the host's watchdog.
   return { to: "Stopped", record: { triedNodes: [], relocations: 0, crashed: undefined, guarded: false } };
 }

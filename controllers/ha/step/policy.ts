@@ -5,7 +5,7 @@
 export interface CrmPolicy {
   /** If true, a node counts as lost only when it is proven off or the CRM holds its Lease, not after mere absence. */
   readonly lostOnlyWithProof: boolean;
-  /** If true, a guest fails over after a timeout only if its host's watchdog is known to have been armed. */
+  /** If true, the fencing delay alone permits a guest's failover only if its host's watchdog was known to be armed. */
   readonly guardedGuestsOnly: boolean;
   /** If true, a fenced node comes online only after the CRM has released its Lease. */
   readonly takenLeaseKeepsNodeOut: boolean;
@@ -25,9 +25,9 @@ export interface CrmPolicy {
   readonly apartBeforePreference: boolean;
   /** If true, `rebalanceOnStart` waits up to `startGrace` for the agents of all corosync members. */
   readonly startWaitsForAgents: boolean;
-  /** If true, a guest's next move is delayed after a failed move, and its rebalancing after a failed start. */
+  /** If true, a failed move delays the guest's next move, and a failed start delays rebalancing the guest. */
   readonly pausesAfterFailure: boolean;
-  /** If true, rebalancing prefers live migration, awaits new load reports after a move, and has a guest cooldown. */
+  /** If true, rebalancing is gentle: it prefers live migration, and lets the load and the guest settle after a move. */
   readonly balanceSettles: boolean;
   /** If true, a manual move cancels the guest's return to its original node after maintenance. */
   readonly moveClearsHome: boolean;
@@ -35,13 +35,13 @@ export interface CrmPolicy {
   readonly homeOutlastsFailedMove: boolean;
   /** If true, a node that rejoins corosync while it is being fenced still counts as lost. */
   readonly fenceCoversMembers: boolean;
-  /** If true, a guest inherits the anti-affinity of guests that it must run with, so that they can join it. */
+  /** If true, guests that must run together share their anti-affinities, so that the chosen node suits them all. */
   readonly apartHoldsForSets: boolean;
   /** If true, anti-affinity counts a moving guest on its target node as well as on its source. */
   readonly partnersOnTheWayBlock: boolean;
   /** If true, `spec.ha.disarm` makes the CRM leave all HA guests alone, not only those in state `Freeze`. */
   readonly disarmSuspendsAll: boolean;
-  /** If true, `spec.ha.disarm` waits for starting guests, and puts only guests on reachable nodes into `Freeze`. */
+  /** If true, suspending HA (`spec.ha.disarm`) waits for starting guests, and skips guests on unreachable nodes. */
   readonly disarmHeedsAgents: boolean;
 }
 

@@ -87,9 +87,8 @@ export const TOKEN_COEFFICIENT_MS = 125;
 const CONSENSUS_FACTOR = 1.2;
 const PROOF_AGE = 1000;
 /**
- * How long (ms) a host without quorum keeps petting its watchdog after a Lease renewal: enough for three failed
- * renewals. It is not configurable, because a cut-off host could still use an old value. It is short enough not to
- * delay a failover.
+ * How long (ms) a host without quorum keeps petting its watchdog after a Lease renewal. It outlasts three failed
+ * renewals without delaying a failover. It is fixed, because a cut-off host would not learn of a new value.
  */
 const LEASE_AGE = 4000;
 /**
@@ -112,11 +111,10 @@ const CLOSING_DELAY = 2 * CLOSING_RENEWAL_MS + 50;
 /** The time (ms) from proving a node off until another node's agent sees the command to start its guest. */
 const ACT_DELAY = 250;
 /**
- * The QDevice's `timeout` and `sync_timeout`; corosync's defaults are 10 s and 30 s. A host cut off from the QDevice
- * loses that vote within 1.6 x `timeout`: corosync-qdevice sends a heartbeat after 0.8 x, and waits as long for the
- * reply. After a membership change, corosync keeps its quorum state until the QDevice votes, at most for
- * `sync_timeout`. corosync-qnetd drops a lost host after 1.2 x `timeout`, so the surviving host gets the vote before
- * `sync_timeout` ends.
+ * The QDevice's `timeout` and `sync_timeout`; corosync's defaults are 10 s and 30 s.
+ * - A cut-off host loses the QDevice's vote within 1.6 x `timeout`: 0.8 x until a heartbeat, and 0.8 x for the reply.
+ * - After a membership change, corosync keeps its quorum state for up to `sync_timeout`, until the QDevice votes.
+ * - `sync_timeout` must exceed the 1.2 x `timeout` after which corosync-qnetd drops a lost host and votes again.
  */
 export const QDEVICE_TIMEOUT_MS = 3_000;
 export const QDEVICE_SYNC_TIMEOUT_MS = 4_000;
@@ -206,8 +204,8 @@ export function deriveTimings(settings: TimingSettings): TimingsResult {
       milliseconds: 3 * renewal,
       because: "three renewals; one lost write must not start the proof again",
     },
-    // With a QDevice, leave the shorter `silenceDelay` out of the worst case. The QDevice's votes do not count towards
-    // a proof by missing packets, so the surviving hosts may lack the majority for that proof.
+    // With a QDevice, the faster fence after `silenceDelay` may be impossible. It needs a majority of the votes to
+    // report that the lost node sends no packets, and the QDevice makes no such report.
     recoveryBound: recoveryBound(t, m, device === 0 ? silence : Number.POSITIVE_INFINITY, l),
   };
   return checkTimings(timings) ?? { ok: true, timings };

@@ -20,15 +20,15 @@ export function waitWhileElsewhere({ id, record, view }: Case, world: World): Ch
   return { events: [haEvent("guest.runs-elsewhere", id, { node, elsewhere: elsewhere.join(", ") })], to: "Error" };
 }
 
-/** Whether a fenced node is offline or only just back, so its Lease may still list a guest that has migrated away. */
+/** Whether the running guests in a node's Lease may be outdated, because it was fenced and is offline or just back. */
 function isReturning(node: string, world: World): boolean {
   const { fencedAt, returnedAt = -Infinity } = world.nodes.get(node) ?? {};
   return fencedAt !== undefined && (!isOnline(world, node) || world.now - returnedAt <= REPORT_CORRECTION_GRACE);
 }
 
 /**
- * Applies `waitWhileElsewhere` to a `Started` guest that runs, but not on its assigned node. If it runs both there and
- * elsewhere, this only emits an event, because the agents stop the duplicate.
+ * Blocks the start of a guest that runs only on other nodes than its assigned one. If it runs on the assigned node as
+ * well, this just emits an event, because the agents kill the duplicate.
  */
 export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -39,7 +39,7 @@ export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | unde
   return { events: [haEvent("guest.runs-twice", id, { nodes: runsOn.join(", ") })], continues: true };
 }
 
-/** Puts the guest into Error if a manual edit or a recreated Guest has bound it to another node. */
+/** Puts the guest into Error if `Guest.status.nodeName` keeps differing from the CRM's choice, as after an edit. */
 export function giveUpBoundElsewhere({ id, record, view }: Case, world: World): Change | undefined {
   const { node, since, reboundAt } = record;
   if (!world.policy.heedsBindings || view.owner === node || world.now - since <= BINDING_GRACE)

@@ -100,8 +100,8 @@ export interface Machine {
 }
 
 /**
- * Converts a Proxmox VE virtual machine to a Guest spec, or returns why it cannot be imported. Warnings about unused
- * settings are left to `finishMachine`, because the import of HA resources may still use `startup`.
+ * Converts a Proxmox VE virtual machine to a Guest spec, or returns why it cannot be imported. `finishMachine` warns of
+ * unconverted settings later, once the import of HA resources has had a chance to convert the setting `startup`.
  */
 export function machineOf(owner: Owner, storages: Storages): Machine | string {
   const { settings } = owner;

@@ -68,7 +68,7 @@ export interface Review {
   readonly yaml: string;
 }
 
-/** A form's JSON messages from the browser. The chunks of an upload come as binary messages, empty on failure. */
+/** A form's JSON messages from the browser. Uploads use binary messages; an empty one means that a read failed. */
 export type FromForm = { readonly type: "review"; readonly values: Values } | { readonly type: "apply" };
 
 export type ToForm =

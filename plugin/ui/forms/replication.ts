@@ -1,4 +1,4 @@
-/** The form for a guest's copies and their schedule. It never lowers their number, which would destroy a copy. */
+/** The form for a guest's replication. It can add copies and change their schedule, but never removes a copy. */
 import {
   type Guest,
   POLICY_LABEL,

@@ -72,7 +72,7 @@ export class Faults {
     });
   }
 
-  /** If QEMU's run state is fatal, such as a panic, saves it and calls `end` to stop QEMU. Otherwise returns it. */
+  /** Stops QEMU with `end` if `runState` is fatal, such as a panic. @returns `runState`, or undefined if stopped */
   async endIfFailed(key: GuestKey, runState: string, end: () => Promise<void>): Promise<string | undefined> {
     if (!FAILURES.has(runState)) return runState;
     await this.#host.writeFileAtomic(mark(key), runState, { mode: 0o600, untilReset: true });

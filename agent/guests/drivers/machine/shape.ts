@@ -28,7 +28,7 @@ export function machineProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "QEMU", unit: unitOf({ namespace, name }) };
 }
 
-/** Maps a Guest whose `machine.driver` is QEMU to that driver. */
+/** Extracts the QEMU driver's process identity and spec from a Guest with `spec.machine.driver: QEMU`. */
 export const MACHINE: GuestShape<MachineSpec> = {
   process: ({ metadata: { name }, spec: { service, machine } }, namespace) =>
     service === undefined && machine?.driver === "QEMU" ? machineProcess({ namespace, name }) : undefined,

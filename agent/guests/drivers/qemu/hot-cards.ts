@@ -1,6 +1,6 @@
 /**
- * Hot-plugs network cards. The machine's saved definition lists a card from before QEMU adds it until after QEMU
- * removes it, so an interrupted change can be repeated.
+ * Hot-plugs network cards. To make an interrupted change repeatable, a card is saved in the machine's definition before
+ * QEMU adds it, and deleted from the definition only after QEMU has removed it.
  */
 import type { GuestNetwork } from "../../../../crds/index.ts";
 import { classify } from "../../../../lib/errors.ts";

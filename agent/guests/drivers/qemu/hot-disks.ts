@@ -1,6 +1,6 @@
 /**
- * Hot-plugs disks. The machine's saved definition lists a volume from before QEMU opens it until after QEMU closes it,
- * so an interrupted change can be repeated.
+ * Hot-plugs disks. To make an interrupted change repeatable, a volume is saved in the machine's definition before QEMU
+ * opens it, and deleted from the definition only after QEMU has closed it.
  */
 import type { GuestDevice } from "../../../../crds/index.ts";
 import { classify } from "../../../../lib/errors.ts";

@@ -2,7 +2,7 @@ import { type Host, installDropIn } from "../../../host/index.ts";
 import { mapSettled, PATHS } from "../../../runtime/index.ts";
 import { UNIT } from "./shape.ts";
 
-/** A file that lists the service guests' units. While it exists, systemd starts them only if `LIFTED` exists too. */
+/** A file that lists the service guests' units that must wait for the agent after a reboot. */
 const FILE = PATHS.startBar;
 /** While this file exists, service guests may start. The agent creates it after a boot; a shutdown removes it. */
 const LIFTED = PATHS.startBarLifted;
@@ -35,7 +35,7 @@ export class StartBar {
     await this.#host.removeFile(LIFTED);
   }
 
-  /** Lets all service guests start until the host reboots. After that, `units` cannot start until the next `lift`. */
+  /** Lets all service guests start. @param units the units that must wait for the agent again after a reboot */
   async lift(units: readonly string[]): Promise<void> {
     if (this.#lifted?.join() === units.join()) return;
     const inPlace = this.#lifted;
@@ -54,7 +54,7 @@ export class StartBar {
     const install = async (unit: string) => {
       const present = (await host.readFile(dropInOf(unit)))?.toString();
       if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
-      // An earlier Quorate release's drop-in would block the unit despite `lift`. Replace it, and reload systemd.
+      // Replace a drop-in from an older Quorate release, which would keep blocking the unit once the agent is back.
       else if (present !== DROP_IN) await installDropIn(host, unit, DROP_IN_NAME, DROP_IN);
     };
     // Write the systemd drop-ins concurrently: each takes two fsyncs, and the LRM's loop waits for all of them.

@@ -1,7 +1,7 @@
 /** The structured data of each kind of LRM event. */
 
 type Nothing = Readonly<Record<never, never>>;
-/** The data of an event for a finished operation. */
+/** The data of an LRM event that reports the outcome of an operation on a guest, such as a start. */
 type Ended = { readonly message?: string; readonly repeats?: true };
 type Move = { readonly mode: "live" | "restart"; readonly target: string | undefined };
 

@@ -24,7 +24,7 @@ export function holdLease(world: World): readonly Change[] {
   return state.epoch === undefined ? acquire(world) : keep(world);
 }
 
-/** Whether another holder has or had the Lease while this agent or its guests rely on it. */
+/** Whether this node's Lease was taken, as by a fence, while the agent held it or HA guests may be running here. */
 function isTaken(world: World): boolean {
   const { holder, epoch, taken } = world.view.lease;
   const { epoch: held } = world.state;
@@ -63,7 +63,7 @@ function lost({ state }: World): Change {
   return state.mode === "Idle" ? {} : { mode: "Lost" };
 }
 
-/** Acquires the Lease. It is also the heartbeat, so even an idle agent holds it. */
+/** Acquires this node's Lease. The Lease is also the agent's heartbeat, so it is held even without HA guests. */
 function acquire(world: World): readonly Change[] {
   const { view, state, policy } = world;
   const { holder, epoch } = view.lease;
@@ -85,8 +85,8 @@ function keep(world: World): readonly Change[] {
 }
 
 /**
- * Releases the Lease of a host that has left its cluster. Lacking quorum, the agent may renew only a Lease without a
- * holder, and it needs renewals to report to the controllers that corosync has stopped.
+ * Releases the Lease of a host that has left its cluster, so that its agent can report that corosync has stopped. That
+ * report is a Lease renewal, and an agent without quorum may renew only a Lease that has no holder.
  */
 function giveBack({ view }: World): readonly Change[] {
   if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];
@@ -139,8 +139,8 @@ function hasGuarded(world: World): boolean {
 }
 
 /**
- * Whether the watchdog may be disarmed because the CRM does not rely on it to end any HA guest that runs here. The CRM
- * relies on it once a guest's current command has a result, unless the guest is in `Freeze` or `Error`.
+ * Whether the watchdog can be disarmed without misleading the CRM. Once the agent has answered a running HA guest's
+ * command, the CRM assumes that the watchdog would end that guest, unless its state is `Freeze` or `Error`.
  */
 function crmKnows({ view, state, policy }: World): boolean {
   if (!policy.closesWhenCrmKnows) return true;
@@ -158,8 +158,8 @@ function guards({ policy, state, view }: World): boolean {
 }
 
 /**
- * Disarms the watchdog. Also releases the Lease if the agent exits with no HA guest running; the CRM takes a free Lease
- * as proof that none runs. Disarming comes first, or the watchdog could reset the host after the release.
+ * Disarms the watchdog. If the agent is exiting and no HA guest runs, it then releases the Lease, which proves to the
+ * CRM that none runs. In the opposite order, the watchdog could reset the host after the release.
  */
 export function release(cause: "disarm" | "idle" | "shutdown", world: World): readonly Change[] {
   const isKept = world.policy.leaseIsHeartbeat && (cause !== "shutdown" || mayRun(world).length > 0);

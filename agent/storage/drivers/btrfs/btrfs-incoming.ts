@@ -34,8 +34,9 @@ export class BtrfsIncoming implements IncomingCopies {
   }
 
   /**
-   * Makes a live-migrated disk the guest's disk, by renaming the subvolume `incoming` to `live`. Updates `volume.json`
-   * first, because cleanup removes a copy's `live`. Between the two steps, the guest has no disk and cannot start.
+   * Makes a live-migrated disk the guest's disk, by renaming the subvolume `incoming` to `live`. `volume.json` must
+   * stop marking the volume as a copy first, or cleanup would delete `live`. The guest cannot start between these
+   * steps.
    */
   async keep(id: VolumeId, stamp: Stamp | undefined): Promise<void> {
     const { volume, incoming } = this.#of(id);

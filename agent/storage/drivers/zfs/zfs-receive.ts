@@ -93,8 +93,8 @@ export class ZfsReceiver {
   }
 
   /**
-   * Destroys the empty snapshots that other tools took of a copy after the base. Stops at the first non-empty one,
-   * because later empty snapshots still reference its data.
+   * Destroys the empty snapshots that third-party tools took of a copy after the incoming stream's base. It stops at
+   * the first snapshot with new data, because the later ones contain that data too.
    */
   async #removeEmpty(id: VolumeId, { from }: ExpectedStream): Promise<void> {
     const [state] = await this.#parts.volumes.inspect([id]);
@@ -142,11 +142,11 @@ export class ZfsReceiver {
     // Set the properties and the ZFS hold concurrently, so that they can share a transaction group.
     const outcomes = await Promise.allSettled([
       storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, snapshots, marks)]),
-      // Tag the ZFS hold with the job that took the snapshot, because every job releases that tag when it prunes.
+      // Name the ZFS hold after the job that took the snapshot: pruning releases that name, whichever job prunes.
       received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-    // Unmount a container volume after a full receive. An incremental receive unmounts it before it starts.
+    // Unmount a container volume after a full receive. For an incremental receive, it was unmounted beforehand.
     if (format.isFileSystem && own !== undefined && dataset !== this.#of(id)) await format.close(dataset, own);
     await zfs.set(dataset, own, {
       ...format.atRest,

@@ -28,9 +28,9 @@ export class ZfsRollbacks {
   }
 
   /**
-   * Rolls a copy back without copying data: clones the snapshot `to`, renames the copy to a recovery point, promotes
-   * the clone, and gives it the copy's name. If interrupted just before `zfs promote`, the copy is missing, and the
-   * next replication run sends everything. After it, `finishRename` completes the work.
+   * Rolls a copy back by replacing it with a clone of its snapshot `to`. The old dataset becomes a recovery point. A
+   * crash just before `zfs promote` leaves no copy, so the next replication run sends everything. `finishRename`
+   * recovers from a later crash.
    */
   async rollBackWithRecoveryPoint(
     id: VolumeId,
@@ -46,8 +46,8 @@ export class ZfsRollbacks {
     const local = asOptions({ ...this.#formatOf(undefined, state.isFileSystem).atRest, [REPLICA_PROPERTY]: job });
     if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
     await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
-    // Release Quorate's ZFS holds on the snapshots after `base`, so that an administrator can destroy the recovery
-    // point that gets them. Do it before `swap` renames the dataset: after a crash, a retry would not reach them.
+    // The snapshots after `base` go to the recovery point. Release their ZFS holds, so that an administrator can
+    // destroy it. Do that before `swap` renames the dataset, or a retry after a crash would not find them.
     const beyond = state.versions.filter(({ order }) => order > base.order);
     await this.#holds.releaseAll(beyond.map(({ name, holds }) => ({ snapshot: `${dataset}@${name}`, holds })));
     return this.swap(id, wallMs);
@@ -79,7 +79,7 @@ export class ZfsRollbacks {
   async finish(id: VolumeId): Promise<boolean> {
     const staged = await this.#nameless(id);
     if (staged === undefined) return false;
-    // Run `zfs promote` only on a recovery point's clone. The staged dataset may instead be an interrupted receive.
+    // The staged dataset may be from an interrupted receive. It is a rollback's only if its origin is a recovery point.
     const origin = (await this.#zfs.origins(`${this.#dataset}/${STAGING}`)).get(staged)?.split("@")[0] ?? "";
     if (isRecoveryPointOf(this.#dataset, id, origin)) await this.#zfs.change("promote", staged);
     return this.finishRename(id);

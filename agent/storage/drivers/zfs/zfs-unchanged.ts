@@ -3,7 +3,7 @@ import type { Host } from "../../../host/index.ts";
 import { type Properties, poolOf, type ZfsCli } from "./zfs-cli.ts";
 import { areEmptyAfter, committedGroups } from "./zfs-kstat.ts";
 
-/** A `refreservation` whose use reveals writes on zfs-fuse. It is small, as a snapshot needs that much free space. */
+/** The `refreservation` set to detect writes on zfs-fuse. It is tiny, as each snapshot needs that much free space. */
 const RESERVED_BYTES = 1024;
 
 interface Changes {
