@@ -126,7 +126,7 @@ export function guestParts(wiring: Wiring): GuestParts {
   const recoveryPoints = points(context, {
     stopped,
     finalSync,
-    // These values change with the events that can create recovery points: replication, Restores and guest starts.
+    // A change in these values triggers a search of the storages for new recovery points.
     news: () => [replication.recoveryPointsCreated, snapshots.restores(), guests.here()],
     hasNoRecoveryPoints: (storage) => inventory.hasNoRecoveryPoints(storage),
     standbys: () => mirrors?.standbyUids() ?? [],

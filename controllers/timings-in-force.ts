@@ -37,8 +37,8 @@ export function timingsInForce(input: TimingsInput): TimingsResult {
 }
 
 /**
- * The timings for fencing. Fails unless the status records the hosts' longest watchdog timeout, which may exceed the
- * one in the spec.
+ * Like `timingsInForce`, but fails until Cluster.status has the hosts' longest watchdog timeout. Fencing by the spec's
+ * timeout alone would be unsafe, because a host may use a longer one.
  */
 export function timingsToFenceBy(input: TimingsInput): TimingsResult {
   if (input.cluster.status?.config?.longestWatchdogTimeoutSeconds !== undefined) return timingsInForce(input);

@@ -80,7 +80,7 @@ export class ControllersPod {
       void controllers.stop();
     };
     this.#run(election, controllers, process).catch((error: unknown) => {
-      // The real controllers exit on such an error, and Kubernetes restarts their container.
+      // Simulate a container restart, because the real controllers exit on an unhandled error.
       if (process.isDead) return;
       log.fatal({ err: classify(error) }, "a term ended with an error");
       this.crash(RESTART_MS);

@@ -34,7 +34,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
   /** Drops packets from `from` to `to` while `up` is false. The other direction keeps working. */
   "network.way": (op, world) => world.network.setWay(String(op.from), String(op.to), op.up === true),
-  /** `nodes` (default all) and, with `controllers`, the controllers cannot reach the API while `up` is false. */
+  /** Cuts or restores (`up`) API access for `nodes` (default all), and the controllers unless `controllers: false`. */
   "api.reach": (op, world) => {
     const cut = op.up !== true;
     for (const name of (op.nodes as string[] | undefined) ?? world.names)
@@ -56,7 +56,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     for (const name of (op.nodes as string[] | undefined) ?? world.names) world.host(name).link.set(ails);
     if (op.controllers !== false) for (const pod of world.pods) pod.link.set(ails);
   },
-  /** Breaks all watches. With `forgets`, the history is also compacted, so that they cannot resume. */
+  /** Breaks all API watches. `op.forgets` also compacts the change history, so that clients must list again. */
   "watches.break": (op, world) => {
     if (op.forgets === true) world.api.compact();
     world.api.breakWatches();
@@ -112,8 +112,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     else world.crashLeader(crash);
   },
   /**
-   * Ends all faults, maintenance and guest locks, and rearms HA. A host that is shutting down is power-cycled.
-   * Otherwise it could wait for its guests to stop or move, and power off when the scenario expects no more faults.
+   * Ends all faults, maintenance and guest locks, and rearms HA. Also power-cycles any host that is shutting down, so
+   * that it cannot power off later, when the scenario expects no more faults.
    */
   repair: (_op, world) => {
     world.network.mend();

@@ -32,7 +32,7 @@ export class Livelock {
       this.#perObject.clear();
     }
     this.#writes += 1;
-    // To keep normal writes cheap, count per object only once half the livelock limit is reached.
+    // Counting writes per object is slow, so begin only when their total suggests a livelock.
     if (this.#writes <= this.#limit / 2) return undefined;
     const { metadata } = (after ?? before) as NonNullable<typeof after>;
     const object = `${type.kind} ${formatKey(metadata)}`;

@@ -84,7 +84,7 @@ function openWatchdog(fd: number, control: Control, sysfs: () => WatchdogFacts):
       return { ...sysfs(), ...supported(fd, control), ...(pretimeoutSeconds ? { pretimeoutSeconds } : {}) };
     },
     setTimeout(seconds) {
-      // Disable the pretimeout: by default, HPE's hpwdt panics 9 s early, which can be just one second after a pet.
+      // Disable the pretimeout: by default, HPE's hpwdt driver panics the kernel 9 s before the watchdog's timeout.
       if (ask(GETPRETIMEOUT)) ask(SETPRETIMEOUT, 0);
       ask(SETTIMEOUT, seconds);
       return ask(GETTIMEOUT) ?? sysfs().timeoutSeconds;

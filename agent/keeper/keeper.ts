@@ -247,7 +247,7 @@ export class Keeper {
     // Fail before disarming if the state file is not writable, because the disarming could not be recorded.
     this.#save({});
     try {
-      // Disarming writes "V" to the watchdog device, which a restarted keeper may not have opened yet.
+      // Disarming requires an open watchdog device, and a restarted keeper may not have opened it yet.
       this.#watchdog.open();
     } catch (error) {
       throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${messageOf(error)}`);

@@ -6,7 +6,7 @@ import { applyStatus, ConflictError, executeApply, identityOf } from "../../lib/
 interface WriteOptions {
   /** This field manager's status fields as last observed. If they equal the new ones, nothing is written. */
   readonly current?: unknown;
-  /** The server-side apply field manager. Default: `quorate-agent-<node>`. A value like `/x` is a suffix for that. */
+  /** The field manager; `quorate-agent-<node>` by default. A value that starts with `/` is appended to the default. */
   readonly manager?: string;
   /** Fail with a conflict unless the object still has this revision. */
   readonly resourceVersion?: string | undefined;

@@ -33,8 +33,8 @@ export function planBackups(world: World): Work[] {
       if (spare.includes(backup) || storeIsGone(world, backup)) return [remove(BACKUPS, backup)];
       if (backup.spec.id !== undefined) return [];
       const label = backup.metadata.labels?.[BACKUP_IN_USE_LABEL];
-      // The label marks this Backup as finished, so it was reapplied without its status, and would run again. Delete
-      // the object: it is recreated from the contents of the restic repository.
+      // A Backup that is finished by its label but not by its status was reapplied from a manifest. Delete the object,
+      // so that it does not run again. It is then recreated from the restic repository.
       if (label === "false" && !hasEnded(backup)) return [remove(BACKUPS, backup)];
       const wanted = String(!hasEnded(backup) || isBase(world, backup, all, guest));
       if (label === wanted) return hasEnded(backup) ? [] : advance(world, backup, guest);

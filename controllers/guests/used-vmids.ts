@@ -22,7 +22,7 @@ export function usedBefore({ cluster, config }: Notes): string {
   return [noteIn(cluster), config === undefined ? "" : noteIn(config)].filter((note) => note !== "").join(",");
 }
 
-/** How many vmids the Cluster's annotation can reserve for Guests whose status does not have them yet. */
+/** The most vmid reservations stored on the Cluster. A vmid is reserved until it is written to its Guest's status. */
 const MOST_RESERVED = 200;
 
 /** Guest UID -> the vmid that the Cluster's annotation reserves for it. Malformed entries are ignored. */
@@ -49,8 +49,8 @@ export function noteUsed(
   const entries = [...reserved].slice(0, MOST_RESERVED).map(([uid, vmid]) => `${uid}=${vmid}`);
   const owners = entries.sort().join();
   const isNoted = noteIn(cluster) === used && reservedIn(cluster) === owners;
-  // Write the Cluster first, since its write conflicts most often. A vmid marked as used in the ConfigMap, but not
-  // reserved in the Cluster, would never be assigned.
+  // Write the Cluster first, since its write conflicts most often. If only the ConfigMap were written, the new vmids
+  // would be wasted: marked as used, but reserved for no Guest.
   return [
     ...(isNoted ? [] : [note(CLUSTERS, cluster, { [RESERVED_VMIDS_ANNOTATION]: owners })]),
     ...(config === undefined || noteIn(config) === used ? [] : [note(CONFIG_MAPS, config)]),

@@ -10,7 +10,7 @@ export function ignoredWrites(objects: ClusterObjects, wall: string): Write[] {
     .map((resource) => ignoreWrite(resource, wall));
 }
 
-/** Makes the agent leave the guest alone, whether it runs or not. */
+/** The status write that sets an HAResource to `Ignored`, so that the agent neither starts nor stops its guest. */
 function ignoreWrite(resource: HAResource, wall: string): Write {
   const { nodeName, command, lastFailover } = resource.status ?? {};
   const status: HAResourceStatus = {

@@ -36,7 +36,7 @@ export interface GuestObservation {
 
 /**
  * Returns a function that looks up a guest's observed state.
- * @param settled the leader has observed Leases long enough to identify unresponsive agents
+ * @param settled whether this process has watched the nodes' Leases long enough to identify unresponsive agents
  */
 export function observationOf(
   objects: ClusterObjects,
@@ -131,7 +131,7 @@ export function readiness(
   return finding("True", state, `${state} on ${node}`);
 }
 
-/** The condition Ready of a guest in state `Stopped`, which may have been started manually since. */
+/** The condition Ready of a guest that HA has stopped. It is False if the guest runs, as after a manual start. */
 function stopped(
   finding: (ready: Finding["status"], reason: string, text: string) => Finding,
   seen: GuestState | undefined,

@@ -78,7 +78,7 @@ export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hyp
     const isLost = hypothesis.lose.includes(from);
     if (to !== from) {
       const time = ages.get(guest) ?? Infinity;
-      // `ageOfDataSeconds: 0` means that no data is lost, so report an older copy as at least 1 s old.
+      // Round the age of an outdated copy up to 1 s, because `ageOfDataSeconds: 0` means that no data is lost.
       const least = time === Infinity ? 0 : 1;
       const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(least, Math.round((wallMs - time) / 1000)) };
       return [{ guest, from, to, ...(isLost ? { outcome: "Recovered", ...age } : { outcome: "Moved" }) }];

@@ -94,7 +94,7 @@ export function desiredFrom(input: DesiredInput): DesiredOutput {
 }
 
 function cryptoObstacle(nodes: readonly ClusterNode[]): string | undefined {
-  // A watchdog that reports a timeout may be armed even if `armed` is not set, so count it as armed.
+  // To be safe, treat every node that reports a watchdog timeout as armed, whatever `status.watchdog.armed` shows.
   const armed = nodes.find(({ status }) => status?.watchdog?.armed || status?.watchdog?.timeoutSeconds !== undefined);
   if (armed === undefined) return undefined;
   return (
@@ -148,7 +148,7 @@ function desiredLink(
   return { number, priority, ...(optional ? { optional } : {}), addresses };
 }
 
-/** Why an address conflicts with those of older nodes on the same link. */
+/** Reports an address that duplicates another node's on the same corosync link, or has a different IP version. */
 function clashOf(address: string, others: ReadonlyMap<string, { address: string }>): Problem | undefined {
   for (const [other, { address: theirs }] of others) {
     if (theirs === address) {

@@ -30,7 +30,7 @@ export interface PromotionRequest {
   readonly unplanned?: string;
   /** The unplanned Promotion is confirmed by the user, and has passed its checks. */
   readonly isUnplannedApproved?: true;
-  /** The peer has responded during the unplanned Promotion, so it is not off. */
+  /** The peer has responded, although the unplanned Promotion in progress requires it to be off. */
   readonly isPeerUp?: boolean;
   /** The earliest timestamp of a standby copy that the Promotion accepts, as Unix time in ms. */
   readonly oldestData?: number;
@@ -105,8 +105,8 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
 }
 
 /**
- * During a promotion, the timestamp of the standby copy from which the guest will start. Its presence proves that the
- * guest has not run here yet, so it is cleared after an etcd restore, which may have erased a start.
+ * The timestamp of the standby copy from which a promotion will start the guest. It also serves as proof that the guest
+ * has not run here yet. An etcd restore could hide such a run, and therefore clears the value.
  */
 function promotedDataTime(
   site: Site,
@@ -134,16 +134,16 @@ function factsOf(
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_PEER_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
   const hasAnswered = isFresh(site, record, promotionRequest);
-  // Whether this is the Guest for which the mirror was created. A Guest recreated with empty disks also looks as if it
-  // was never mirrored, but must not become primary for that reason: the peer may be running the original.
+  // Only the Guest for which the mirror was created may become the first primary without a reply from the peer. If the
+  // Guest was recreated with empty disks, the peer may be running the original.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
   const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
   const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
   // Agents check the GuestMirror before a start only if the Guest has `MIRROR_ANNOTATION`.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  // A switch of roles need not wait for an unrelated Guest of the same name to stop. But if the mirrored guest ever
-  // existed at this site (`status.guestUid`), a process of that name may be the mirrored guest's.
+  // Whether the local Guest only shares its name with the mirrored guest, which has never existed at this site. A
+  // switch of roles need not wait for such a Guest to stop.
   const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
   const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;
@@ -164,8 +164,8 @@ function factsOf(
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
     isUnreported: isAdopted && guest.status?.state === undefined,
-    // A recreated Guest may run on a primary's disks without a Promotion only if it has no `startTime`. A Guest object
-    // that has run before may lack spec changes that were made while the peer was primary.
+    // The node on which a recreated Guest may reuse the primary's disks without a Promotion. Unset if this Guest object
+    // has ever run, because its spec may lack changes made while the peer was primary.
     adoptedOn: isAdopted && guest.status?.startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
     endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
     // Whether this site cannot send the guest's last writes, which the peer's planned promotion needs.
@@ -185,7 +185,7 @@ function factsOf(
   };
 }
 
-/** Whether the guest's volumes differ from the list sent to the peer. Its promotion would wait for the wrong ones. */
+/** Whether the volume list sent to the peer is outdated, so that a promotion would wait for the wrong volumes. */
 function hasOtherVolumes(guest: Guest | undefined, definition: string | undefined): boolean {
   if (guest === undefined || definition === undefined) return false;
   const names = (volumes: readonly MirroredVolume[]) => volumes.map(({ name }) => name).join();
@@ -217,8 +217,8 @@ function runBefore(request: string): string {
 }
 
 /**
- * The `settings.runNow` value that triggers a mirror run for the peer's planned promotion. If passing the primary role
- * to the peer fails, the suffix `-again` triggers one immediate retry. Further retries follow the mirror's schedule.
+ * The `settings.runNow` value that triggers a mirror run for the peer's planned promotion. The value changes once,
+ * after the first failed attempt to switch roles, to trigger an immediate retry.
  */
 function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: RoleState): string {
   const again = `${runBefore(request)}-again`;
@@ -227,9 +227,9 @@ function runFor(request: string, { phase: before, settings }: GuestMirrorStatus,
 }
 
 /**
- * The boot IDs of hosts ("witnesses") that prove this site is still the only primary. The peer may promote itself
- * unplanned only while all hosts here are off, which one running witness rules out. Witnesses are the hosts that were
- * up when the primary role was confirmed, and hosts that booted while a witness was up.
+ * The evidence that the peer cannot have become primary. An unplanned promotion requires all hosts here to be off, so
+ * one host that has stayed up rules it out. `witnesses` has the boot IDs of such hosts: they were up when the primary
+ * role was confirmed, or booted while another witness was up.
  */
 function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): GuestMirrorStatus["clearance"] {
   if (standing.isConfirmed) return { witnesses: [...site.boots] };
@@ -299,8 +299,8 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
-  // On promotion, copy `status.dataTime` from the standby copy, which may just have been updated. If the peer is
-  // promoted again before the guest runs here, it compares its own copy with this time to rule out missing writes.
+  // Record the time of the copy being promoted. If the primary role returns to the peer before the guest runs here, the
+  // peer needs that time to check that its own copy lacks no writes.
   if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
   // During a promotion, the local Guest may be outdated, so keep the nodes and volumes in the GuestMirror's status.
   if (
@@ -330,7 +330,7 @@ function definitionOf(
   if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
     return undefined;
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
-  // Keep `status.definition` on entering Active: the guest has yet to start, so a new one would show it as stopped.
+  // Just after a promotion the guest has yet to start. Keep its old definition, so it is not recorded as stopped.
   const isStarting = before !== undefined && before !== "Active";
   if (phase !== "Active" || guest === undefined || isStarting) return definition;
   return describe(guest, site.resources.get(guest.metadata.name), site.jobs);

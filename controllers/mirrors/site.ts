@@ -43,9 +43,12 @@ export interface Site
   readonly wallMs: number;
   /** The boot ID in each node's Lease. */
   readonly boots: readonly string[];
-  /** The boot IDs of hosts with a live agent. May include dead hosts: a new leader briefly counts all as live. */
+  /** The boot IDs of hosts whose agent is presumed alive. Just after a leader change, that is every host. */
   readonly liveBoots: readonly string[];
-  /** `before`: the boot IDs in the nodes' Leases a few seconds ago. `renewed`: the ones whose uptime has grown. */
+  /**
+   * Shows which hosts were up at the same time. `before` has the boot IDs in the nodes' Leases a few seconds ago, and
+   * `renewed` the subset whose hosts have renewed their Lease since.
+   */
   readonly overlap: { readonly before: readonly string[]; readonly renewed: readonly string[] };
   readonly alive: readonly string[];
   /** Whether a node is fenced or removed, or has not renewed its Lease for a minute. */

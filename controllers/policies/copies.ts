@@ -14,7 +14,7 @@ export interface Copying {
   readonly job: ReplicationJob;
   /** The guest's node. */
   readonly source: string;
-  /** The job's current target node. Undefined if the guest runs on `spec.targetNodeName`, with no substitute known. */
+  /** The node that the job sends to. Undefined if the guest has moved to the job's target, and no new one is known. */
   readonly target: string | undefined;
 }
 

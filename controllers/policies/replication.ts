@@ -12,7 +12,9 @@ import { planUnselected, unselectedEvent } from "./unselected.ts";
 
 /** The polling interval while old ReplicationJobs are kept until the jobs that replace them have complete copies. */
 const REPLACING_MS = 10_000;
-/** How often to check the age of copies, and whether jobs of guests that no policy selects are due for deletion. */
+/**
+ * How often to check for copies that have become too old, and for obsolete ReplicationJobs that are due for deletion.
+ */
 const TIMES_MS = 60_000;
 
 export interface ReplicationPlan {

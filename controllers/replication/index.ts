@@ -1,6 +1,6 @@
 /**
- * Gives each ReplicationJob its ID, direction and next run time; agents transfer the data. Invariant: copies are
- * removed only when their job alone is deleted, never along with its namespace, Cluster or Guest.
+ * Gives each ReplicationJob its ID, direction and next run time; agents transfer the data. Deleting a job removes its
+ * copies, except when the job is deleted along with its namespace, Cluster or Guest.
  */
 export { replicationController } from "./controller.ts";
 export { adoptedCopies, readSchedule, storageProblem, targetOf } from "./jobs.ts";

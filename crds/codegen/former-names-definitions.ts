@@ -36,8 +36,8 @@ function addField(root: Schema, former: FormerName, kind: string): void {
   if (parent?.properties === undefined || (former.now !== undefined && successor === undefined))
     throw new Error(`former-names.ts: ${kind} has no successor of ${former.path}`);
   if (keepsName(former)) {
-    // Drop the type, or server-side apply would reject the old boolean before an admission policy converts it to a
-    // string. The enum is still validated afterwards.
+    // This field changed from a boolean to a string enum. Leave it untyped, or server-side apply would reject a boolean
+    // before the admission policy converts it. The enum is still validated afterwards.
     const { type: _type, ...untyped } = successor ?? {};
     parent.properties[was] = { ...untyped, "x-kubernetes-preserve-unknown-fields": true };
     return;
@@ -105,8 +105,8 @@ function shapeOf(schema: Schema): Schema {
 }
 
 /**
- * Checks only at creation that a ReplicationJob is named after its guest and target, which are immutable. On update,
- * the rule would fail `kubectl quorate upgrade`, which writes the status while the spec still has old field names.
+ * Limits the CEL rule on a ReplicationJob's name to creation. The rule reads the spec's new field names, so it would
+ * reject the status writes that `kubectl quorate upgrade` makes before it converts the spec.
  */
 function checkNameOnCreateOnly(root: Schema): void {
   for (const validation of root["x-kubernetes-validations"] ?? []) {

@@ -6,10 +6,13 @@ import { newVolumes, volumesOf } from "./guest-disks.ts";
 
 /**
  * Label of a Backup: "true" while it runs, or while its disk snapshot is the base for the next incremental backup.
- * Agents watch only Backups with this value, and keep the disk snapshots of no other Backups.
+ * Agents watch only these Backups, and delete the disk snapshots of all others.
  */
 export const BACKUP_IN_USE_LABEL = "quorate.dev/in-use";
-/** On a Guest: the UID of the Restore that created it. On a Restore: shows that it began, if its status is lost. */
+/**
+ * On a Guest, this annotation has the UID of the Restore that created it. On a Restore, it records that the Restore has
+ * begun, in case its status is lost.
+ */
 export const RESTORE_ANNOTATION = "quorate.dev/restore";
 /** On a BackupStore: a new value triggers a fresh listing of the repository. */
 export const REFRESH_ANNOTATION = "quorate.dev/refresh";
@@ -19,7 +22,7 @@ export const VERIFY_ANNOTATION = "quorate.dev/verify";
 export const ORIGINAL_UID_ANNOTATION = "quorate.dev/original-uid";
 /** On a BackupStore applied from an export: the ID of the only restic repository that the store may use. */
 export const REPOSITORY_ID_ANNOTATION = "quorate.dev/repository-id";
-/** On a BackupStore applied from an export: why deleting old backups was paused, StoreDamaged or PruneFailed. */
+/** Annotation of an exported BackupStore: the reason (StoreDamaged or PruneFailed) not to delete old backups. */
 export const VERIFICATION_ANNOTATION = "quorate.dev/verification";
 
 /** The UID that identifies a Cluster or Guest in backups. An object recreated from an export keeps the original's. */
@@ -32,7 +35,7 @@ export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
   return /^[-0-9A-Za-z]{1,64}$/.test(original) ? original : (metadata.uid ?? "");
 }
 
-/** Whether the Backup is of this Guest, not an earlier or foreign one. Without `status.guestUid`, the name decides. */
+/** Whether the Backup was taken of this Guest, rather than of an earlier or another cluster's Guest of that name. */
 export function isBackupOf({ spec, status }: Backup, guest: Guest): boolean {
   if (spec.guestName !== guest.metadata.name || status?.origin !== undefined) return false;
   return status?.guestUid === undefined || status.guestUid === stableUid(guest);
@@ -90,7 +93,7 @@ export function reachesStore(node: string, store: BackupStore): boolean {
   return store.spec.nodeNames?.includes(node) !== false;
 }
 
-/** The part of a status that puts a Backup or Restore into this phase. It is a merge patch. @param now RFC 3339 */
+/** The status merge patch that sets a Backup's or Restore's phase and Ready condition. @param now RFC 3339 */
 export function inPhase<Phase extends string>(
   { metadata, status }: Backup | Restore,
   phase: Phase,

@@ -40,7 +40,7 @@ const unchanged = ({ spec }: { spec: object }) => ({ spec });
  * export is applied, it cannot take control of the hosts before all its Guests exist.
  */
 const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" | "OneShot" } = {
-  // Omit nodes being removed with `spec.detach`: it asserts that the host is off, and would wipe a running one.
+  // Omit nodes with `spec.detach` (forced removal of a host that is off). Applied later, it could wipe a live host.
   ClusterNode: ({ spec }) => (spec.detach === undefined ? { spec } : undefined),
   GuestImage: unchanged,
   GuestTemplate: unchanged,
@@ -55,8 +55,8 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     const provisioned = metadata.annotations?.[PROVISIONED_ANNOTATION] ?? "true";
     const { source, ...withoutSource } = spec;
     return {
-      // Keep `spec.source.importedFrom`. Without it, the recreated Guest could mistake replicas that its previous
-      // hypervisor left for its disks.
+      // Keep `spec.source.importedFrom`. Without it, the recreated Guest could start from outdated replicas that its
+      // previous hypervisor left behind.
       spec: source?.importedFrom === undefined ? withoutSource : spec,
       annotations: {
         ...identity,
@@ -83,7 +83,7 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     const { quorumOverride: _, ...spec } = cluster.spec;
     return { spec, annotations: { [ORIGINAL_UID_ANNOTATION]: stableUid(cluster) } };
   },
-  // Agents recreate these kinds from disks and restic repositories. Applying one could take a new snapshot or backup.
+  // Not exported: agents recreate these kinds from storage, and applying one could take a new snapshot or backup.
   GuestSnapshot: "Recreated",
   Backup: "Recreated",
   RecoveryPoint: "Recreated",

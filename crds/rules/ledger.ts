@@ -23,11 +23,11 @@ export interface LedgerEntry {
   readonly uid: string;
   /** The guest's latest run: its number, the node with its disks, and the volumes moved to another storage. */
   readonly run?: { readonly number: number; readonly nodeName: string; readonly moved?: readonly MovedVolume[] };
-  /** The `spec.id` of the guest's GuestMirror. Cleared once the Guest has a valid one of `RELEASE_ANNOTATIONS`. */
+  /** The `spec.id` of the guest's GuestMirror. Cleared once an annotation lets the Guest start without its mirror. */
   readonly mirrorId?: string;
-  /** The Guest's `RELEASE_ANNOTATIONS` (`key=value`) since it was last mirrored, which let it start unmirrored. */
+  /** The annotations (`key=value`) that allow this formerly mirrored Guest to start without a GuestMirror. */
   readonly releases?: readonly string[];
-  /** Earlier values of the Guest's `RELEASE_ANNOTATIONS`. They allow no start, because it was mirrored again. */
+  /** Annotations that once let the Guest start without a GuestMirror, and became invalid when it was mirrored again. */
   readonly spent?: readonly string[];
 }
 
@@ -55,8 +55,8 @@ export function missingRun({ metadata, status }: Guest, entries: readonly Ledger
 }
 
 /**
- * The ID of a mirror that the hosts have recorded for the guest, but that an etcd restore erased from the Guest: the
- * Guest has neither `MIRROR_ANNOTATION` nor a valid one of `RELEASE_ANNOTATIONS`.
+ * Detects that an etcd restore made a mirrored Guest look unmirrored. Returns the mirror ID from the hosts' records,
+ * unless the Guest's annotations show that it is mirrored, or may start without its mirror.
  */
 export function missingMirror(guest: Guest, entries: readonly LedgerEntry[]): string | undefined {
   if (guest.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined) return undefined;

@@ -70,7 +70,7 @@ function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMac
     "machine.networks[].model": networks.some(({ model = "VirtIO" }) => model !== "VirtIO"),
     "machine.networks[].vlan": networks.some(({ vlan }) => vlan !== undefined),
     "volumes[].bus": volumes.some(({ bus = "VirtIO" }) => bus !== "VirtIO"),
-    // If `status.hardware` has a UUID, it also fixes the VM's device layout, which an older agent would not reproduce.
+    // A `status.hardware` with a UUID also pins the machine's device layout, which an older agent would ignore.
     "status.hardware": status?.hardware?.uuid !== undefined,
   };
   return Object.entries(uses).find(([, isUsed]) => isUsed)?.[0];

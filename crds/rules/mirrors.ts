@@ -20,8 +20,8 @@ export const MIRROR_PORT = 8474;
 /** Annotation of a mirrored Guest: its GuestMirror's `spec.id`. The guest starts only if that GuestMirror allows it. */
 export const MIRROR_ANNOTATION = "quorate.dev/mirror";
 /**
- * Annotation of a Guest whose GuestMirror was deleted while this site was primary: `<mirror id>/<epoch>/<time>`. It
- * preserves the epoch after the mirror's snapshots are destroyed. The optional time only makes the value unique.
+ * Annotation that preserves a mirror's epoch on the Guest after the primary's GuestMirror and its snapshots are
+ * deleted. The value is `<mirror id>/<epoch>/<time>`; the optional time only makes it unique.
  */
 export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
 /**
@@ -30,9 +30,9 @@ export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
  */
 export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
 /**
- * Annotation by which a user confirms that the peer does not run the guest. On a GuestMirror, the value must equal
- * `status.contactRequest`, so that it cannot be reused. On a Guest that has no GuestMirror, any value is valid unless
- * it was already used before the guest was last mirrored.
+ * Annotation by which a user confirms that the peer does not run the guest. A confirmation cannot be reused: on a
+ * GuestMirror, its value must equal the current `status.contactRequest`. On a Guest without a GuestMirror, any value
+ * works, but becomes invalid once the guest is mirrored again.
  */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 
@@ -83,8 +83,8 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
   const dataTime = mirror.status?.sourceDataTime ?? mirror.status?.dataTime;
   if (nodes.some((node) => (node.epoch ?? 0) > epoch)) return undefined;
   const running = guest !== undefined && isGuestOf(mirror, guest) && guest.status?.state === "Running";
-  // Whether to report `status.sent`, the last snapshot sent, to the peer. A primary does if it is from this epoch. A
-  // former primary does if it is the stopped guest's final snapshot, for which the peer's planned promotion waits.
+  // Report the last snapshot sent (`status.sent`) to the peer only if it is still relevant: it must be from the
+  // primary's current epoch, or be the final snapshot for which the peer's planned promotion waits.
   const isOfThisRole =
     role === "Primary" ? sent?.epoch === epoch : handover !== undefined && sent?.handover === handover;
   return {

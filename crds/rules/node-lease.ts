@@ -34,8 +34,8 @@ export const GUESTS_ANNOTATION = "quorate.dev/guests";
 export const BEAT_ANNOTATION = "quorate.dev/beat";
 
 /**
- * Annotation of a node's Lease, `<beat> <guest> …`: the host has stopped all guests to shut down, and will not start
- * the listed ones. Valid only while <beat> equals the Lease's `BEAT_ANNOTATION`, which changes at each renewal.
+ * Lease annotation by which a host that has stopped its guests for a shutdown promises not to start the listed ones.
+ * Format: `<value of BEAT_ANNOTATION> <guest> …`. The first part limits the promise to one Lease renewal.
  */
 export const VACATED_ANNOTATION = "quorate.dev/vacated";
 
@@ -83,8 +83,8 @@ export function formatBeat({ bootId, milliseconds }: LeaseBeat): string {
 }
 
 /**
- * Once a lost host's watchdog must have fired, the CRM needs two more Lease renewals from each remaining agent to fence
- * it. To speed that up, agents then renew every `CLOSING_RENEWAL_MS` for this long.
+ * For how long agents renew their Leases faster after a lost host's watchdog must have fired. This speeds up fencing,
+ * for which the CRM needs two more renewals from each remaining agent.
  */
 export const CLOSING_MS = 2_000;
 export const CLOSING_RENEWAL_MS = 100;

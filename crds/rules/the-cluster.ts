@@ -12,7 +12,7 @@ interface Aged {
   readonly metadata: { readonly name: string; readonly creationTimestamp?: string };
 }
 
-/** The older object first, then by name. So when two objects contradict each other, the older one counts. */
+/** Sorts objects oldest first, then by name. Used to let the older of two conflicting objects win. */
 export function byAge(a: Aged, b: Aged): number {
   const [x, y] = [a, b].map(({ metadata }) => `${metadata.creationTimestamp ?? ""} ${metadata.name}`);
   return x === y ? 0 : (x ?? "") < (y ?? "") ? -1 : 1;
@@ -27,8 +27,8 @@ export function continuesCluster({ metadata }: Cluster, publishedFor: string | u
 }
 
 /**
- * The namespace's effective Cluster: the one whose UID is in the corosync ConfigMap (`publishedFor`), or the oldest if
- * there is no UID yet. Undefined if that Cluster was deleted, because no other replaces it automatically.
+ * Selects the Cluster in effect, as a namespace may have several. It is the one whose UID is in the corosync ConfigMap
+ * (`publishedFor`), or undefined if that one was deleted. Until a UID is published, it is the oldest.
  */
 export function theCluster(clusters: readonly Cluster[], publishedFor: string | undefined): Cluster | undefined {
   return [...clusters].sort(byAge).find((each) => continuesCluster(each, publishedFor));

@@ -15,7 +15,7 @@ interface Fields {
   readonly password?: unknown;
 }
 
-/** A warning for each `cloudInit` field that the user data overrides, as cloud-init gets the fields as vendor data. */
+/** Warns of each `cloudInit` field of a Guest that has no effect, because the custom user data overrides it. */
 export function overriddenFields(userData: string, { user, sshKeys = [], password }: Fields): string[] {
   let config: Readonly<Record<string, unknown>>;
   try {

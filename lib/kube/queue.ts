@@ -33,9 +33,8 @@ export interface WorkQueueOptions {
 }
 
 /**
- * The default backoff by error class. Transient errors pass quickly, and environment errors need a repair. Retries
- * rarely help an invalid object or a bug: editing the object requeues it, and the slow retry only catches changes to
- * the objects that it refers to.
+ * The default retry backoff by error class. Invalid objects (`user`) and bugs are retried slowly, because a retry
+ * rarely helps, and editing the object requeues it anyway.
  */
 const RETRY: Record<ErrorClass, BackoffLimits> = {
   transient: { baseMs: 5, maxMs: 30_000 },

@@ -195,7 +195,7 @@ const OF_REPORT: readonly (keyof ProofReport)[] = [
   "silentMilliseconds",
 ];
 
-/** Lists a fence proof's missing or invalid numeric fields. They could let a proof from a file pass wrongly. */
+/** Lists a fence proof's missing or invalid numbers, with which the checks of the proof could wrongly succeed. */
 function missingIn(proof: FenceProof, by: string): string[] {
   const { lease, timings, memberships, totalVotes, qdeviceVotes = 0 } = proof;
   const numbers: [string, unknown][] = [];

@@ -31,7 +31,7 @@ export interface MovePlan {
    * The volumes that must still move to the target storage, including any UEFI and TPM state volumes that move along.
    */
   readonly moving: readonly string[];
-  /** The volumes that are already on the target storage, and whose pending move away from it is cancelled. */
+  /** The volumes that were about to leave the requested storage, and stay there because the patch cancels that move. */
   readonly cancelled: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export function requireStorage({ spec: { storages = [] } }: Cluster, name: strin
   throw refusal("StorageNotFound", `the Cluster has no storage "${name}"; it has: ${known}`);
 }
 
-/** The volumes to move: the named one, or all whose spec names the storage `from`, plus those in transit to `to`. */
+/** The names of the volumes to move: `volume`, or all on the storage `from`, including any already moving to `to`. */
 export function chosenVolumes(guest: Guest, { volume, from, to }: MoveRequest): string[] {
   const placed = placedVolumes(guest);
   return (guest.spec.volumes ?? [])

@@ -14,8 +14,8 @@ export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]):
 }
 
 /**
- * Warns that the status is stale, as when the controllers lost power with the hosts. The sign is that all agents marked
- * as ready have stopped renewing their Leases.
+ * Returns a warning if no agent that is marked as ready still renews its Lease. The controllers are then probably down
+ * too, so the objects' statuses are stale.
  */
 export function outOfDate(view: ClusterView): string | undefined {
   const silences = view.nodes

@@ -44,7 +44,7 @@ export class Results {
   readonly #world: Stage;
   readonly #rules: DataRules;
   readonly #judge: Judge;
-  /** By GuestSnapshot, Backup and so on: the guest's latest write at the request. The saved data must include it. */
+  /** The guest's latest write when each snapshot or backup was requested. The saved data must include that write. */
   readonly #asked = new Map<string, Content>();
   /** Restores that were reported as completed. The guest's next write must continue from the restored data. */
   readonly #promised = new Map<Writer, Restored & { readonly at: number }>();
@@ -97,7 +97,7 @@ export class Results {
       if (guest.newest === record) continue;
       this.#promised.delete(guest);
       if (includes(guest.newest, record) || guest.restores.at(-1)?.record !== record) continue;
-      // A restore at this site need not last if the other site was promoted, and runs the guest from its own copy.
+      // Skip a guest that was promoted at the other site: its copy there may predate the restored snapshot or backup.
       if (this.#world.isAtPeer(guest.name)) continue;
       const { health } = this.#rules;
       if (health.serves(node, time.now - at) && health.isOnline(node, time.now - at))
@@ -125,7 +125,7 @@ export class Results {
     const { metadata, spec, status } = backup;
     const asked = this.#survivor(spec.guestName, newest);
     const data = this.#stored(status?.id);
-    // This Backup only describes an existing repository entry, which the other site may have deleted since.
+    // Skip a Backup that was discovered in the repository (`spec.id`): the other site may have deleted its data.
     if (data.length === 0 && spec.id !== undefined) return;
     const isOld = numberOf(data[0]?.content) < asked && findCondition(backup, "Ready")?.reason !== "Found";
     if (!this.#isOfTime(data, status?.dataTime) || isOld)
@@ -133,8 +133,8 @@ export class Results {
   }
 
   /**
-   * The sequence number of the newest write, no later than `record`, that is on the disks of the guest's current node.
-   * It is older than `record` if a failover has lost writes since.
+   * The sequence number of the guest write `record`. If a failover has lost that write, returns the number of the last
+   * earlier write that survives on the guest's node.
    */
   #survivor(guest: string, record: Content): number {
     const { api, disks, nodes } = this.#world;
@@ -199,8 +199,8 @@ export class Results {
   }
 
   /**
-   * Whether the volumes in `data` are mutually consistent, and each matches a snapshot taken at `dataTime`. Any volume
-   * but the guest's first may be empty instead.
+   * Whether `data` is a consistent image of a guest's volumes, from snapshots taken at `dataTime`. Empty volumes are
+   * tolerated, except for the first.
    */
   #isOfTime(data: Data, dataTime = ""): boolean {
     const seconds = Date.parse(dataTime) / 1000;

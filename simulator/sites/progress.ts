@@ -62,11 +62,11 @@ export class Progress {
   /** The IDs of the host boots during which an agent has run. */
   readonly #bootsWithAgent = new Set<string>();
   /**
-   * The UIDs of HAResources that a watchdog can have protected: an agent has run on their node since their site became
-   * the primary.
+   * The UIDs of HAResources whose node has run an agent, and so could arm its watchdog, since their site became the
+   * primary.
    */
   readonly #guardable = new Set<string | undefined>();
-  /** By `<invariant> <guest>`: when the downtime that the invariant limits began, in virtual milliseconds. */
+  /** When each guest's current downtime began, in virtual milliseconds. The key is `<invariant name> <guest>`. */
   #stalledSince = new Map<string, number>();
   #faultAt = 0;
 
@@ -183,7 +183,7 @@ export class Progress {
   }
 }
 
-/** For GuestSnapshots and Restores, by resource name: reads the message of a failed restore from the status. */
+/** Functions that return the error of a failed snapshot or backup restore, keyed by the plural of the object's kind. */
 const FAILURES: Readonly<Record<string, (object: never) => string | undefined>> = {
   [GUEST_SNAPSHOTS.plural]: ({ status }: GuestSnapshot) =>
     status?.restore?.state === "Failed" ? status.restore.message : undefined,

@@ -27,7 +27,7 @@ const POLL_MS = 10_000;
 /** A file with the settings that corosync-qdevice was started with. The service reads them only at startup. */
 const STARTED_WITH = "/etc/corosync/qdevice/net/quorate-started-with";
 
-/** Always restarts corosync-qdevice, which exits whenever corosync stops or their connection breaks. */
+/** A systemd drop-in that restarts corosync-qdevice, which exits whenever it loses its connection to corosync. */
 const DROP_IN = `[Unit]
 StartLimitIntervalSec=0
 

@@ -12,7 +12,7 @@ export interface SeedInputs {
   readonly networkData?: Buffer;
 }
 
-/** @throws StartRefused CloudInitInvalid */
+/** Builds a guest's cloud-init NoCloud files, by file name. @throws StartRefused CloudInitInvalid */
 export function seedFiles(guest: Guest, namespace: string, inputs: SeedInputs): Map<string, Buffer> {
   const { name } = guest.metadata;
   const vmid = vmidOf(guest);

@@ -9,7 +9,7 @@ export function notChanged(cause: string): GuestFault {
   return { reason: "DeviceNotChanged", message: `${cause}. Correct that, or stop and start the guest`.slice(0, 2000) };
 }
 
-/** The fault shown for a failed hot-plug. @param outcome follows the device in the message, such as "is not added" */
+/** The fault for a failed hot-plug, with a message of the form `<device> <outcome>: <error>`. */
 export function failedChange(device: string, outcome: string, error: unknown): GuestFault {
   const { reason, message } = classify(error);
   const cause = `${device} ${outcome}: ${message.replace(`${device}: `, "")}`;

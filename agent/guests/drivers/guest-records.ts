@@ -40,7 +40,7 @@ const DETAILS = record({
   generation: optional(count),
 });
 
-/** Reads a `HostGuestRecord`. If an optional field is invalid, keeps only name, vmid and uids, which find the disks. */
+/** Reads a host's file about a guest. If any optional field is invalid, returns only the required fields. */
 async function read(host: Host, path: string): Promise<HostGuestRecord | undefined> {
   const stored = await RECORD.read(host, path);
   if (stored === undefined || DETAILS.invalidField(stored) === undefined) return stored;
@@ -92,7 +92,7 @@ export class GuestRecords {
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, HostGuestRecord | undefined>();
-  /** The record that `keepRunning` saved for each Guest object, so that it can skip an unchanged Guest. */
+  /** The `HostGuestRecord` last saved for each version of a Guest object, to avoid saving an unchanged Guest again. */
   readonly #kept = new WeakMap<Guest, HostGuestRecord | undefined>();
   readonly #mutex = new KeyedMutex();
 
@@ -140,7 +140,7 @@ export class GuestRecords {
     });
   }
 
-  /** Adds a recreated Guest's uid to the `HostGuestRecord`, so that it can be recreated again and keep its disks. */
+  /** Records on this host that the guest's disks also belong to the recreated Guest's new uid. */
   adopted(guest: Guest): Promise<void> {
     const { name, uid } = guest.metadata;
     return this.#mutex.run(name, async () => {
@@ -177,7 +177,7 @@ export class GuestRecords {
     const reported = guest.status?.volumes ?? [];
     const here = (await this.#of(guest))?.volumes ?? (runs && reported.length === 0 ? presumed(guest) : []);
     const [best, other] = runs ? [here, reported] : [reported, here];
-    // A volume gets `unused: false` if either Guest.status or the `HostGuestRecord` has that value.
+    // Keep `unused: false` (the volume has been attached) from either volume list, as the other may be outdated.
     const isUsed = ({ name }: GuestVolumeStatus) => other.some((each) => each.name === name && each.unused === false);
     const placed = runs ? best : reported.map((volume) => withLaterMove(volume, here, guest.status?.run?.number ?? 0));
     const volumes = [
@@ -203,7 +203,7 @@ export class GuestRecords {
     return stored?.uids[0] === uid ? (stored?.generation ?? 0) : 0;
   }
 
-  /** The Guest's `HostGuestRecord`, if it matches the vmid, and the uid or one in `status.adoptedFrom`. */
+  /** This host's record of the Guest. Undefined if the record is of an unrelated guest with the same name. */
   async #of({ metadata, status }: Guest): Promise<HostGuestRecord | undefined> {
     const stored = await this.#read(metadata.name);
     const uids = [metadata.uid, ...(status?.adoptedFrom ?? [])];
@@ -217,8 +217,8 @@ export class GuestRecords {
 }
 
 /**
- * Adds a storage move to a volume's entry in Guest.status (`reported`), if only this host's record (`here`) has that
- * move. Ignores the move if the guest has since run on another node, where it used the old storage.
+ * Corrects a volume's storage in Guest.status (`reported`) from this host's record (`here`), if the status missed a
+ * move between storages. Does nothing if the guest has since run on another node, which used the old storage.
  */
 function withLaterMove(
   reported: GuestVolumeStatus,

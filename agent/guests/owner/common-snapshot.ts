@@ -35,9 +35,8 @@ export async function rollBackCopies(
 }
 
 /**
- * Rolls the copies that an administrator chose for an unbound guest back to their common snapshot, as a failover would.
- * The guest cannot be using them, because the controllers bind it only once they are consistent. Safe to interrupt and
- * repeat.
+ * Makes the copies that an administrator chose as a guest's disks consistent, by rolling them back to their common
+ * snapshot. The guest cannot be running: the controllers bind it to a node only afterwards. Idempotent.
  * @param found the guest's disks on this host
  * @returns whether the disks have changed
  */

@@ -76,8 +76,8 @@ export class HotVolumes {
     if (shown?.status?.nodeName !== node) return undefined;
     const inSpec = volumesOf(shown).map((volume) => volume.name);
     const known = await memory.complete(shown, true);
-    // Include `unused` (never attached) volumes even if they cannot be hot-plugged: a live migration may have brought
-    // one here as a copy, which must still be activated.
+    // Also process never-attached volumes that cannot be hot-plugged. A live migration may have left one here as a
+    // read-only copy, which must be made writable.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
     const kept = (await memory.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
     const wanted = [...inSpec, ...kept];
@@ -91,7 +91,7 @@ export class HotVolumes {
       );
     if (add.length + remove.length === 0 && (known.status?.volumes ?? []).every((each) => place(each) === each))
       return held === undefined ? leftBehind(known) : keptAfterRestore(`volume "${held}"`);
-    // Change nothing once a migration is commanded: it chooses the volumes to send before it locks the guest.
+    // Do not hot-plug while a migration is pending: it may have chosen its volumes without locking the guest yet.
     if ((caches.record(name)?.targetNodeName ?? node) !== node) return preparing(`${name} is being migrated`);
     const stuck = this.#stuck.get(name);
     const awaited = add.map((volume) => this.#jobWithout(known, volume)?.metadata.name);

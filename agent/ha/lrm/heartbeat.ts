@@ -30,7 +30,7 @@ export class Heartbeat {
   readonly #lrm: LrmAccess;
   #lastBeat = Number.NEGATIVE_INFINITY;
   #lastReport = "";
-  /** The host state (`#reportOf`) in the Lease renewal in flight, so that it does not trigger a second renewal. */
+  /** The host state that is being written to the Lease. Kept so that the same state triggers no second renewal. */
   #pendingReport: string | undefined;
   #membership = "";
   /** The times of corosync's recent membership changes. Any of them may be the moment at which a node was lost. */
@@ -43,7 +43,7 @@ export class Heartbeat {
     this.#lrm = lrm;
   }
 
-  /** The LRM loop's next sleep. It is shorter when the CRM is about to need a Lease renewal to fence a lost node. */
+  /** How long the LRM loop may sleep. Shortened when the CRM needs prompt Lease renewals to fence another node. */
   pauseMs(usualMs: number): number {
     const ahead = this.#closings(this.#options.clock.elapsedMs()).filter((since) => since < 0);
     return this.#isClosing() ? CLOSING_RENEWAL_MS : Math.ceil(Math.min(usualMs, ...ahead.map((since) => -since)));

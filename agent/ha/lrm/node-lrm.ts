@@ -50,7 +50,7 @@ export class NodeLrm {
   readonly #work: WorkTable;
   readonly #shutdowns: SelfShutdowns;
   readonly #strays: StraySupervisor;
-  /** Prevents double starts: publishes each guest start in the Lease and the Guest, and checks it by fresh reads. */
+  /** Keeps two nodes from starting the same guest, by recording and verifying each start through the API server. */
   readonly permit: StartPermit;
   readonly #lease: NodeLease;
   readonly #gate: StartGate;

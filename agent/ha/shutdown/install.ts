@@ -33,7 +33,7 @@ export async function hasShutdownEnded(host: Host): Promise<boolean> {
   return (state === "inactive" || state === "failed") && (await isUp(host));
 }
 
-/** Restarts quorate-shutdown.service after a cancelled host shutdown, which deletes the shutdown request file. */
+/** Restarts quorate-shutdown.service after a cancelled host shutdown, so that it delays the next shutdown too. */
 export async function restartShutdownUnit(host: Host): Promise<void> {
   await restartUnit(host, SHUTDOWN_UNIT);
 }

@@ -20,7 +20,7 @@ type Handler = (request: Request) => Promise<Reply>;
 /** Delay before announcing that the host has no agent. An agent that starts at boot is usually up by then. */
 const ANNOUNCE_AFTER_MS = 10_000;
 const READ_EVERY_MS = 2_000;
-/** Maximum age of the reported list of hosts without an agent. The CRM waits much longer before it acts on it. */
+/** The keeper stops reporting its list of hosts without an agent once the list is this old. */
 const MAX_AGE_MS = 5_000;
 
 export class Vacancy {
@@ -45,8 +45,8 @@ export class Vacancy {
   }
 
   /**
-   * Wraps the keeper's request handler. `arm` and `renewed` show that an agent runs, so this host first stops
-   * announcing that it has none. `quorum` replies gain the list of hosts that do announce that (`vacant`).
+   * Wraps the keeper's request handler to add `vacant`, the hosts without an agent, to `quorum` replies. Before it
+   * handles `arm` or `renewed`, which show that an agent runs, it takes this host off that list.
    */
   serve(handle: Handler): Handler {
     return async (request) => {

@@ -39,7 +39,7 @@ export class SourcesStatus {
       const entry = statusOf(guest, name);
       if (!wasNeverUsed(guest, name))
         return [entry?.state === "Filled" ? entry : { name, nodeName: options.node, ...NOT_FILLED }];
-      // Keep another node's `Filled` entry in `status.volumeSources` if its disk is on shared storage, so usable here.
+      // A volume on shared storage that another node has filled from its `source` need not be filled again.
       const isShared = entry?.state === "Filled" && options.storages.of(storageName)?.shared === true;
       return [
         entry?.nodeName === options.node || isShared ? entry : { name, nodeName: options.node, state: "Filling" },

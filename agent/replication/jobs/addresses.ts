@@ -3,8 +3,8 @@ import type { Cluster, ClusterNode } from "../../../crds/index.ts";
 import { isInNetwork } from "../../../lib/networks.ts";
 
 /**
- * A node's addresses for transfers, in order of preference. Corosync's active link comes after the other links, because
- * saturating it can lose the token. Optional links may be slow, so they come last.
+ * A node's addresses for transfers, in order of preference. Corosync's active link is avoided, because saturating it
+ * can make corosync drop members. Links marked `optional` may be slow, so they come last.
  * @param network a CIDR; if given, only the node's addresses in it are returned
  */
 export function transferAddresses(

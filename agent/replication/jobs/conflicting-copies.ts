@@ -17,8 +17,8 @@ export function hasConsent({ settings, target }: ReplicationRequest): boolean {
 }
 
 /**
- * Selects the copies to turn into recovery points and resend in full: obsolete ones, and conflicting ones on the node
- * in the job's `spec.setAsideOnNodeName`.
+ * Selects which conflicting copies to turn into recovery points, so that their volumes can be sent in full. A copy is
+ * selected if it is obsolete, or if the user has named its node in the job's `spec.setAsideOnNodeName`.
  * @returns for each copy, its conflict with the guest's disk, or undefined if it is not selected
  */
 export function conflictsToSetAside(

@@ -59,7 +59,10 @@ export class FirstCopies {
     return this.#due.has(job.metadata.uid);
   }
 
-  /** The volumes for a regular replication run, without new ones still being copied. `notes` has their errors. */
+  /**
+   * Selects the volumes for a regular replication run, omitting new volumes that are being sent in the background.
+   * `notes` has the errors of those background transfers.
+   */
   begins(sender: Sender, isFinalSync: boolean): { volumes: GuestVolume[]; notes: string[] } {
     const { job } = sender;
     this.#due.delete(job.metadata.uid);
@@ -87,8 +90,8 @@ export class FirstCopies {
     const { locks, slots, log } = this.#options;
     const { metadata, spec } = sender.job;
     const request = { operation: "Replication", name: metadata.name } as const;
-    // Wait for the guest's other transfers to the target node, which may include the new volume. Then take the guest's
-    // lock without naming a target, so that the job's regular replication runs are not blocked.
+    // Do not start during another transfer to the target, which may include the new volume. The lock taken here omits
+    // the target, so that it does not block the job's regular replication runs.
     const isBusy = locks.whyBusy(spec.guestName, { ...request, target: targetOf(sender.job) }) !== undefined;
     const lock = isBusy || !slots.isFree("Full") ? undefined : locks.tryAcquire(spec.guestName, request, signal);
     if (lock === undefined) return;

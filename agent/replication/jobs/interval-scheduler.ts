@@ -6,7 +6,7 @@ import { ChangeCheck } from "./change-check.ts";
 
 /** A job may start this much early. Jobs are polled once a second, so jitter could add a second to each interval. */
 const EARLY_MS = 500;
-/** A job overdue by this much is suspended or has moved away, so its volumes are no longer checked for writes. */
+/** Stop checking a job's volumes for writes once it is this overdue. It is probably suspended, or on another node. */
 const SURVEYED_FOR_MS = 60_000;
 
 interface Last {
@@ -23,8 +23,8 @@ interface Last {
 }
 
 /**
- * Replication jobs with equal `intervalSeconds` and nothing to send become due together, so that one storage query can
- * check all their disks for writes. A round is one such interval.
+ * A batch of replication jobs that have the same `intervalSeconds`, and had nothing to send last time. They become due
+ * together, so that one storage query can check all their disks for writes.
  */
 interface Round {
   /** When the idle replication jobs of this interval became due together, on the monotonic clock. */
@@ -66,8 +66,8 @@ export class IntervalScheduler {
   }
 
   /**
-   * Records the start of a replication run.
-   * @returns `isQuiet`: a success needs no status write. `survey`: the check for disk writes that idle jobs share
+   * Records the start of a replication run. In the result, `isQuiet` means that a success need not be written to the
+   * job's status. `survey` checks the disks of several idle jobs for writes in one query.
    */
   begins(
     { metadata, spec }: ReplicationJob,

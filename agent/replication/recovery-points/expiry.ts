@@ -32,7 +32,7 @@ export function inExcess(
   const share = (poolBytes * limits.maxPoolPercent) / 100;
   let used = 0;
   for (const point of recoveryPoints.filter(({ isExempt }) => !isExempt).sort((a, b) => b.keptAt - a.keptAt)) {
-    // A recovery point that alone exceeds `maxPoolPercent` expires. Omit it from the total, so older ones can stay.
+    // Do not count a recovery point that alone exceeds `maxPoolPercent`, or all older ones would expire with it.
     if (point.bytes <= share) used += point.bytes;
     if (wallMs >= endByAge(point, limits) - NOTICE_MS) excess.set(point.name, "TooOld");
     else if (Math.max(used, point.bytes) > share) excess.set(point.name, "TooLarge");

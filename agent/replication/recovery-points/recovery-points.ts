@@ -47,7 +47,7 @@ export interface RecoveryPointsOptions extends PromoteParts, Pick<NodeContext, "
   readonly news: () => unknown;
   /** Whether a storage is known to have no recovery points, so that the periodic check can skip it. */
   readonly hasNoRecoveryPoints: (storage: string) => boolean;
-  /** The guest uids on the volumes of this site's standby copies. */
+  /** The Guest uids with which the volumes are tagged that this site receives as a mirror's standby. */
   readonly standbys: () => readonly string[];
   /** The minimum retention of a mirrored guest's recovery points. */
   readonly retainedMs: (vmid: number) => number;
@@ -246,8 +246,8 @@ export class RecoveryPoints {
   }
 
   /**
-   * Restores a recovery point onto its volume (`spec.state: Promoted`), at most once per spec generation. Retrying
-   * until the guest happens to stop would replace its disk unexpectedly.
+   * Replaces a volume's data with a recovery point (`spec.state: Promoted`). A failure is not retried until the spec
+   * changes: a retry could succeed whenever the guest next stops, and replace its disk unexpectedly.
    */
   async #promoteOnce(point: Point, end: Expiry, signal: AbortSignal): Promise<Outcome> {
     const { metadata, status } = point.object;

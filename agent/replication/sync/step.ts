@@ -15,9 +15,9 @@ import type { Quorum } from "../../cluster/corosync/index.ts";
 import { targetOf } from "../jobs/index.ts";
 import type { SourceStatus } from "./mechanics/index.ts";
 
-/** How often synchronous replication restarts from a new snapshot, to free the space that the target's clones use. */
+/** How often synchronous replication restarts, to free the space that its writes have accumulated on the target. */
 const RENEW_MS = 3_600_000;
-/** A disk resize that keeps failing interrupts synchronous replication at most this often. */
+/** The retry interval of a failing disk resize. It is long, as each attempt interrupts synchronous replication. */
 const GROW_AGAIN_MS = 600_000;
 /** For this long after synchronous replication restarts, its job's InSync condition may be stale, and is ignored. */
 const SHOWN_WITHIN_MS = 15_000;
@@ -38,7 +38,7 @@ export interface SourceView {
   readonly isHeld: boolean;
   /** Describes an operation on the guest, such as a migration, for which synchronous replication must stop. */
   readonly conflict: string | undefined;
-  /** This node has quorum. If the synchronous target has failed, a corosync majority has since pinged this node. */
+  /** Whether this node has quorum, confirmed by pings from a corosync majority after any failure of the target. */
   readonly hasMajority: boolean;
   /** A replication run to the target has just succeeded, and it began after any failure of synchronous writes. */
   readonly isCaughtUp: boolean;
@@ -79,7 +79,7 @@ export function sourceStep(view: SourceView): Action {
   if (session !== undefined) {
     if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
     const { reservedRun = 0, synchronous } = guest?.status ?? {};
-    // Detect a live migration by `Guest.status.reservedRun`, which rises before the migration locks the guest.
+    // A live migration reserves a run number before it locks the guest, so a higher `reservedRun` reveals it.
     const isMigrating = session.state === "Joined" && reservedRun > (synchronous?.reservedRun ?? Infinity);
     if (isMigrating || synchronous?.reason === "OtherOperation")
       return leave("OtherOperation", "a migration has begun");
@@ -115,7 +115,7 @@ function inSession(view: SourceView, session: SourceStatus): Action {
       ? leave("Pending", "the guest was stopped, and joins after its start")
       : WAIT;
   }
-  // Restarting synchronous replication discards the target's synchronous copy, so first send its data as a snapshot.
+  // Delays an action that discards the synchronous copy until a replication run has sent the same data.
   const afterRun = (action: Action): Action => (view.isCaughtUp ? action : { type: "Replicate" });
   if (session.state !== "Joined") {
     const failed = leave("TargetFailed", session.message ?? "the target does not answer", pauses(view));
@@ -129,8 +129,8 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))
     return leave("OtherOperation", `volume "${grown.name}" grows`);
   if (!needsRenewal(view)) return WAIT;
-  // With `onTargetFailure: Pause`, pause the guest before synchronous replication restarts, so that a snapshot has all
-  // its writes. Also replicate just before pausing, so that this snapshot is small and the pause short.
+  // `onTargetFailure: Pause` allows no unreplicated write, so pause the guest while synchronous replication restarts. A
+  // replication run just before that keeps the pause short.
   if (pauses(view) && !view.isHeld) return afterRun({ type: "Hold" });
   return afterRun(leave("Renewing", "the target gets new clones", pauses(view)));
 }
@@ -143,7 +143,7 @@ function needsRenewal(view: SourceView): boolean {
   return shownReason(view) === SYNC_REASONS.unconfirmed || view.sessionAgeMs >= RENEW_MS;
 }
 
-/** Whether a volume awaits hot-plug. This includes its initial replication, which the guest's locks do not reveal. */
+/** Whether a volume in the guest's spec is waiting to be hot-plugged, or for the replication that precedes that. */
 export function awaitsVolume(guest: Guest): boolean {
   return volumesOf(guest).some(({ name }) => pendingVolumes(guest).has(name));
 }

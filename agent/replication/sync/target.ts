@@ -29,8 +29,8 @@ import { AFTER_NO_SPACE_MS, isGivenUp, noSpace, notSaved } from "./no-space.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
 /**
- * How long the source's DiskInventory must list the guest's disks before a leftover synchronous copy is discarded. It
- * exceeds the minute that a node takes to report a lost pool.
+ * A leftover synchronous copy is kept until the source node has reported the guest's disks for this long. The disks may
+ * be gone despite such a report, because a node takes a minute to report a lost pool.
  */
 const SOURCE_HOLDS_MS = 90_000;
 
@@ -44,7 +44,7 @@ export class Target {
   readonly #parts: SyncParts;
   readonly #clones: SyncTarget;
   readonly #mutex = new KeyedMutex();
-  /** By guest with a leftover synchronous copy here: since when the source node has reported the guest's disks. */
+  /** Guest name -> since when its source node has reported its disks. Used to expire leftover synchronous copies. */
   readonly #heldSince = new Map<string, number>();
 
   constructor(parts: SyncParts, clones: SyncTarget) {
@@ -101,8 +101,8 @@ export class Target {
   }
 
   /**
-   * Makes the synchronous copy the guest's disks, if `Guest.status.synchronous` shows it as InSync. The guest must not
-   * be running anywhere, and no replication run may arrive meanwhile.
+   * Turns the synchronous copy into the guest's disks, if `Guest.status.synchronous` shows it as InSync. The caller
+   * must ensure that the guest runs nowhere, and that no replication run arrives meanwhile.
    */
   async promote(name: string): Promise<void> {
     const { node, namespace, caches, client, log } = this.#parts;
@@ -128,7 +128,7 @@ export class Target {
     return void (await this.#discard(copy.guest));
   }
 
-  /** The stamp for the disks that the synchronous copy becomes. Undefined if the guest must start from snapshots. */
+  /** The stamp that the disks get if the guest starts from this synchronous copy. Undefined if the copy is unusable. */
   #stampFor(guest: Guest, copy: SyncCopy, volumes: readonly VolumeState[]): Stamp | undefined {
     const record = syncInForce(guest);
     if (record?.state !== "InSync" || record.id !== copy.id) return undefined;
@@ -137,7 +137,7 @@ export class Target {
     const stamps = volumes.filter(({ id }) => used.includes(id.volume)).map(({ versions }) => versions.at(-1)?.stamp);
     const [newest] = stamps;
     if (newest === undefined || newest.run !== record.run || stamps.every((each) => each?.final)) return undefined;
-    // A confirmed synchronous copy has all of the guest's writes, so it is stamped like the source node's disk.
+    // If the synchronous copy is known to have all the guest's writes, stamp it as being as new as the source's disk.
     return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
   }
 
@@ -149,8 +149,8 @@ export class Target {
     const { node, clock, log, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
-    // Half-applied synchronous writes are undone by rolling the copies back. That must not happen while a live
-    // migration writes to those copies.
+    // Refuse during an incoming live migration: cleaning up half-applied synchronous writes would roll back the volumes
+    // that the migration is writing.
     if (before.use && !before.isPromoted) this.#requireNoArrival(name);
     if (isGivenUp(this.#parts, before)) {
       log.warn(
@@ -159,8 +159,8 @@ export class Target {
       );
       return void (await this.#discard(name));
     }
-    // A guest start from this synchronous copy ran out of space. After the backoff, show the copies as usable in the
-    // DiskInventory again, because only another guest start retries applying the synchronous writes.
+    // Allow HA to retry a guest start that ran out of space while applying the synchronous writes: once the backoff has
+    // passed, report the copies as usable in the DiskInventory again.
     if (before.use === "Start" && !this.#awaitsSpace(before) && syncCopies.noSpaceAt.delete(name)) await report();
     const { guest: named, reading } = await this.#read(name, cluster);
     const guest = named?.status?.vmid === before.volumes[0]?.vmid ? named : undefined;
@@ -236,8 +236,7 @@ export class Target {
         await report();
         throw noSpace(this.#parts, copy, error);
       }
-      // If the synchronous copy is lost, carry on: the node then reports only its snapshots, and HA chooses a node
-      // again.
+      // Tolerate a lost synchronous copy: this node then reports only its snapshots, and the CRM chooses again.
       if (reason !== "DataMissing") throw error;
       log.error({ guest: copy.guest }, `the synchronous copy is lost: ${message}`);
     }
@@ -258,8 +257,8 @@ export class Target {
   }
 
   /**
-   * Turns the synchronous writes into recovery points, and returns the copies to their last snapshots. Repeatable.
-   * @returns the synchronous copy, if it must stay until a replication run has replaced a missing volume
+   * Saves the synchronous writes as recovery points, and rolls the copies back to their last snapshots. Idempotent.
+   * @returns the synchronous copy, if it cannot be saved until replication has replaced a missing volume
    */
   async #setAside(found: SyncCopy): Promise<SyncCopy | undefined> {
     const { clock, log, replication, storages, syncCopies } = this.#parts;

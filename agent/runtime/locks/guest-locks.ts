@@ -16,8 +16,8 @@ export interface GuestLock extends Disposable {
   /** Releases the lock. May be called more than once. */
   readonly release: () => void;
   /**
-   * Switches the held lock to another operation, ahead of waiting requests. The new operation must be one that aborts
-   * every operation that may share the guest with the old one. Resolves when the aborted ones have released the lock.
+   * Passes the held lock to another operation, ahead of waiting requests. Resolves once the guest's other lock holders
+   * have aborted and released. Use it only for an operation that preempts every possible other holder.
    */
   readonly convert: (request: LockRequest) => Promise<void>;
 }
@@ -92,7 +92,10 @@ export class GuestLocks {
     if (holder !== undefined) throw refusal(guest, holder);
   }
 
-  /** Locks the guest without waiting, if possible. Aborts conflicting synchronous replication, which never finishes. */
+  /**
+   * Locks the guest, or returns undefined if it is busy. In that case it also aborts conflicting synchronous
+   * replication, which would otherwise hold its lock forever.
+   */
   tryAcquire(guest: string, request: LockRequest, signal?: AbortSignal): GuestLock | undefined {
     if (this.#blocker(guest, request) === undefined) return this.#add(guest, request, signal).lock;
     const endless = (this.#entries.get(guest) ?? []).filter((each) => each.request.operation === "Synchronous");

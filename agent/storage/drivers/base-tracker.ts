@@ -25,9 +25,8 @@ export interface OtherNodes {
 }
 
 /**
- * The snapshots that other nodes need as incremental bases, oldest first. Every copy receives and keeps them, so that
- * any node can become the source. Normally there is one for each node. After the guest changes nodes, each job's last
- * snapshot is also kept until all other nodes have been updated.
+ * The snapshots that other nodes need, or may need, as incremental bases, oldest first. Every copy receives and keeps
+ * them, so that any node can become the replication source.
  */
 export function neededBy(volume: VolumeState, others: OtherNodes): Snapshot[] {
   return volume.versions
@@ -43,8 +42,8 @@ export function isNeeded(
 ): boolean {
   if (newestOn.some((node) => node !== ANY_NODE && counts(node))) return true;
   if (!newestOn.includes(ANY_NODE)) return false;
-  // A node that is in a newer snapshot's `newestOn` does not need this snapshot. Lists that also contain ANY_NODE do
-  // not count: they were written before the guest started from this volume, and may be outdated.
+  // Whether the node is known to have a newer snapshot, and so does not need this one. A `newestOn` list with the
+  // wildcard ANY_NODE is no evidence: it predates the guest's start from this volume, and may be outdated.
   const isSettled = (node: string) =>
     versions.some(
       (other) => other.order > order && other.newestOn?.includes(node) === true && !other.newestOn.includes(ANY_NODE),
@@ -68,8 +67,8 @@ export interface Marking {
 }
 
 /**
- * Merges `marks`, which name the newest snapshot of each node's copy, into the snapshots' `newestOn` lists. Store the
- * updates in order: additions come first, so an interruption exposes no base to pruning. Unknown snapshots are ignored.
+ * Computes the updates that record which snapshot each node's copy ends with (`marks`), ignoring unknown snapshots.
+ * Store them in the returned order, which protects new bases from pruning before it releases old ones.
  */
 export function markUpdates(snapshots: readonly Snapshot[], marks: readonly CopyMark[]): Marking[] {
   const here = new Set(snapshots.map(({ id }) => id));
@@ -122,11 +121,9 @@ export class BaseTracker {
   }
 
   /**
-   * Protects from pruning each snapshot that may end up as the target's newest, by adding the target to its `newestOn`.
-   * Call it before sending, since an acknowledgement may be lost. Also removes the target from `newestOn` of snapshots
-   * after `base`, which failed replication runs never delivered.
-   * @param whole the name of the newest snapshot that the target has for all volumes. This volume may be ahead of it,
-   * if a replication run failed at a later volume
+   * Protects from pruning every snapshot that the target's copy may end with after this transfer, even an interrupted
+   * one. This replaces the target's earlier protections. Call it before sending: an acknowledgement may be lost.
+   * @param whole the name of the newest snapshot that the target has for all of the guest's volumes
    */
   async begins(
     { versions }: VolumeState,
@@ -139,7 +136,7 @@ export class BaseTracker {
       ({ order, newestOn }) => base !== undefined && order <= base.order && newestOn?.includes(node),
     );
     const own = steps.filter(({ isForeign }) => !isForeign).map(({ to }) => to);
-    // The snapshots to protect from pruning. They include the first one to send, so that its stream can be resumed.
+    // Protect these snapshots from pruning. The first snapshot to send is needed to resume an interrupted stream.
     const mayHave = [
       ...had.filter(({ name }, i) => i === 0 || name === whole),
       ...(base?.job === undefined ? [] : [base]),

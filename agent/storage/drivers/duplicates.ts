@@ -1,6 +1,6 @@
 /**
- * When a guest stops, each of its replication jobs snapshots the same data, and the guest resumes from one of those
- * snapshots. The later ones are duplicates, and need no recovery point.
+ * Detects snapshots that only duplicate an earlier one, so that a rollback can discard them without a recovery point.
+ * They arise when a guest stops, and each of its replication jobs snapshots the same data.
  */
 import type { VolumeState } from "./driver.ts";
 import { isUserId, type JobId } from "./names.ts";

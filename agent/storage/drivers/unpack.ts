@@ -32,6 +32,7 @@ export interface Root {
 }
 
 /**
+ * Extracts a tar archive into `folder`, mapping its owners by `idMap`.
  * @param root set if the archive is a container's root file system
  * @throws QuorateError ImageRefused, ImageTooLarge
  */
@@ -39,7 +40,7 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
   const head = (await runOnFile(host, "od", ["-An", "-N4", "-tx1"], archive))?.replaceAll(/\s/g, "") ?? "";
   const compression = Object.entries(COMPRESSIONS).flatMap(([magic, flag]) => (head.startsWith(magic) ? flag : []));
   using namespace = await userNamespace(host, idMap);
-  // The host's root opens the archive and the folder, because the container's root can access neither.
+  // Open the archive and the folder before entering the user namespace, whose root user can access neither path.
   const inside = ["-c", 'exec "$@" <"$0"', archive, "nsenter", `--user=${namespace.path}`, `--wd=${folder}`];
   const tar = (...args: string[]) =>
     host.run("sh", [...inside, "tar", "--file=-", "--numeric-owner", ...compression, ...args], {

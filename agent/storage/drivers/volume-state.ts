@@ -15,21 +15,18 @@ export interface VolumeState {
   readonly exists: boolean;
   /** The volume's snapshots, in creation order on this node. The field name is part of the protocol between agents. */
   readonly versions: readonly Snapshot[];
-  /**
-   * Identifies this volume among all that had the same name on this node. A recreated copy has another value. Absent if
-   * the storage has no such value.
-   */
+  /** An ID that changes when the volume is destroyed and recreated. Absent if the storage provides none. */
   readonly incarnation?: string;
   /** The uid of the owning Guest. Absent if an older release created the volume. */
   readonly guest?: string;
   /** Set on a copy: the job that maintains it. A copy is read-only and unmounted until `activate`. */
   readonly replicaOf?: JobId;
   /**
-   * The `order` of the volume's newest snapshot when it last changed from a copy into the guest's disk, as in a
-   * failover. Later snapshots that exist only on other nodes contain writes that the guest has left behind.
+   * Where this volume's history may fork from other nodes': the `order` of its newest snapshot when it last became the
+   * guest's disk, as in a failover. Later snapshots that only other nodes have contain abandoned writes.
    */
   readonly tookOverAt?: number;
-  /** The stamp of a guest's own disk; unset on copies. A former copy keeps its stamp until the guest runs on it. */
+  /** Unset on copies. A copy that becomes the guest's disk has the copied data's stamp until the guest runs on it. */
   readonly stamp?: Stamp | undefined;
   /** The volume is a container's file system rather than a disk. */
   readonly isFileSystem?: true;

@@ -66,8 +66,8 @@ function startSet(held: readonly HeldVolume[], guest: Guest | undefined): Volume
 }
 
 /**
- * Corrects the DiskInventory entries on a live migration's source node, whose disks were rolled back to become copies.
- * The entries show the data from before the rollback, because a failover can restore them from recovery points.
+ * Lets a failover find the newest data on a live migration's source node. The migration rolled the disks back, and kept
+ * their last writes as recovery points. This adjusts the DiskInventory entries to include those writes.
  * @param recoveryPoints the names of the recovery points on this node
  */
 export function withHandover(
@@ -115,7 +115,7 @@ function ofSnapshot({ name, stamp, createdAt }: Snapshot): Lineage {
 function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   const newest = versions.at(-1);
   if (stamp === undefined) return {};
-  // A disk with a nonzero `stamp.sequence` was a copy, and the guest has not run on it yet, so report the copy's stamp.
+  // A nonzero `sequence` means that the disk still has a replicated snapshot's data: the guest has not run on it.
   if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
   return { run: stamp.run, final: true, dataTime };

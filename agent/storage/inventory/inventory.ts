@@ -34,7 +34,7 @@ export interface InventoryOptions extends NodeContext {
   readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
-/** The interval for publishing a copy's new snapshots in the DiskInventory. At most a third of `maxDataAgeSeconds`. */
+/** How often a copy's new snapshots are published in the DiskInventory. A low `maxDataAgeSeconds` shortens this. */
 const ADVANCE_MS = 60_000;
 /** For this long after a corosync membership change, new snapshots are published at once: a failover may follow. */
 const ALERT_MS = 60_000;
@@ -250,7 +250,7 @@ export class Inventory {
       const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
       const reports = (guest && (await this.#options.syncCopies.shownIn(plain, guest))) ?? plain;
       const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
-      // Read the state file of an outgoing live migration. Ignore a damaged file here: the guest's start reports it.
+      // Ignore a damaged state file of an outgoing live migration here. Starting the guest reports that error.
       const handover = hasRecoveryPoint
         ? await readHandover(this.#options.host, vmid).catch(() => undefined)
         : undefined;

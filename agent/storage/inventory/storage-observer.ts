@@ -30,8 +30,8 @@ export class StorageObserver {
   #found: StorageState | undefined;
   #unwellSince: number | undefined;
   /**
-   * The result of the storage's last health check, and when that result first appeared. Unset after a check that throws
-   * or hangs, because guests may still be able to write.
+   * The storage's last health result and when it first appeared, for the DiskInventory's `failureTime`. Unset if the
+   * check threw or hung, which does not prove that guests can no longer write.
    */
   #answer: { readonly state: StorageState; readonly time: string } | undefined;
   #checkedAt = -Infinity;

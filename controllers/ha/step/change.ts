@@ -22,7 +22,7 @@ interface ChangeOutput {
 
 /** What one rule of the guest state machine decides for a guest. */
 export interface Change extends ChangeOutput {
-  /** The guest's next HA state. Even if it is the same, this issues a new command, and discards queued requests. */
+  /** The guest's next HA state. Setting it, even to the current one, issues a command and drops queued requests. */
   readonly to?: DecidedState;
   /** Fields to set in the CRM's state of the guest. `undefined` removes a field. */
   readonly record?: RecordFields;
@@ -34,7 +34,7 @@ export interface Change extends ChangeOutput {
   readonly stopTimeoutSeconds?: number | undefined;
   /** The uid of the Migration that the new command carries out. */
   readonly request?: string | undefined;
-  /** The disk data from which a start command must start the guest. Default: the newest. */
+  /** Which version of the guest's disks the new start command requires. Default: the newest. */
   readonly data?: ChosenData | "Any" | undefined;
   /** The node to bind the guest to. If one `crmStep` call binds it several times, only the last node is written. */
   readonly bind?: string;
@@ -58,7 +58,7 @@ export interface GuestChange extends Change {
 export interface Adoption extends ChangeOutput {
   readonly adopted: string;
   readonly record: Pick<GuestRecord, "state" | "node" | "uid" | "guestUid" | "desiredState" | "withoutHa">;
-  /** The guest is already in its initial state, so its agent gets a command with the action `None`. */
+  /** The guest is already running or stopped as HA wants it, so its first command has the action `None`. */
   readonly observed?: true;
 }
 

@@ -20,9 +20,7 @@ export function rankOn(id: string, node: string, world: World): number {
   return data !== undefined && "rank" in data ? data.rank : -1;
 }
 
-/**
- * The `command.data` that starts the guest from the node's older copy. Undefined if it has the newest data, or none.
- */
+/** The `command.data` that permits a start from the node's outdated copy. Undefined if it has no outdated copy. */
 export function chosenOn(id: string, node: string, world: World): ChosenData | undefined {
   const data = dataOn(id, node, world);
   return data?.is === "Older" ? data.chosen : undefined;

@@ -11,8 +11,8 @@ import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
 import { isOnline, type World } from "./world.ts";
 
 /**
- * Moves a guest off a lost node in maintenance without fencing the node. Disabled in production: the simulator uses it
- * to emulate another HA manager.
+ * Used only by the simulator, to emulate another HA manager: moves a guest off a node that was lost during maintenance,
+ * without fencing the node.
  */
 export function leaveMaintainedNode(guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
@@ -111,7 +111,7 @@ function viaNodeWithNewestData({ id, record, view }: Case, best: string | undefi
 function withoutNode({ id, record, view }: Case, world: World): Change {
   const events = [haEvent("guest.recover.no-target", id, { node: record.node })];
   if (view.requested !== "Disabled") return { events };
-  // Follow `Guest.status.nodeName`: a previous leader may have rebound the guest just before it died.
+  // Prefer `Guest.status.nodeName` to the CRM's state: an earlier CRM may have rebound the guest and then crashed.
   const node = world.policy.heedsBindings ? world.owner(id) : undefined;
   return { events, to: "Stopped", record: { node: node ?? record.node } };
 }

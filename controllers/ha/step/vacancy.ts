@@ -4,10 +4,10 @@ import type { Milliseconds } from "./types.ts";
 
 /**
  * Whether the node has provably had no agent since it booted, and so runs no HA guests. Its keeper announces this
- * vacancy to the other hosts, and every quorate host that lists the node as a corosync member must report it.
+ * through corosync, and every quorate host that has the node as a member must confirm the announcement.
  *
- * Before a guest starts, the keeper withdraws the announcement and the agent renews its Lease. So only reports made
- * well after the last renewal count: by then a withdrawal would have arrived, or corosync would have dropped the node.
+ * Confirmations count only if made well after the node's last Lease renewal. An earlier one could be outdated: an agent
+ * may have started, and the keeper's withdrawal of the announcement may not have arrived yet.
  */
 export function isProvenVacant(
   observations: FenceObservations,

@@ -200,10 +200,7 @@ export function poolLabel(pool: string): string {
   return /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i.test(value) ? value : labelOf(pool, 63);
 }
 
-/**
- * The label of each guest that is in a resource pool. A line of user.cfg for one is
- * `pool:NAME:COMMENT:VMIDS:STORAGES:`.
- */
+/** Maps vmids to a label for their resource pool, from the lines `pool:NAME:COMMENT:VMIDS:STORAGES:` of user.cfg. */
 function poolsOf({ files, notices }: Context): Map<number, Record<string, string>> {
   const lines = linesOf(files.get("user.cfg") ?? "");
   const access = lines.find(({ content }) => !/^(pool:|user:root@pam:|#)/.test(content));

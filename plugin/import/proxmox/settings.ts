@@ -8,8 +8,8 @@ export interface Entry {
 }
 
 /**
- * How to warn of Proxmox VE settings that the import did not use. Both maps are keyed by setting name without its
- * number (`net` for `net0`). `net.mtu` would name an option of that setting, and `.mtu` that option of any setting.
+ * Configures the warnings about Proxmox VE settings that were not imported. Example keys of both maps: `net` matches
+ * `net0`, `net1` and so on; `net.mtu` matches their option `mtu`; `.mtu` matches that option in any setting.
  */
 export interface Leftovers {
   /** The advice to print for each unsupported setting. */
@@ -92,8 +92,8 @@ export class Settings {
   }
 
   /**
-   * The options in a value such as `local:vm-100-disk-0,size=8G`.
-   * @param bare the key of an option that is written without one
+   * Parses a setting's comma-separated options, such as `local:vm-100-disk-0,size=8G`.
+   * @param bare the key to give an option that has no `key=`, like the first one in the example
    */
   options(key: string, bare = ""): Settings {
     const known = this.#children.get(key);
@@ -121,7 +121,7 @@ export class Settings {
     this.#notices.add(this.#placeOf(key), `${name}: ${text}`);
   }
 
-  /** Leaves this whole group of settings, such as a network card's, out of the import, with `text` as one warning. */
+  /** Skips all these settings, and warns once with `text` instead of once for each. */
   drop(text: string): void {
     this.ignore(...this.#entries.keys());
     this.#children.clear();

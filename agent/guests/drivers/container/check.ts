@@ -11,7 +11,7 @@ const PATH = /^(\/\.?[a-z0-9_][a-z0-9_.@+-]*)+$/i;
 const ONE_LINE = /^\P{Cc}+$/u;
 const AMOUNT = /^[0-9]{1,6}([kMG]|[KMG]i)$/;
 
-/** @throws QuorateError InvalidDefinition */
+/** Rejects values that are unsafe in a container's configuration files. @throws QuorateError InvalidDefinition */
 export function checkContainer(guest: Container): void {
   const { spec } = guest;
   const refuse = (why: string) => invalid(`guest "${guest.name}": ${why}`);

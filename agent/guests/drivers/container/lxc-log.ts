@@ -1,4 +1,4 @@
-/** A harmless error that LXC logs at every start, when it enables cgroup v2 controllers in a cgroup that it is in. */
+/** Matches a harmless error about enabling cgroup v2 controllers, which LXC logs at every container start. */
 const HARMLESS = /^Device or resource busy - Could not enable "[^"]*" controllers/;
 
 /** The first two errors of an LXC log, without C source positions. Later errors are only their consequences. */

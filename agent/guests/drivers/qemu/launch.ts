@@ -40,7 +40,7 @@ export interface LaunchParts {
 
 /**
  * Prepares the host for a machine, and starts its systemd unit. All validation precedes `options.beforeLaunch`.
- * @returns in an incoming migration, the device node of the TPM state, which must stay because swtpm opens it later
+ * @returns in an incoming migration, the TPM state's device file. Do not delete it yet: swtpm opens it later.
  */
 export async function launchMachine(
   given: Machine,
@@ -82,8 +82,8 @@ export async function launchMachine(
       description: `Quorate guest ${guestId(guest)}`,
       folder,
       log: "qemu.log",
-      // The unit starts only while the `permit` file exists. The agent deletes that file itself, because systemd 252
-      // drops a privileged ExecStartPre from a transient unit at a daemon-reload.
+      // Require the `permit` file, so that only the agent can start the unit. The unit cannot delete the file in a
+      // privileged ExecStartPre, because systemd 252 drops that from a transient unit at a daemon-reload.
       properties: [...properties, `ConditionPathExists=${permit}`],
       command: [...as.prefix, emulator, ...args],
     })

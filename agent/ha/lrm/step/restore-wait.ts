@@ -14,9 +14,9 @@ export interface ReturnFacts {
 }
 
 /**
- * Describes what the agent still waits for after an etcd restore, or returns undefined if it may resume. Every other
- * member must have reported its guests, and the controllers must have set and cleared StoreWentBack for this restore.
- * Without controllers the wait never ends.
+ * Why the agent may not resume yet after an etcd restore; undefined if it may. It waits, without a timeout, until all
+ * other corosync members have renewed their Leases, and the controllers have corrected the objects. The controllers
+ * signal that by setting and then clearing the Cluster's condition StoreWentBack.
  */
 export function returnWaitsFor(facts: ReturnFacts): string | undefined {
   const { members, beatsThen, beatsNow, condition, sawTrue, since } = facts;

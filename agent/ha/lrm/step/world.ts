@@ -87,7 +87,7 @@ export function workRuns(world: World): boolean {
   return Object.values(world.view.work).some((work) => work.outcome === undefined) || begunWork(world).length > 0;
 }
 
-/** Whether an HA guest is being started, stopped or moved. The watchdog and the Lease are kept until that ends. */
+/** Whether an HA guest is being started, stopped or moved. If so, the LRM must not disarm or release its Lease. */
 export function guardedWorkRuns(world: World): boolean {
   const { work, guests } = world.view;
   const running = Object.keys(work).filter((id) => named(work, id)?.outcome === undefined);

@@ -48,8 +48,8 @@ export async function receive(
       if (from !== undefined) await requireEndsWith(btrfs, volume, record, from);
       if (record.versions.some((snapshot) => snapshot.name === name))
         throw new QuorateError("NameTaken", `${volume.version(name)} exists already`);
-      // A read-only subvolume cannot be moved to another folder, so snapshot it. The snapshot keeps the received UUID,
-      // and is durable once created.
+      // Snapshot the received subvolume into its final folder, because a read-only subvolume cannot be moved there. The
+      // snapshot keeps btrfs's `received_uuid`, and needs no sync.
       await btrfs.snapshot(`${inbox}/${checked.name}`, into.version(name));
       return withMarks(
         id,

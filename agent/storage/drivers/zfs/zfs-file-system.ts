@@ -40,8 +40,8 @@ export async function flushPages(host: Host, ...datasets: readonly string[]): Pr
 }
 
 /**
- * Throws `NameTaken` if a container's volume turns out to hold a disk image. Replicated copies, and datasets that other
- * software created, are accepted: they may hold a container's files without having FILE_SYSTEM_PROPERTY.
+ * Throws `NameTaken` if Quorate created the dataset for a disk image, so that a container cannot use it. Copies and
+ * other software's datasets always pass, because their properties may not show what they contain.
  */
 export function requireNoDisk(dataset: string, own: Properties): void {
   if (isFileSystem(own) || own.get(GUEST_PROPERTY)?.local !== true || own.get(REPLICA_PROPERTY)?.local === true) return;
@@ -136,7 +136,7 @@ async function settle(zfs: ZfsCli, dataset: string, state: Settings): Promise<vo
   const has = (await zfs.propertiesOnlyOf([dataset], Object.keys(switches))).get(dataset);
   if (has === undefined) throw new QuorateError("DataMissing", `${dataset} is not on this host`);
   const local = new Map([...has].filter(([, { local }]) => local));
-  // Compare only against "off", because ZFS releases spell the enabled values differently.
+  // Find the properties to set. Compare only on versus off: ZFS releases spell the enabled values differently.
   const lacking = Object.entries(switches).filter(
     ([name, value]) => !local.has(name) || (local.get(name)?.value === "off") !== (value === "off"),
   );

@@ -62,7 +62,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       );
       const foreign = below.filter((name) => jobOfSnapshot(point.volume, name.split("@")[1] ?? "") === undefined);
       const cause = causeOf(point.name, own, foreign.length < below.length);
-      // A `Replaced` recovery point shares all blocks with its origin snapshot, so ZFS's `used` would omit its data.
+      // ZFS's `used` omits shared blocks, and a recovery point with the cause `Replaced` is an unmodified clone.
       const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
       return { ...point, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
     });
@@ -78,15 +78,15 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const known = await this.#zfs.properties([dataset]);
     const { versions, guest, tookOverAt, stamp } = stateOf(id, dataset, known);
     const format = formatOf(known.get(dataset));
-    // Snapshot the current content as the origin of a recovery point. The job id `<vmid>-0` belongs to no job, so
-    // replication prunes the snapshot once that recovery point is deleted.
+    // Snapshot the volume, to keep its current data as a recovery point. Name the snapshot after a nonexistent job
+    // (`<vmid>-0`), so that replication prunes it once the recovery point is deleted.
     const snapshot = `${dataset}@${snapshotName(`${id.vmid}-0`, wallMs, new Set(versions.map(({ name }) => name)))}`;
     await this.#zfs.change("snapshot", snapshot);
     if (format.type === "filesystem" && !format.isFileSystem) {
       await this.#clone(id, snapshot, wallMs, { ...ofGuest(guest), [REPLACED_PROPERTY]: "yes" });
       return replaceDiskFile(host, await format.open(dataset, known.get(dataset) ?? new Map(), "Writable"), source);
     }
-    // Only a disk file can be replaced by a file rename. For a zvol or container volume, fill a clone and swap it in.
+    // A zvol or container volume has no disk file to replace, so write the data to a clone, and swap the datasets.
     const staged = await staging.prepare(id);
     const history = {
       ...(tookOverAt !== undefined && { [TOOK_OVER_PROPERTY]: String(tookOverAt) }),
@@ -152,8 +152,8 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const origins = await this.#zfs.origins(this.#dataset);
     const origin = origins.get(this.#of(name));
     const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY, MOVED_PROPERTY])).get(this.#of(name));
-    // Return no `basePath` where a comparison with the ZFS origin is useless: a `Replaced` recovery point equals its
-    // origin, and the origin of a `Moved` one is a cached image.
+    // `basePath` lets users diff the recovery point against the snapshot that it was cloned from. Omit it if that
+    // snapshot is identical (cause `Replaced`), or is only a cached image (cause `Moved`).
     if (origin === undefined || own === undefined || ["Replaced", "Moved"].includes(causeOf(name, own)))
       return { path };
     if (!origins.has(this.#baseOf(name)))
@@ -170,8 +170,8 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
 
   async destroy(name: string): Promise<void> {
     await this.close(name);
-    // Keep a recovery point whose ZFS origin is in the staging dataset: `ZfsRollbacks` needs it to recognize and finish
-    // an interrupted rollback. Never use `zfs destroy -R`: the volume may still be a clone of the recovery point.
+    // An origin in the staging dataset means that a rollback was interrupted, and needs this recovery point to finish.
+    // Do not force the deletion with `zfs destroy -R`, which could destroy the volume too.
     if ((await this.#zfs.origins(this.#dataset)).get(this.#of(name))?.includes(`/${STAGING}/`) === true)
       throw new QuorateError(
         "Locked",
@@ -202,7 +202,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
   }
 }
 
-/** Derives why a recovery point exists from its properties. @param wasSentTo it has replication snapshots */
+/** Why a recovery point was created. @param wasSentTo whether its dataset has snapshots from replication */
 function causeOf(name: string, properties: Properties, wasSentTo = false): StoredRecoveryPoint["cause"] {
   if (localOf(properties, MOVED_PROPERTY) === name) return "Moved";
   if (localOf(properties, REPLACED_PROPERTY) !== undefined) return "Replaced";

@@ -27,9 +27,9 @@ export function syncLinkOf(node: string): string {
 export async function insertQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   const files = await filesBelow(qmp);
   for (const { node } of disks) {
-    // QEMU's quorum driver cannot open the local file while the disk's block node still writes to it. So its local
-    // child uses the NBD client as a placeholder until the `blockdev-reopen` below. A `null-co` placeholder would leave
-    // the quorum node unable to deallocate zeroed blocks.
+    // Build QEMU's quorum node, which duplicates writes, with the NBD client as a placeholder for the local file. The
+    // file cannot be attached until the `blockdev-reopen` below, because the disk still writes to it. A `null-co`
+    // placeholder would keep the quorum node from deallocating zeroed blocks.
     await qmp.run("blockdev-add", here(node, syncLinkOf(node)));
     await qmp.run("blockdev-add", {
       driver: "quorum",
@@ -48,7 +48,10 @@ export async function hasQuorums(qmp: MigrationMonitor, disks: readonly DiskNode
   return disks.some(({ node }) => files.has(named("here", node)));
 }
 
-/** Detaches disks from their synchronous copies, even if half attached. If `hasQuorums`, pause the machine first. */
+/**
+ * Stops QEMU from writing to the disks' synchronous copies, and cleans up after an incomplete setup. The caller must
+ * pause the machine first if `hasQuorums` is true.
+ */
 export async function removeQuorums(
   qmp: MigrationMonitor,
   disks: readonly DiskNode[],

@@ -1,6 +1,7 @@
 /**
- * The NBD connections from a machine to its synchronous copy. Each runs, encrypted, through a socat relay that accepts
- * only once, to keep QEMU from reconnecting. Killing a relay fails pending requests, which QMP's `yank` does not.
+ * The encrypted NBD connections from a machine to its synchronous copy. Each goes through a socat relay, for two
+ * reasons. The relay accepts only one connection, so QEMU cannot reconnect. And killing the relay fails QEMU's pending
+ * requests, which QMP's `yank` does not do.
  */
 import { isIPv6 } from "node:net";
 import { classify, QuorateError } from "../../../../../lib/errors.ts";
@@ -14,7 +15,7 @@ import { CREDENTIALS, type HelperParts, hasEnded, killHelpers, startHelper, TIME
 import type { SyncDisk, SyncMark } from "./marks.ts";
 
 const STALLED_AFTER_MS = 2_000;
-/** A synchronous copy's NBD server that misses a health check, but accepts this many bytes, is busy and not hung. */
+/** An NBD server that accepts this many bytes during an unanswered health check counts as busy rather than hung. */
 const PROGRESS_BYTES = 4 * 1024 * 1024;
 /** socat options. TCP_USER_TIMEOUT (6:18) ends a dead connection after 15 s, before the guest would reset its disk. */
 const TCP_OPTIONS = "nodelay,connect-timeout=2,keepalive,keepidle=5,keepintvl=2,setsockopt-int=6:18:15000";
@@ -36,7 +37,7 @@ export class Links {
   readonly #mark: SyncMark;
   readonly #endpoint: NbdEndpoint;
   readonly #probes: ReadonlyMap<SyncDisk, NbdProbe>;
-  /** For each disk whose NBD server has a health check outstanding: since when, and the bytes sent to it by then. */
+  /** The unanswered health check of each disk's NBD server: its time, and the connection's byte count at that time. */
   readonly #unanswered = new Map<SyncDisk, { readonly at: number; readonly bytes: number }>();
 
   constructor(parts: HelperParts, mark: SyncMark, endpoint: NbdEndpoint) {
