@@ -17,8 +17,8 @@ for all that run in a Kubernetes cluster. With --drain-image, the image of this 
 `;
 
 /**
- * Runs the controllers until SIGTERM or SIGINT. A leader then releases the election Lease, so another can lead at once.
- * @param agents the Lease renewal interval of simulated agents in benchmarks. Real agents use a fixed one.
+ * Runs the controllers until SIGTERM or SIGINT. On exit, the leader releases its Lease for the next replica.
+ * @param agents for benchmarks only: how often their simulated agents renew the node Leases
  */
 export async function main(args: string[], agents: { leaseRenewalMilliseconds?: number } = {}): Promise<void> {
   const { values } = parseArgs({

@@ -20,7 +20,7 @@ export function undeclaredFields(kind: string, manager: string, written: object,
 }
 
 interface Declared {
-  /** Fields that the manager may write. */
+  /** The paths of the fields that this field manager may write. */
   readonly may: readonly string[];
   /** Fields that other managers own. */
   readonly others: readonly string[];

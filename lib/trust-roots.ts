@@ -1,7 +1,7 @@
 /** Fingerprints and revocation of trust roots: the CA certificates that authenticate a peer cluster. */
 import { X509Certificate } from "node:crypto";
 
-/** SHA-256 in hexadecimal, of each certificate in the texts. Invalid certificates are skipped. */
+/** The hexadecimal SHA-256 fingerprint of each valid certificate in these PEM bundles. */
 export function fingerprintsOf(roots: readonly string[] = []): string[] {
   return roots
     .flatMap((text) => text.split(/(?=-----BEGIN CERTIFICATE-----)/))
@@ -20,8 +20,8 @@ export function shortFingerprint(fingerprint: string): string {
 }
 
 /**
- * The key of the Cluster annotation that revokes a peer's CA certificate. On the ClusterPeer, the revocation would be
- * lost when an old manifest recreates that object. crds/admission/revocations.yaml protects the annotation.
+ * The key of the annotation that revokes a peer's CA certificate. It is set on the Cluster, so that it survives
+ * recreating the ClusterPeer from an old manifest. crds/admission/revocations.yaml protects the annotation.
  */
 export function revocationOf(fingerprint: string): string {
   return `revoked.quorate.dev/${shortFingerprint(fingerprint)}`;

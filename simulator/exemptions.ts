@@ -28,7 +28,7 @@ export interface Exemption {
   readonly because: string;
   /** The section of the manual that documents the excused violation as a known limit, as `page#heading`. */
   readonly see: string;
-  /** The failure is a documented limit but still harms a guest, so `quorate simulate` reports it as a violation. */
+  /** Set if this documented limit harms a guest. `quorate simulate` then still reports the violation. */
   readonly isHarmful?: true;
   readonly applies: (failure: Case) => boolean;
 }

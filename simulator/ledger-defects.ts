@@ -42,7 +42,7 @@ export const LEDGER_DEFECTS: Readonly<Record<string, Defect>> = {
   },
 };
 
-/** Injected bug: a host forgets one fact about its guests, and the Lease renewal count that reveals an etcd restore. */
+/** Injected bug: a host's ledger loses `field`, and also its Lease renewal count, which reveals etcd restores too. */
 function forgets(field: keyof LedgerEntry): Seams {
   const reviver = (key: string, value: unknown) => (key === field ? undefined : key === "renewals" ? 0 : value);
   return { host: readsAs(PATHS.ledger, (text) => JSON.stringify(JSON.parse(text, reviver))) };

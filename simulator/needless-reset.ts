@@ -57,7 +57,7 @@ export class NeedlessReset {
     if (api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.isolation === "Reset") return false;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return false;
-    // A Lease from an etcd backup may predate a fence of the host, so a host without quorum is right to reset.
+    // A reset without quorum is justified after an etcd restore: the restored Lease may hide that the host was fenced.
     if (this.#isFromBackup(host, lease) && !this.#world.corosync.membership(host.name).quorate) return false;
     // If the agent told the keeper to let the watchdog expire, the reset is intentional.
     const state = host.disk.read(STATE_PATH);

@@ -39,9 +39,9 @@ export class SystemdBus {
   }
 
   /**
-   * Reads the properties of frequently polled units. Only their state is read each time. The rest is cached until
-   * systemd signals a change, and is not read at all for an inactive unit.
-   * @param counters further properties of services, which change without a signal
+   * Reads unit properties for frequent polling, caching them until systemd signals a change. For an inactive unit, it
+   * returns only the name and state.
+   * @param counters service properties that change without a signal, and so are never cached
    */
   async watch(
     units: readonly string[],
@@ -167,7 +167,7 @@ class Connection {
       if (!this.#isGreeted || this.#waiting.size > 0) this.close(new Error("systemd does not answer"));
     });
     const user = Buffer.from(String(process.getuid?.() ?? 0)).toString("hex");
-    // Send BEGIN with AUTH. Sent later, it could share a read with the first call, which systemd then never answers.
+    // Send D-Bus's BEGIN at once: if systemd reads it together with the first method call, it never answers that call.
     this.#socket.write(`\0AUTH EXTERNAL ${user}\r\nBEGIN\r\n`);
     this.#socket.on("data", (chunk) => this.#receive(chunk));
     this.#socket.on("error", (error) => this.close(error));
@@ -245,7 +245,7 @@ class Connection {
     }
   }
 
-  /** Consumes the authentication reply. @returns whether it has arrived. @throws Error if systemd refuses */
+  /** Consumes systemd's reply to the D-Bus AUTH command. False if it is incomplete. @throws Error if systemd refuses */
   #greeting(): boolean {
     const end = this.#bytes.indexOf("\r\n");
     if (end === -1) return false;

@@ -69,7 +69,7 @@ async function answer(line: string, handle: (request: Request) => Promise<Reply>
   }
 }
 
-/** Validates the `override` field of a request. @throws Refused */
+/** Validates the limits of a quorum override (`Cluster.spec.quorumOverride`) in a request. @throws Refused */
 function limitIn(given: unknown): OverrideLimit {
   const { expirationTime, endsAtMs, neededVotes } = (given ?? {}) as Record<string, unknown>;
   if (typeof expirationTime === "string" && typeof endsAtMs === "number" && typeof neededVotes === "number")

@@ -58,7 +58,7 @@ export class Watchdog {
     return this.#open?.facts() ?? this.#device.facts();
   }
 
-  /** Reuses the watchdog descriptor that systemd kept from an earlier keeper. Runs no ioctl, since that could pet. */
+  /** Reuses the watchdog descriptor that systemd kept from an earlier keeper, without restarting the timer. */
   adopt(): void {
     if (this.#store.inherited === undefined) return;
     this.#open = this.#device.adopt(this.#store.inherited);

@@ -139,7 +139,7 @@ export function planStore(world: World, store: BackupStore): Work[] {
   const wanted = { observedGeneration: metadata.generation, nodeName, request, nextVerificationTime };
   if (Object.entries(wanted).some(([key, value]) => (status[key as keyof typeof wanted] ?? null) !== value))
     return [statusPatch(BACKUP_STORES, store, wanted)];
-  // Report an invalid `spec.verification` schedule in the condition Verified, unless that shows a failed verification.
+  // The condition Verified also reports an invalid schedule, but that must not hide a failed repository check.
   const invalid =
     "problem" in due && !isDamaged(store) && !isUnverified(store)
       ? conditionWrites({ type: "Verified", status: "Unknown", reason: "InvalidSchedule", message: due.problem })

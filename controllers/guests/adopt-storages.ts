@@ -18,8 +18,8 @@ export function usedDisks(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]
 }
 
 /**
- * Of one volume's disks, keeps those that the guest may have written last, not the partial target of a storage move.
- * Disks on shared storage have no stamp, so they are always kept.
+ * Selects, by their stamps, which of a volume's disks may hold its newest data. This rules out the half-copied disk of
+ * a storage move. Disks on shared storage have no stamp, and so are always selected.
  */
 function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundDisk>[] {
   const lastRun = Math.max(...disks.map(({ what }) => what.run ?? 0));
@@ -31,8 +31,8 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
 }
 
 /**
- * Rebuilds a Guest's lost `status.volumes` from the disks that hosts report, if a volume has changed storage or the
- * guest has run on these disks. Without that field, the guest would not be replicated until its next start.
+ * Rebuilds a Guest's lost `status.volumes` from the disks that hosts report, so that replication resumes before the
+ * guest's next start. Undefined unless a volume has changed storage, or the guest has run on these disks.
  */
 export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   if ((guest.status?.volumes ?? []).length > 0) return undefined;

@@ -39,8 +39,8 @@ export function difference(before: Fields, after: Fields): Fields {
 }
 
 /**
- * Parses the GuestTemplate spec that a host saved for a guest. Drops cloud-init Secret references that the current
- * template lacks: agents may read referenced Secrets, so a host must not be able to add one.
+ * Parses the GuestTemplate spec that a host saved for a guest. Keeps only the cloud-init references that the current
+ * template has too. Otherwise a compromised host could add a reference, and so gain access to any Secret.
  */
 export function rememberedSpec(record: string | undefined, name: string, present: object = {}): Fields | undefined {
   try {

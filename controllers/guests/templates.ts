@@ -27,7 +27,7 @@ import {
 import { difference, overridden, rememberedSpec, templateFields } from "./template-spec.ts";
 import { whereaboutsOf } from "./whereabouts.ts";
 
-/** The reconcile interval while a GuestTemplate is not applied yet. That waits for live agents, which may die. */
+/** The reconcile interval while a Guest awaits its template. Polling is needed to stop waiting for a dead agent. */
 const REQUEUE_MS = 2_000;
 const MESSAGE_LENGTH = 1024;
 
@@ -60,7 +60,7 @@ export function templatesController(): Controller<never, Record<never, never>> {
   };
 }
 
-/** Copies a GuestTemplate into a Guest's spec. A recreated Guest gets the template version that its host has saved. */
+/** Copies a GuestTemplate into a Guest's spec. A recreated Guest gets its original template, which its host saved. */
 function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSnapshot, wall: string): Work {
   if (cluster === undefined) return NOTHING;
   const notReady = (reason: NotPlaced, message: string) => {

@@ -77,13 +77,13 @@ export interface ClusterStatusInput {
   readonly alive: ReadonlySet<string>;
   readonly problems: readonly Problem[];
   readonly timings: TimingsVerdict | undefined;
-  /** The hosts' watchdog timeouts. Undefined until the Cluster controls its hosts; `status.config` is then omitted. */
+  /** The hosts' watchdog timeouts. Undefined, which omits `status.config`, until the Cluster controls its hosts. */
   readonly watchdog: WatchdogTimeouts | undefined;
   readonly override: OverrideState;
   readonly adoption: Adoption;
   /** Why the QDevice (corosync's external vote) cannot be added yet. */
   readonly qdeviceHeld?: string | undefined;
-  /** While the corosync key is missing from its Secret: the public key to which hosts encrypt their copies. */
+  /** If the corosync authkey is lost from its Secret: the public key with which hosts encrypt it for recovery. */
   readonly keyRecipient?: string | undefined;
   readonly disconnectedPairs: readonly DisconnectedPair[];
   /** The current time in RFC 3339 format. */
@@ -171,8 +171,8 @@ function findingsOf(input: ClusterStatusInput, online: number): Finding[] {
 }
 
 /**
- * The condition Adopted: whether this Cluster object controls the hosts. It can already be True in the reconcile that
- * adopts them, because Cluster.status is written after all other writes of the adoption.
+ * The condition Adopted: whether this Cluster object controls the hosts. It may count on writes that this reconcile has
+ * only planned, because Cluster.status is written after them.
  */
 function adopted({ adoption, decision }: ClusterStatusInput): Finding {
   const type = ADOPTED;
@@ -180,7 +180,7 @@ function adopted({ adoption, decision }: ClusterStatusInput): Finding {
     return { type, status: "False", reason: adoption.reason, message: adoption.message };
   if (adoption.state === "Proposed" && decision.publish === undefined)
     return { type, status: "False", reason: "NotAdopted", message: adoption.message };
-  // Adopted is Unknown: a host that has not reported yet may already run a corosync cluster with this Cluster's name.
+  // Until the cluster has formed, a host may still report an existing corosync cluster of the same name.
   if (adoption.state === "New" && decision.publish === undefined)
     return { type, status: "Unknown", reason: "NotFormed", message: "no host has reported an earlier cluster" };
   return { type, status: "True", reason: "InForce", message: "the hosts follow this object" };
@@ -197,8 +197,8 @@ function quorate(input: ClusterStatusInput): Finding {
   }
   const { total, expected, needed } = countVotes(published.config, agreement.members, deviceVotes(input));
   const members = published.config.nodes.filter(({ nodeId }) => agreement.members.has(nodeId));
-  // Name the corosync members whose loss would end the quorum, but only if votes are missing. With all votes present,
-  // the Cluster's condition TopologySound already has that warning.
+  // In a degraded cluster, warn of each member whose loss would end the quorum. While all votes are present, the
+  // condition TopologySound gives this warning instead.
   const vital = total < expected ? members.filter((node) => total - node.votes < needed) : [];
   const names = vital.map(({ name }) => name).join(" or ");
   const next = agreement.quorate && names !== "" ? `; the loss of ${names} would end the quorum` : "";
@@ -219,8 +219,8 @@ function quorate(input: ClusterStatusInput): Finding {
 }
 
 /**
- * Describes the newest corosync state in the ClusterNode statuses. After a boot, a host reports its membership in its
- * Lease only once it has quorum, so until then the status is the only source.
+ * Explains a lack of quorum from the most recently updated ClusterNode status. Leases cannot serve for this: after a
+ * boot, a host reports its corosync membership there only once it has quorum.
  */
 function lastReport(config: CorosyncConfig, nodes: readonly ClusterNode[]): string {
   const spokeAt = ({ status }: ClusterNode) => Date.parse(status?.agent?.lastSeenTime ?? "") || 0;
@@ -273,7 +273,7 @@ function overridden({ cluster, override }: ClusterStatusInput): Finding {
 
 function ready({ cluster, nodes, alive }: ClusterStatusInput, findings: readonly Finding[], online: number): Finding {
   const type = "Ready";
-  // Adopted=Unknown only means that the cluster is not formed yet, which other conditions report.
+  // Ignore the condition Adopted while it is Unknown: other conditions explain why the cluster has not formed yet.
   const isRefused = findings.some(({ type, status }) => type === ADOPTED && status === "False");
   const obstacle = [...(isRefused ? [ADOPTED] : []), "Quorate", "TimingsSafe", "ConfigInSync", "QDeviceConnected"]
     .map((name) => findings.find((finding) => finding.type === name))
@@ -324,8 +324,8 @@ function quorumStatus(
 const FORMER_NODES_LIMIT = 1024;
 
 /**
- * Builds `status.config`. The removed nodes, and the largest timeouts and vote total that hosts may still use, are kept
- * even while the ConfigMap with corosync.conf is unreadable.
+ * Builds `Cluster.status.config`. If the published corosync.conf is unreadable, only the fields that describe it are
+ * omitted: the removed nodes, and the timeouts and vote total for fencing, must not be lost.
  */
 function configStatus(
   published: Published | undefined,

@@ -46,8 +46,8 @@ export function watchdogTimeouts(
     return stay(Math.max(wanted ?? cluster.spec.ha.watchdogTimeoutSeconds, given ?? 0, longestReported, shown, lost));
   }
   if (wanted === undefined) return stay(Math.max(noted, longestReported));
-  // The CRM acknowledges a longer watchdog timeout by raising `awaited`. A high value left from an earlier rollout
-  // would look like an acknowledgement, so wait for it to drop before raising `longestWatchdogTimeoutSeconds`.
+  // Ask the CRM to allow for a longer timeout, which it acknowledges by raising `awaitedWatchdogTimeoutSeconds`. If
+  // that field is still high from an earlier rollout, first let it drop, or it would pass for the acknowledgement.
   if (wanted > noted) return stay(awaited >= wanted ? noted : wanted);
   if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, longestReported));
   if (wanted !== given)

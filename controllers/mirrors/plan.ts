@@ -116,18 +116,18 @@ export function planSite(
   );
 }
 
-/** Reconciles one GuestMirror. `first` holds a Promotion's writes for the guest, executed before the status update. */
+/** Reconciles one GuestMirror. @param first a Promotion's writes for this guest, to execute before the status update */
 function planRecord(site: Site, record: GuestMirror, given: Given, first: readonly Work[]): Work {
   const { metadata, status: { peer, peerAlive: _, sent, transfer, nodes, ...was } = {} } = record;
   if (metadata.deletionTimestamp !== undefined) return finalize(site, record);
   const guest = guestOf(site, record);
-  // `MIRROR_ANNOTATION` blocks a Guest's start until this site is known to be its primary. Annotate a newly mirrored
-  // Guest only once the site's role is known, but a recreated Guest at once, because it may be running at the peer.
+  // With `MIRROR_ANNOTATION`, a Guest starts only at its primary site. Set it once this site's role is known. A
+  // recreated Guest needs it at once, because it may be running at the peer.
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
-  // Invalidate the Guest's `RELEASE_ANNOTATIONS` from an earlier mirror. If this GuestMirror were lost, they would let
-  // the guest start while the peer may run it.
+  // Invalidate the annotations that allowed the Guest to start after an earlier mirror ended. If this GuestMirror were
+  // lost, they would let the guest start while the peer may run it.
   const spent = guest && spendReleases(guest);
   if (guest !== undefined && was.phase !== undefined && spent !== undefined) return annotate(GUESTS, guest, spent);
   if (metadata.finalizers?.includes(FINALIZER) !== true)

@@ -39,7 +39,7 @@ import {
 } from "./removal.ts";
 
 export interface ReplicationFacts {
-  /** Deleted job's name -> its namespace, Cluster and Guest, read uncached to decide whether to keep its copies. */
+  /** For each deleted job, by name: its namespace, Cluster and Guest. If one is deleted too, the job's copies stay. */
   readonly removalContexts: ReadonlyMap<string, RemovalContext>;
 }
 
@@ -145,8 +145,8 @@ function reconcileJob(
 }
 
 /**
- * The reason to keep a deleted job's copies if another job for the same guest and target still uses them. Undefined
- * once the condition CopiesUnwanted is set, which cannot be revoked.
+ * Why a deleted ReplicationJob's copies must stay: another job has the same guest and target. Undefined if there is
+ * none, or if the removal of the copies is already irrevocable (condition CopiesUnwanted).
  */
 function keptForTwin(job: ReplicationJob, { jobs }: JobsView): string | undefined {
   const twin = twinOf(job, jobs)?.metadata;
@@ -159,8 +159,8 @@ function guestOf({ spec }: ReplicationJob, { guests }: Pick<JobsView, "guests">)
 }
 
 /**
- * Whether a job was deleted at least `ALONE_AFTER_MS` ago, while its Cluster and Guest are still in the cache. An
- * uncached read must confirm that both remain before the job's copies are removed.
+ * Whether the cache suggests that only the ReplicationJob was deleted, and not its Cluster or Guest too. Only then may
+ * its copies be removed, after an uncached read has confirmed it.
  */
 function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guests" | "wallMs">): boolean {
   const { deletionTimestamp, finalizers } = job.metadata;

@@ -106,7 +106,7 @@ function originalOf(job: ReplicationJob, jobs: readonly ReplicationJob[]): Repli
   return (lacksId(twin) - lacksId(job) || byAge(twin, job)) < 0 ? twin : undefined;
 }
 
-/** The status of a duplicate job. It has no ID or source, so no agent runs it or removes its copies. */
+/** The status of a second job for the same guest and target. It gets no ID or source node, so agents ignore it. */
 function decideDuplicate(
   { metadata, spec, status }: ReplicationJob,
   original: ReplicationJob,
@@ -137,8 +137,8 @@ function jobIdOf({ spec, status }: ReplicationJob, guest: Guest | undefined, { n
 }
 
 /**
- * The node to which a ReplicationJob copies. If the guest itself runs on `spec.targetNodeName`, this is a former source
- * or target to which no other job of the guest copies, or undefined if there is none.
+ * The node to which a ReplicationJob copies, normally `spec.targetNodeName`. While the guest itself runs there, the job
+ * picks a former source or target that the guest's other jobs do not cover. Undefined if there is none.
  * @param holders further candidates: the nodes that have a recreated Guest's disks or copies
  */
 export function targetOf(
@@ -158,8 +158,8 @@ export function targetOf(
 }
 
 /**
- * The nodes that have disks or copies of a recreated Guest, newest first. A ReplicationJob that has lost its status
- * picks its target from them while the guest runs on the job's `spec.targetNodeName`.
+ * The nodes that have disks or copies of a recreated Guest, newest first. They are the fallback targets for a
+ * ReplicationJob that has lost its status; see `targetOf`.
  */
 export function adoptedCopies(guest: Guest | undefined, inventories: readonly DiskInventory[] = []): string[] {
   if (guest?.status?.adoptedFrom === undefined) return [];
@@ -172,9 +172,9 @@ export function adoptedCopies(guest: Guest | undefined, inventories: readonly Di
 }
 
 /**
- * Whether to delay a ReplicationJob's status update. While a guest runs on job A's `spec.targetNodeName`, A copies to a
- * substitute node, recorded only in A's status. When the guest moves to job B's target, B inherits the substitute, so
- * A's status must stay until B has read it.
+ * Whether to delay a job's status update until another job of the guest has read its `status.targetNodeName`. Example:
+ * a guest from node A has jobs to B and C. While it runs on B, the job for B copies to A instead. When it moves to C,
+ * the job for C must copy to A, and can find that node only in the first job's status.
  */
 export function awaitsSibling(job: ReplicationJob, { guests, jobs }: JobsView): boolean {
   if (isDuplicateJob(job)) return false;
@@ -250,8 +250,8 @@ interface ValidJob {
 }
 
 /**
- * The reconcile interval for a job whose `lastAttemptTime` is in the future, because of clock skew. The next
- * replication run is then scheduled from now minus this interval, so that none is missed between reconciles.
+ * The reconcile interval for a job whose `lastAttemptTime` is in the future, because of clock skew. Such a job's
+ * schedule is evaluated from one interval ago, so that no replication run is missed between reconciles.
  */
 export const AHEAD_REQUEUE_MS = 20_000;
 
@@ -374,7 +374,7 @@ export function readSchedule(
   }
 }
 
-/** Whether the node's agent is ready. Scheduling does not depend on corosync membership. */
+/** Whether the node's agent is ready. Replication runs are scheduled regardless of corosync membership. */
 function isOnline(view: JobsView, name: string): boolean {
   return agentReady(view, name)?.status === "True";
 }

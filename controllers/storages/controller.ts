@@ -24,8 +24,8 @@ export function planStorages(
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
   const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
-  // CRD validation freezes the path or dataset of each storage in `status.storages`. List none until a recreated
-  // Cluster controls its hosts, because the user may still need to correct `spec.storages`.
+  // Listing a storage in `status.storages` makes its path or dataset immutable. So wait until the Cluster controls its
+  // hosts: a user who recreated it may still need to correct `spec.storages`.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const status = storagesStatus(cluster, guests.filter(hadDisks), rfc3339(wallMs));
   const isSo = !ownStatusDiffers(cluster.status, status, ["storages"], [STORAGE_IN_USE]);

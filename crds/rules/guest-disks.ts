@@ -3,8 +3,8 @@ import { PROVISIONED_ANNOTATION } from "../names.ts";
 import type { Cluster, Guest, GuestMachine, GuestVolume } from "../types.ts";
 
 /**
- * The names of the volumes that hold a machine's UEFI variables and the state of its TPM. As volumes, they are in each
- * snapshot, copy and move.
+ * The names of the volumes that hold a machine's UEFI variables and TPM state. Storing these as volumes includes them
+ * in snapshots, replication and migration.
  */
 export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: string; tpm?: string } {
   const { firmware, secureBoot, tpm, stateGeneration = 1 } = machine;
@@ -21,9 +21,9 @@ export function isStateVolume(name: string): boolean {
 }
 
 /**
- * The volumes in the guest's spec, then those for UEFI and TPM state, each with the storage that its disk is on now.
- * Omits volumes not yet copied from their `source`, and hot-unplugged ones whose disk stayed on another node, so that a
- * start neither creates them empty nor waits for them.
+ * The volumes that a guest starts with, including UEFI and TPM state, each with its current storage. Omits volumes not
+ * yet copied from their `source`, and hot-unplugged ones whose disk stayed on another node: a start must neither create
+ * these empty nor wait for them.
  */
 export function volumesOf(guest: Guest): readonly GuestVolume[] {
   const { spec, status } = guest;
@@ -51,7 +51,7 @@ export function placedVolumes({ spec, status }: Guest): readonly GuestVolume[] {
   return volumes.map((volume) => ({ ...volume, storageName: storageOf(volume) }));
 }
 
-/** The UIDs that a Guest's disks may be tagged with: its own, its predecessors', or undefined for untagged disks. */
+/** The uids that a Guest's disks may carry: its own, any from before it was recreated, or undefined if untagged. */
 export function uidsOf({ metadata, status }: Guest): (string | undefined)[] {
   return [metadata.uid, ...(status?.adoptedFrom ?? []), undefined];
 }
@@ -85,7 +85,7 @@ export function isNewVolume(guest: Guest, volume: string): boolean {
   return had?.includes(volume) === false;
 }
 
-/** Whether the guest has not run with the volume so far. */
+/** Whether the volume has never been attached to the running guest. */
 export function wasNeverUsed(guest: Guest, volume: string): boolean {
   return isNewVolume(guest, volume) || unusedVolumes(guest).has(volume);
 }
@@ -104,12 +104,12 @@ export function unfilledVolumes(guest: Guest): GuestVolume[] {
   return (guest.spec.volumes ?? []).filter((volume) => awaitsSource(guest, volume));
 }
 
-/** Removes each volume's `source`, for a new guest that gets all its data from `spec.source`. */
+/** Removes each volume's `source`, for a clone or restore, whose disks all come from the Guest's `spec.source`. */
 export function withoutSources(volumes: readonly GuestVolume[]): GuestVolume[] {
   return volumes.map(({ source: _, ...volume }) => volume);
 }
 
-/** The names of the volumes that have a disk, but were never attached. The guest can start without their data. */
+/** The names of the volumes whose disk exists but was never attached, and so holds no writes of the guest. */
 export function unusedVolumes({ status }: Guest): ReadonlySet<string> {
   return new Set(status?.volumes?.flatMap(({ name, unused }) => (unused === true ? name : [])));
 }
@@ -134,7 +134,7 @@ export function isDetachedElsewhere(guest: Guest, volume: string): boolean {
   return node !== undefined && node !== guest.status?.nodeName;
 }
 
-/** The volumes that a user listed as having disks in `PROVISIONED_ANNOTATION`. Undefined if none is in the spec. */
+/** The volumes that have disks according to `PROVISIONED_ANNOTATION`. Undefined if it names no volume of the spec. */
 function volumesInAnnotation({ metadata, spec }: Guest): string[] | undefined {
   const names = metadata.annotations?.[PROVISIONED_ANNOTATION]?.split(",").map((name) => name.trim()) ?? [];
   return spec.volumes?.some(({ name }) => names.includes(name)) === true ? names : undefined;

@@ -18,10 +18,8 @@ const factors: Record<string, number> = {
 };
 
 /**
- * The bytes that a quantity stands for, for example 2147483648 for "2Gi".
- *
- * @throws QuorateError (user, InvalidQuantity) for what is not a whole number of bytes that a JavaScript number holds
- * exactly.
+ * Converts a Kubernetes quantity to bytes, for example "2Gi" to 2147483648.
+ * @throws QuorateError InvalidQuantity if it is malformed, or the result is not a safe integer
  */
 export function bytesOf(quantity: string): number {
   const match = /^([0-9]+)([kMGTP]|[KMGTP]i)?$/.exec(quantity);

@@ -11,8 +11,8 @@ import { withoutSources } from "./guest-disks.ts";
 export const FOUND_ANNOTATION = "quorate.dev/found";
 
 /**
- * Condition of a deleted GuestSnapshot that lets agents destroy its data. It is not set if the namespace, Cluster or
- * Guest was deleted too.
+ * The condition that lets agents destroy the data of a GuestSnapshot that is being deleted. It is not set, and the data
+ * stay, if the namespace, Cluster or Guest was deleted too.
  */
 export const DATA_UNWANTED = "DataUnwanted";
 /** Condition of a deleted GuestSnapshot: whether the agent has destroyed its data. */

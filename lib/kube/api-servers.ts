@@ -36,9 +36,9 @@ const PROBES = { baseMs: 1_000, maxMs: 16_000 };
 const PATIENCE_MS = 1_000;
 const PROBE_TIMEOUT_MS = 3_000;
 /**
- * Damps switching between API servers, which breaks all watches and so adds load when every server is slow. Each switch
- * within `recentMs` doubles the timeouts of the /readyz probes, up to `maxFactor`. The first `free` switches do not
- * count: one is normal at startup, and one after the loss of a host.
+ * Limits flapping between slow API servers, since each switch restarts all watches and adds load. Each switch within
+ * `recentMs` doubles the timeouts of the /readyz probes, up to `maxFactor`. The first two (`free`) do not count: one is
+ * normal at startup, and one after the loss of a host.
  */
 const SWITCHES = { recentMs: 60_000, free: 2, maxFactor: 8 };
 

@@ -12,7 +12,7 @@ type Api = Pick<KubeApi, "get" | "list">;
 /** How long a new guest may wait to be bound to a node. It allows for a new cluster's nodes to come online. */
 const PLACEMENT_TIMEOUT_MS = 120_000;
 /**
- * Added to `--timeout` for `waitFor`, so that `follow` reaches the timeout first, and can still report success for a
+ * Extra time before `waitFor` fails. It lets `follow` handle the expiry of `--timeout` itself, and report success for a
  * running guest that only lacks an IP address.
  */
 const MARGIN_MS = 5_000;

@@ -6,7 +6,7 @@ const DEVICES = ["smartcard", "vsock", "memory", "iommu"];
 
 /**
  * Finds the elements of a libvirt domain that a Guest's fields cannot express, such as host devices.
- * @param domain a separate parse of the XML: reading an element marks it as imported, which suppresses its warning
+ * @param domain must be parsed just for this call: the importer warns only of elements that were never read
  */
 export function beyondFields(domain: Element): { readonly ofHost: Element[]; readonly others: Element[] } {
   const devices = domain.one("devices") ?? domain;

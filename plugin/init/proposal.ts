@@ -62,8 +62,8 @@ export function objectsOf(namespace: string, hosts: ReadonlyMap<string, HostChec
 }
 
 /**
- * Chooses the link address of a host that has several in one network, which its ClusterNode must then name. A /32 or
- * /128 address is skipped, because kube-vip and keepalived add the control plane's virtual address that way.
+ * Chooses the address for `ClusterNode.spec.links` if the host has several in the corosync network. Skips /32 and /128
+ * addresses, which kube-vip and keepalived use for the control plane's virtual IP.
  * @throws QuorateError Usage
  */
 function explicitAddress(name: string, host: HostCheck, network: string): string | undefined {

@@ -17,7 +17,7 @@ export interface Rebooting extends Waiter {
   readonly namespace: string;
 }
 
-/** How long to wait for the host to go down. An agent ignores a reboot request that is over a minute old. */
+/** How long to wait for the host to go down. The reboot request expires sooner, so it cannot take effect later. */
 const GOES_DOWN_MS = 180_000;
 /** The delay before retrying a replication run, which can fail while the rebooted host's transfer server starts. */
 const RUN_AGAIN_MS = 15_000;

@@ -64,8 +64,8 @@ export async function request(at: PointAt, spec: Partial<RecoveryPointSpec>): Pr
 }
 
 /**
- * Has the agent replace the guest's disk with the recovery point's data, and returns the agent's message. The request,
- * `RecoveryPoint.spec.state: Promoted`, is reset to Kept afterwards, even on a failure.
+ * Replaces the guest's disk with the recovery point's data, by temporarily setting `spec.state: Promoted`.
+ * @returns the agent's message about the result
  */
 export async function promote(at: PointAt): Promise<string> {
   await ask(at, { state: "Inspected" });

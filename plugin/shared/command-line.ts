@@ -53,8 +53,8 @@ export function isText({ output }: Format): boolean {
 const UNESCAPED = /[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
 
 /**
- * Prints `data` as JSON or YAML, or else the result of `text`. Control characters are escaped in `data`, in place, so
- * `text` must take its strings from there to be safe for the terminal.
+ * Prints a report in the `--output` format.
+ * @param text renders the human-readable form. It must take its strings from `data`, which is sanitized in place.
  */
 export function show(format: Format, data: object, text: (nowMs: number, style: Style) => string): void {
   process.stdout.write(formatted(format, data, text));
@@ -63,7 +63,7 @@ export function show(format: Format, data: object, text: (nowMs: number, style: 
 /** Renders a report in the `--output` format: `data` as JSON or YAML, or else the human-readable `text`. */
 export function formatted({ output }: Format, data: object, text: (nowMs: number, style: Style) => string): string {
   if (output === undefined || output === "wide") {
-    // Strip terminal control sequences before rendering. Afterwards, that would also strip the plugin's own colours.
+    // Sanitize the data rather than the rendered text, whose colour codes must survive.
     sanitizeReport(data);
     return text(clock.wallMs(), styleOf(output === "wide"));
   }

@@ -53,9 +53,9 @@ export async function selectedNames(
 type Completion = () => Promise<void>;
 
 /**
- * Calls `act` for each object, and only then waits for each, so that the operations run concurrently. A failure is
- * reported, and the other objects continue.
- * @throws QuorateError NotAllDone when one of several failed; if there is only one, its own error
+ * Starts an operation on each named object with `act`, then waits for all of them to complete. One object's failure
+ * goes to `onProblem`, and does not stop the others.
+ * @throws QuorateError NotAllDone if any failed; with a single name, the original error
  */
 export async function forEachOf(
   names: readonly string[],

@@ -103,7 +103,7 @@ export function conflict(what: string, taken: ReturnType<typeof conflicts>): Con
   return new ConflictError({ class: "user", reason: "Conflict" }, `${what}: ${fields.length} conflicts`, fields);
 }
 
-/** Fields that a write of the object cannot change. */
+/** The metadata fields that the API server controls, and that a client's update cannot change. */
 export function fixedOf(metadata: KubeObject["metadata"]): object {
   const { uid, creationTimestamp, generation, deletionTimestamp, resourceVersion, name, namespace } = metadata;
   const fixed = { uid, creationTimestamp, generation, deletionTimestamp, resourceVersion, name, namespace };

@@ -48,7 +48,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   "backup.restore": (op, world) => {
     const backup = named(op, world, BACKUPS, ({ status }) => status?.phase === "Completed");
     const inPlace = op.as === undefined;
-    // Restore only machines under a new name. A second service guest would share the original's systemd unit.
+    // Only a machine can be restored under a new name. A restored service would share the original's systemd unit.
     if (backup === undefined || !(inPlace || world.scenario.services[guestOf(op)]?.machine)) return;
     create(world, RESTORES, {
       metadata: newName({ op: "restore" }, world),
@@ -106,12 +106,12 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   "guest.hang": (op, { guests }) => {
     for (const node of guests.nodesOf(guestOf(op))) guests.hang(guestOf(op), node);
   },
-  /** Cuts `node`, or all nodes, off from the BackupStore while `up` is false. `seconds` is the time per volume. */
+  /** Sets whether `node` (default: all) reaches the BackupStore, and how many `seconds` a volume's transfer takes. */
   "store.reach": ({ node, up, seconds }, { disks }) =>
     disks.repository.setLink(node as string, up !== false, typeof seconds === "number" ? seconds * 1000 : undefined),
 };
 
-/** Performs a scenario operation if it is in this file's `OPERATIONS`. @returns whether it was */
+/** Performs a scenario operation. @returns false if it is not one of this file's `OPERATIONS` */
 export function operateOnProtection(op: Op, world: Stage): boolean {
   if (op.op === "repair") {
     world.disks.repository.setLink(undefined, true);

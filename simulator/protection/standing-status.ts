@@ -42,14 +42,14 @@ const EVERY_MS = 10_000;
 /** The time allowed for a status to reflect a lost disk, which the agent notices only when it next lists the pool. */
 const DISKS_KNOWN_MS = 160_000;
 const OBJECTS_KNOWN_MS = 30_000;
-/** Tolerance for a copy's age in a status, whose times are whole seconds and slightly precede the snapshot. */
+/** The allowed error in a copy's reported age. Status times are rounded, and taken shortly before the snapshot. */
 const SLACK_MS = 10_000;
 
 export class StandingStatus {
   readonly #world: Stage;
   readonly #health: Health;
   readonly #judge: Judge;
-  /** When each wrong status was first seen. */
+  /** When each object's status was first seen to contradict the simulated disks. */
   #since = new Map<string, number>();
   #checkedAt = 0;
   #healthySince = 0;
@@ -80,7 +80,7 @@ export class StandingStatus {
     }
   }
 
-  /** Whether the node has been healthy since statuses were last checked, or is off, so that none should rely on it. */
+  /** Whether statuses can be expected to be right about this node: it is off, or was healthy since the last check. */
   #isHealthy(node: string): boolean {
     const health = this.#health;
     return !this.#world.host(node).power || (health.serves(node, EVERY_MS) && health.isOnline(node, EVERY_MS));

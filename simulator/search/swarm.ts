@@ -33,7 +33,7 @@ const FAULTS = {
   sites: [PROMOTIONS, SITE_FAULTS, SITE_OVERLAPS, SITE_RESTORES],
 };
 
-/** By kind of scenario: the features that are always on or off, and the candidates for its first fault sequence. */
+/** For each kind of random scenario: the features that are not randomized, and the faults that it may begin with. */
 const FOCUS = {
   cluster: { fixed: { disks: false, sync: false }, openings: [...FAULTS.any, RESTORES, RESTORES] },
   disks: { fixed: {}, openings: [COPIES, COPIES, COPIES, RESTORES, RESTORES, RESTORES, ...FAULTS.disks] },
@@ -62,18 +62,18 @@ export function randomPlan(kind: Kind, seed: number, index: number): Plan {
     const atStandby = has.sites && FAULTS.any.includes(motifs) && random.chance(0.3);
     const own = episodeOf(random.pick(motifs), { random, setup, episode, atStandby });
     steps.push(...shifted(own, at));
-    // Usually let an etcd restore finish undisturbed: a second one would replace its backup and end its outage early.
+    // Usually delay further faults until an etcd restore has finished, since a second restore would cut it short.
     const isAlone = episode === 0 && (motifs === RESTORES || motifs === SITE_RESTORES) && random.chance(0.8);
     if (isAlone) at += endOf(own) + 20;
     else if (isCrowded) at += duration(random, random.chance(0.08) ? 45 : 3);
     else at += random.chance(0.5) ? endOf(own) + random.between(0, 25) : random.between(0, endOf(own) + 3);
   }
-  // Sometimes end the scenario with 80 s without faults, so that the deadline for correcting a DiskInventory can pass.
+  // Sometimes append 80 s without faults: a wrong DiskInventory is a violation only if it stays wrong for a while.
   if (has.disks && random.chance(0.1)) steps.push([endOf(steps) + 80, { op: "delay" }]);
   return withHistory(setup, steps);
 }
 
-/** The operations that need no explicit site, because they go to their guest's current primary. */
+/** Matches the scenario operations that are applied at whichever site is their guest's primary. */
 const FOLLOWS_GUEST = /^(service|guest|job|policy|snapshot|backup|drill|volume|operation|mirror)\./;
 
 interface Episode {

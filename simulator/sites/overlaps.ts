@@ -6,7 +6,7 @@ import type { OperationKind } from "../protection/activity.ts";
 import type { World } from "../world.ts";
 import { openPromotions, type Sites } from "./sites.ts";
 
-/** The operations whose overlaps are counted. All phases of a migration, backup or restore count as one. */
+/** The kinds of guest operation. The simulator counts how often two are in progress for the same guest at once. */
 export const OPERATIONS = [
   "Start",
   "Stop",
@@ -28,7 +28,7 @@ export type Operation = (typeof OPERATIONS)[number];
 export type Pair = `${Operation}+${Operation}`;
 export type PairCounts = Partial<Record<Pair, number>>;
 
-/** Pairs that cannot overlap, with the reason. */
+/** The pairs of operations that cannot be in progress for one guest at once, with the reason. */
 const EXCLUDED: Partial<Record<Pair, string>> = {
   "Start+Stop": "a guest has one command at a time",
   "Mirror+VolumeMove": "a mirrored guest is refused",
@@ -72,7 +72,7 @@ export class Overlaps {
     if (this.#sites.time.now - this.#sampledAt >= SAMPLE_MS) this.#sample();
   }
 
-  /** Counts overlapping operations after an API write, because some, such as snapshots, last only milliseconds. */
+  /** Checks for overlapping operations after an API write, because periodic samples would miss brief ones. */
   written({ type }: StoreWrite): void {
     if (type.kind !== "Lease") this.#sample();
   }

@@ -19,7 +19,7 @@ export class CorosyncSource {
   readonly #quorum: KeeperClient;
   readonly #maps: KeeperClient;
   #keeperFailedAt = Number.NEGATIVE_INFINITY;
-  /** The keeper's last reported `Contact.maxAgeMs`. Cached, so that it is still known while the keeper is down. */
+  /** How recent corosync's ping replies must be for the keeper to trust quorum. Cached for when the keeper is down. */
   #contactMaxAgeMs: number | undefined;
 
   constructor(host: Host, clock: Clock) {

@@ -40,7 +40,7 @@ const IDENTITY = new StateFile<{ key: string; cert: string; authority: string }>
 export class Identity {
   readonly #options: IdentityOptions;
   #held: Held | undefined;
-  /** The open signing request. It is reused, so that requests do not pile up while the controllers are down. */
+  /** The pending CertificateSigningRequest. It is reused, so that none pile up while the controllers are down. */
   #pending: Pending | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 

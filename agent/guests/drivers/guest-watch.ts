@@ -44,7 +44,7 @@ const OWN_WRITE_MS = 60_000;
 export class GuestWatch extends GuestPoll {
   readonly #options: GuestWatchOptions;
   #written = new Map<string, string>();
-  /** The Guests as this agent wrote them last. */
+  /** The result of this agent's last status write to each Guest, which the watch cache may still lack. */
   readonly #own = new Map<string, { guest: Guest; at: number }>();
   readonly #pending = new PendingStarts();
   readonly #reporting = new KeyedMutex();
@@ -102,8 +102,8 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Updates this host's record of a guest's volumes from Guest.status, before an incoming live migration. Once the
-   * guest runs here, the record overrides `status.volumes`, so it must not be stale.
+   * Saves `Guest.status.volumes` on this host before an incoming live migration. Once the guest runs here, the saved
+   * list takes precedence over the status, so it must not be stale.
    */
   prepareArrival(guest: Guest): Promise<void> {
     return this.#options.memory.update(guest);
@@ -199,8 +199,8 @@ export class GuestWatch extends GuestPoll {
     if (migrations.isUnsettled(name)) return;
     const status = await this.#status(guest, this.stateOf(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
-    // Ignore `lastTransitionTime` when comparing statuses while the controllers override Ready with NotConfirmed (this
-    // host seemed lost). The agent's own Ready condition then looks like a new transition at every poll.
+    // The controllers set Ready to NotConfirmed if this host seems lost. The agent's own Ready condition then gets a
+    // new `lastTransitionTime` at every poll, which must not count as a status change.
     const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
@@ -219,9 +219,9 @@ export class GuestWatch extends GuestPoll {
   }
 
   /**
-   * Whether the agent must rewrite a Ready condition that the controllers overrode with NodeChanged (the guest was
-   * rebound) or NotConfirmed (this host seemed lost). The latter is rewritten only after a recent Lease renewal, since
-   * the controllers would otherwise override it again.
+   * Whether the controllers have overwritten the Guest's Ready condition, and the agent should write it again. If they
+   * did so because this host seemed lost (NotConfirmed), the agent first needs a recent Lease renewal, or they would
+   * overwrite it again.
    */
   #wasWithdrawn(guest: Guest): boolean {
     const renewedAt = this.#options.renewedAt() ?? Number.NEGATIVE_INFINITY;
@@ -252,7 +252,7 @@ export class GuestWatch extends GuestPoll {
     // keep the addresses that the guest's previous node wrote.
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
     const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
-    // Take `status.volumes` from the existing status and this host's record: the spec may have volumes without a disk.
+    // Report only volumes recorded in the status or saved on this host. Others in the spec may have no disk yet.
     const complete = await this.#options.memory.complete(guest, running);
     const { volumes = [], hardware } = complete.status ?? {};
     const { findings, ...moves } = this.#options.moveReports.of(complete);

@@ -100,8 +100,8 @@ export class Guests {
   /** Blocks a guest's writes for a snapshot. @throws QuorateError CannotPause if its driver cannot do a `Pause` */
   async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const { quiesce } = this.#driver(guest);
-    // A recreated Guest may still run under its previous driver. Errors of this check can be ignored: if the host
-    // cannot be queried, `quiesce.hold` below fails too.
+    // If the Guest was recreated with another driver, its old process may still run. Ignore an error of this lookup: if
+    // the host cannot be queried, `quiesce.hold` below fails too.
     const earlier = await this.#earlier(guest).catch(() => undefined);
     if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
     if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;
@@ -157,7 +157,7 @@ export class Guests {
     return hotPlug;
   }
 
-  /** Moves a running guest's volumes to another storage. Undefined if its driver cannot. */
+  /** The driver's operations for moving a running guest's volumes to another storage. Undefined if it has none. */
   switcher(guest: GuestProcess): DiskSwitcher | undefined {
     return this.#driver(guest).switcher;
   }
@@ -185,8 +185,7 @@ export class Guests {
   }
 
   /**
-   * The states, by name, of the cluster's guests that run, may run or should run here. The first driver that finds a
-   * guest's process reports it.
+   * The states, by name, of the cluster's guests that run, may run or should run on this host.
    * @throws QuorateError UnitUnknown if the host cannot be queried
    */
   async here(guests: readonly Guest[], namespace: string, node: string): Promise<Map<string, GuestStatus>> {
@@ -223,7 +222,7 @@ export class Guests {
     return (await this.#running(this.#drivers)).map(labelOf);
   }
 
-  /** Stops the guests that a host shutdown would not stop gracefully. One failure does not prevent the other stops. */
+  /** Stops all machines and containers for a host shutdown, even if one stop fails. Systemd stops service guests. */
   async stopMachines(timeoutSeconds: number): Promise<void> {
     const running = await this.#running(this.#drivers.filter(({ stopsWithHost }) => stopsWithHost !== true));
     await eachOf(running, (guest) => this.stop(guest, { timeoutSeconds }));
@@ -294,7 +293,7 @@ export class Guests {
     return running.filter((other) => other.namespace === namespace && other.name === name);
   }
 
-  /** The guest's process under its previous driver, provided that its current driver reports it as stopped. */
+  /** The process left from before a Guest was recreated with another driver, if it is stopped under the new one. */
   async #earlier(guest: GuestProcess): Promise<GuestProcess | undefined> {
     const [other] = await this.#ofOtherDrivers(guest);
     return other && (await this.#states([guest]))[0]?.state === "Stopped" ? other : undefined;

@@ -6,9 +6,9 @@ export const UNRESPONSIVE = "Unresponsive";
 export const HUNG = "Hung";
 
 const LIMIT_MS = 180_000;
-/** How long a migrating QEMU may hang before it is killed. The migration times out first, which may unblock QEMU. */
+/** How long a migrating QEMU may hang before it is killed. Exceeds the migration's timeout, which may unblock it. */
 const MIGRATION_LIMIT_MS = 600_000;
-/** The most that one poll adds to a guest's hang time. A longer gap means that the agent or the host stalled. */
+/** Caps the time between two polls that counts as a guest's hang, so that a stall of the agent kills no guest. */
 const MAX_GAP_MS = 5_000;
 
 const KILLED: GuestFault = { reason: HUNG, message: "its QEMU hung and was killed; see the kernel log of the host" };

@@ -4,8 +4,8 @@ import { type Host, installRuntimeUnit, startUnit } from "../../host/index.ts";
 const SLICE = "quorate.slice";
 
 /**
- * The unit file of the guests' slice. Its weights compete with `system.slice` (corosync, the keeper, the kubelet),
- * which has 100, and with the pods' slice (the agent, etcd), to which the kubelet gives about 39 per CPU.
+ * The systemd slice that sets the guests' CPU and I/O weights. For comparison, `system.slice` (corosync, the keeper,
+ * the kubelet) has weight 100, and the pods' slice (the agent, etcd) about 39 per CPU.
  */
 const UNIT = `[Unit]
 Description=Quorate guests

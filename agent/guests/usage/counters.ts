@@ -1,4 +1,4 @@
-/** The kernel's counters of disks and networks. Only files are read: no command is started, and no guest is asked. */
+/** Reads the kernel's disk and network byte counters from /proc and /sys, without starting a process. */
 import type { Guest } from "../../../crds/index.ts";
 import type { Host } from "../../host/index.ts";
 import type { UnitProcesses } from "../drivers/index.ts";
@@ -21,7 +21,7 @@ const MAX_GROUPS = 256;
 const MAX_PROCESSES = 1024;
 const MAX_OPEN_FILES = 1024;
 
-/** Sums each device's counter increase between two samples; a decrease counts as 0. Undefined if they share none. */
+/** The bytes transferred between two samples, summed over devices. Undefined if no device is in both samples. */
 export function growth(before: Counters, now: Counters): Pair | undefined {
   let sum: Pair | undefined;
   for (const [device, [first, second]] of now) {

@@ -16,7 +16,7 @@ export class BootFile {
     this.#host = host;
   }
 
-  /** Reads the guests' start order, if this boot has one yet. An unreadable file counts as an empty order. */
+  /** Reads which guests are still to start after the host's boot. If the file is unreadable, none are. */
   async read(): Promise<BootOrder | undefined> {
     return ORDER.read(this.#host, PATHS.bootOrder).catch(() => NOBODY_LEFT);
   }

@@ -24,9 +24,9 @@ export interface GuestsHere {
 }
 
 /**
- * Builds a stand-in HAResource for a guest without HA. Its state is Stopped until the CRM has written a command, so
- * `spec.onBoot` works without controllers. Controllers of earlier releases write no command, and request a start only
- * by the Guest's `status.migrationUid`.
+ * Builds a stand-in HAResource for a guest without HA. Until the CRM has written a command, the state defaults to
+ * Stopped, from which the agent can apply `spec.onBoot` on its own. It defaults to Started if the Guest has
+ * `status.migrationUid`, by which older controllers request a start.
  */
 export function substituteResource(guest: Guest): AnyResource {
   const resource = implicitResource(guest);

@@ -32,8 +32,8 @@ export class GuestOperations {
   async start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
     const { owner, moves, guests } = this.#parts;
     moves.requireStartable(guest);
-    // Cancelling a move issues a start command. That must not restart a guest that shut itself down meanwhile, unless
-    // HA or its run strategy keeps it running.
+    // When a move is cancelled, the CRM commands a start on the source node. A manually controlled guest that shut
+    // itself down during the move must stay off.
     const staysOff = this.#runsOnDemand(guest) && (await this.#hasShutDown(guest));
     this.#shutdowns.forget(guest);
     if (staysOff) throw shutDown(guest);

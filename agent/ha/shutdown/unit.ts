@@ -23,7 +23,7 @@ const NEEDED = [
   "zfs.target",
   "zfs-mount.service",
   "zfs-fuse.service",
-  // libvirt's virtual machines are ordered to stop after this target, so they keep running as long as it is active.
+  // Systemd stops libvirt's virtual machines only after it has stopped this target.
   "virt-guest-shutdown.target",
   "libvirt-guests.service",
   "libvirtd.service",

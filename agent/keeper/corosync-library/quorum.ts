@@ -167,7 +167,7 @@ class QuorumClient implements QuorumLibrary {
           : { qdeviceVotes: (flags & QDEVICE.votes) === 0 ? 0 : own.qdeviceVotes }),
       };
     } catch (error) {
-      // Reconnect: leftover data must not be mistaken for the next answer, and corosync may have restarted.
+      // Drop the connection after a failed query: corosync may have restarted, or may still send the late answer.
       const broken = this.#connection;
       this.#connection = undefined;
       this.#members = undefined;

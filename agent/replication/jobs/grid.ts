@@ -21,9 +21,9 @@ export function keptByGrid(snapshots: readonly Snapshot[], grid = ""): ReadonlyS
 }
 
 /**
- * The snapshots from an untrusted peer that a retention grid such as `7x1d` (7 daily) keeps. Intervals count back from
- * this host's clock, and each keeps its first arrival, so a forged time cannot displace an earlier snapshot. Times are
- * parsed from snapshot names, so that all volumes of a guest keep the same snapshots.
+ * Selects which snapshots received from a peer site to keep, by a retention such as `7x1d` (7 daily). The peer could
+ * forge times, so intervals count back from this host's clock, and each keeps the snapshot that arrived first. Times
+ * are parsed from snapshot names, so that all volumes of a guest keep the same snapshots.
  * @param snapshots in the order of their arrival
  */
 export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallMs: number): ReadonlySet<Snapshot> {

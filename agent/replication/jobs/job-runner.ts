@@ -80,7 +80,7 @@ interface RunMode {
 
 /** Jobs with a shorter interval than this do not freeze the guest's file systems. */
 export const FREEZES_FROM_SECONDS = 60;
-/** Queued jobs start only within this time after `tick`, which is no longer called once the host loses quorum. */
+/** How long after a `tick` queued jobs may start. Ticks need quorum, so this halts the queue when quorum is lost. */
 const TICK_HOLDS_MS = 2_000;
 /** The delay before a job runs again if the outcome of its last run never appears in its status. */
 const UNWRITTEN_MS = 300_000;
@@ -109,7 +109,7 @@ export class JobRunner {
       name: "replication",
       clock: options.clock,
       onEnd: (job, { error }) => {
-        // Cancel the TaskRunner's own retries: the ReplicationJob's status decides when it runs again.
+        // Prevent the TaskRunner from retrying: replication runs are scheduled only from the ReplicationJob's status.
         void this.#tasks.cancel(job);
         if (error === undefined) return;
         // A job whose status write failed still looks due. Start no job before the next `tick`, to avoid a busy loop.
@@ -164,7 +164,7 @@ export class JobRunner {
     this.#waiting = waiting === 0 ? undefined : { signal, at };
   }
 
-  /** Starts queued jobs when a transfer ends. Polling alone would start only `maxParallelRuns` jobs a second. */
+  /** Starts the jobs that `maxParallelRuns` held back as soon as a transfer ends, rather than at the next `tick`. */
   #startQueued(): void {
     const { signal, at = Number.NEGATIVE_INFINITY } = this.#waiting ?? {};
     if (signal?.aborted === false && this.#options.clock.elapsedMs() - at < TICK_HOLDS_MS) this.tick(signal, at);
@@ -235,8 +235,8 @@ export class JobRunner {
   }
 
   /**
-   * Performs one unscheduled replication run, as for a migration, without writing a job's status. It applies the
-   * retention of the job with the id `request.job`. If there is no such job, it prunes no snapshots of other jobs.
+   * Performs one unscheduled replication run, as for a migration, without writing a ReplicationJob's status. If
+   * `request.job` is a ReplicationJob's id, that job's snapshot retention applies.
    */
   async runNow(
     request: Omit<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs" | "retention">,
@@ -267,7 +267,7 @@ export class JobRunner {
     if (result.outcome === "Failed") throw new QuorateError(result, result.message);
   }
 
-  /** The nodes and jobs whose snapshots of this guest must survive pruning. */
+  /** For pruning: the nodes and ReplicationJobs that may still need this guest's snapshots. */
   #retentionScope(guest: Guest): Pick<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs"> {
     const jobs = this.#options.jobs().filter((job) => job.spec.guestName === guest.metadata.name);
     const ids = jobs.flatMap((job) => job.status?.jobId ?? []);
@@ -275,8 +275,8 @@ export class JobRunner {
       source: this.#options.node,
       nodes: this.#options.nodes(),
       mayHave: nodesOf(jobs),
-      // Pruning removes the snapshots of job ids that are not listed. So omit the list while a job lacks
-      // `status.jobId`: a recreated job may regain its old id, and need those snapshots.
+      // Pruning deletes the snapshots of any job that is missing from `jobs`, unless the list is omitted. Omit it while
+      // a ReplicationJob has no id yet: a recreated job may regain its old id, and need its old snapshots.
       ...(ids.length === jobs.length ? { jobs: ids } : {}),
     };
   }
@@ -344,12 +344,12 @@ export class JobRunner {
     const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), mode.isFinalSync);
     const begun = running(job, startedMs);
     const base = withVolumes(job, begun, volumes);
-    // Write the job's status before sending if a user requested this replication run, or if it is the job's first.
-    // Deleting a job removes its copies only if `status.lastAttemptTime` is set.
+    // Write the status before sending, to acknowledge a user's request or to record the job's first attempt. Without
+    // `status.lastAttemptTime`, deleting the job would leave its copies behind.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
     const { isQuiet, survey } = this.#intervals.begins(job, guest, isAnnounced || isAwaited || base !== begun);
     if (isAnnounced) await this.#write(job, base);
-    // Drop the volumes that this replication run omits from `status.copies`. Continue if the API server is down.
+    // Record in `status.copies` that some volumes are not replicated any more. Send even if this write fails.
     else if (base !== begun && !mode.isFinalSync) await this.#write(job, base).catch(() => undefined);
     const display = new ProgressReporter(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),

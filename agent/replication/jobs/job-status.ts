@@ -117,8 +117,8 @@ export function running(job: ReplicationJob, startedMs: number): AgentJobStatus 
 }
 
 /**
- * Limits the target's `volumeNames` in `status.copies` to the volumes about to be sent. Do this before the transfer.
- * Otherwise a volume that is detached and added again would count as replicated, and be hot-plugged with a stale copy.
+ * Before a replication run, removes the volumes that it will not send from the target's entry in `status.copies`.
+ * Otherwise a volume that is detached and later added again would count as replicated, although its copy is stale.
  * @returns `run` itself if there is nothing to remove
  */
 export function withVolumes(

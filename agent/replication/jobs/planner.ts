@@ -25,7 +25,7 @@ export type VolumePlan =
        * target can send incrementally to those nodes after a failover.
        */
       readonly via: readonly Snapshot[];
-      /** `via[0]` is included only to resume its interrupted transfer, and may be skipped if resuming fails. */
+      /** Set if the snapshot `via[0]` is sent only because the target has part of it. Skip it if resuming fails. */
       readonly resumes?: true;
     }
   | {
@@ -95,8 +95,8 @@ export function planVolume(
       "ExistingSnapshots",
       "it has snapshots that no job made; set spec.existingSnapshots to Send or Skip",
     );
-  // A volume's initial transfer may span several replication runs, because pre-existing snapshots are sent first. It is
-  // complete only once the copy has a snapshot that its own job took.
+  // Whether the volume's initial transfer is unfinished. A copy may exist by then, with only the volume's pre-existing
+  // snapshots, which are sent before any snapshot that the ReplicationJob took.
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && snapshotsOfJob(target, target.replicaOf).length === 0);
   const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
@@ -133,7 +133,7 @@ export function planVolume(
   return { kind: "incremental", base, ...withResumed(via, source, target, base), beyond };
 }
 
-/** Snapshots for every copy, oldest first: other nodes' bases, and those of GuestSnapshots, Backups and mirrors. */
+/** Older snapshots that every copy must get: other nodes' bases, and snapshots held for users, Backups or mirrors. */
 function alwaysSent(source: VolumeState, others: OtherNodes): Snapshot[] {
   const owned = source.versions.filter(({ job, holds }) => isRetainedId(job) && holds > 0);
   return inOrder([...new Set([...neededBy(source, others), ...owned])]);
@@ -194,7 +194,7 @@ export function stepsOf(
   });
 }
 
-/** Decides what to do with the target's data after the common snapshot. `Unknown` (unexplained data) is an error. */
+/** Decides whether to keep or discard the target's data after the common snapshot. `Unknown` means a conflict. */
 function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): Beyond | "Unknown" {
   const newer = after(target.versions, base);
   const isOwn = target.replicaOf === undefined;
@@ -216,13 +216,13 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
     return newer.length === 0 ? "Nothing" : "KeepIfWritten";
   }
   if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Keep";
-  // A standby copy's snapshots that the source lacks are no conflict if they have the common snapshot's mirror epoch.
-  // An epoch has only one primary site, so this site sent them itself, and has since pruned them.
+  // A mirror's standby may have snapshots that this site sent and has since pruned, which is no conflict. They are
+  // recognized by having the base's epoch, because each epoch has only one primary site.
   const { epoch } = base.stamp ?? {};
   if (epoch !== undefined && isRetainedId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
     return "Keep";
-  // A replication run sends its own job's snapshot last. So if the target has such a snapshot after the base, a run
-  // completed with data that the source lacks. Other jobs' snapshots alone are the remains of an interrupted run.
+  // It is a conflict if a completed replication run gave the target data that the source lacks. A run sends its own
+  // job's snapshot last, so that snapshot distinguishes a completed run from an interrupted one.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
   return sent.length < newer.length || isWritten(target) ? "Keep" : "RollBack";
 }
@@ -233,8 +233,8 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
  */
 function areSuperseded(newer: readonly Snapshot[], base: Snapshot, { stamp }: VolumeState, copy: VolumeState): boolean {
   if (stamp?.continues === undefined || isRetainedId(copy.replicaOf) || isWritten(copy)) return false;
-  // Also require the common snapshot to be from the guest run that migrated. Run numbers can repeat after an etcd
-  // restore, so the copy's newer snapshots alone could match by coincidence.
+  // `stamp.continues` is the guest's run number before its live migration. Check it on the base too: run numbers can
+  // repeat after an etcd restore, so the newer snapshots alone could match by coincidence.
   if (base.stamp?.run !== stamp.continues) return false;
   return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
 }
@@ -245,8 +245,8 @@ export function mayCreateRecoveryPoint({ beyond }: { readonly beyond: Beyond }, 
 }
 
 /**
- * Whether a copy's `writtenBytes` is so small that it may be unmodified: ZFS reports one written block after a rollback
- * to a snapshot of a running guest. Only an incremental receive can decide, as it fails after real writes.
+ * Whether a copy may be unmodified although `writtenBytes` is not 0. ZFS reports one written block after a rollback to
+ * a snapshot of a running guest. To find out, try an incremental receive, which fails after real writes.
  */
 export function mayBeRollbackArtifact({ writtenBytes = 0 }: VolumeState): boolean {
   return writtenBytes <= 32 * 1024;

@@ -154,7 +154,7 @@ export async function runOnFile(
 
 /** Whether root on the host can write the file now: false on a read-only file system. */
 export async function isWritable(host: Host, path: string, isFolder = false): Promise<boolean> {
-  // Test write access by appending zero bytes with `dd`, which leaves the file unchanged.
+  // `dd` opens the file for writing, but appends nothing.
   const append = ["if=/dev/null", `of=${path}`, "conv=notrunc,nocreat", "oflag=append", "status=none"];
   return host.run(isFolder ? "test" : "dd", isFolder ? ["-w", path] : append, { timeoutMs: TIMEOUT_MS }).then(
     () => true,

@@ -11,7 +11,7 @@ export function requireGuest(volume: string, has: string | undefined, guest: str
     throw otherGuest(volume, `belongs to another Guest object (uid ${has})`, adopt);
 }
 
-/** The error for another guest's volume. `is` states the problem, and `adopt` is the command to reassign it. */
+/** The error for a volume that belongs to another guest. @param adopt the command with which a user can reassign it */
 export function otherGuest(volume: string, is: string, adopt: string): QuorateError {
   return new QuorateError(
     "OtherGuest",

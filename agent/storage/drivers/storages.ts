@@ -52,8 +52,8 @@ export class Storages {
 
   /**
    * The guest's volumes on unshared storages, except new ones without a disk and ones with `ifMissing: CreateEmpty`.
-   * Volumes awaiting hot-plug come first. Replication sends in this order, so a target that has a snapshot of the
-   * attached volumes also has that snapshot of the volumes awaiting hot-plug.
+   * Volumes awaiting hot-plug are listed, and so replicated, first: an interrupted replication run must not leave their
+   * copies older than those of the attached volumes.
    */
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;
@@ -84,7 +84,7 @@ export class Storages {
 
 /**
  * The states of the volumes, in their order, with one query for each storage.
- * @param driverOf throws for a storage that is not here
+ * @param driverOf returns a volume's storage driver, or throws if this node lacks the storage
  */
 export async function inspectVolumes(
   volumes: readonly VolumeRef[],

@@ -26,7 +26,7 @@ export async function pipeStream(
     for await (const piece of checked(source.stdout ?? [], receiving)) {
       if (target.stdin === null) break;
       await withinStall("receiving a snapshot", written(target.stdin, piece)).catch(async (error: unknown) => {
-        // The write probably failed because the receive command exited. Prefer its error, which names the cause.
+        // A broken pipe usually means that the receive command failed. Throw that command's error, which has the cause.
         if (classify(error).reason !== "StorageStalled") await succeeded("receiving a snapshot", receiver);
         throw error;
       });
@@ -42,8 +42,8 @@ export async function pipeStream(
 }
 
 /**
- * Yields a send stream's chunks after `receiving` has validated them, which also gives the btrfs driver the snapshot's
- * name. A stream that ends within its header yields nothing; the send command reports that failure.
+ * Passes a send stream through the receiving driver's checks, in which btrfs also reads the snapshot's name. Yields
+ * nothing if the stream ends within its header; the send command reports that failure.
  */
 async function* checked(pieces: AsyncIterable<Buffer> | Buffer[], receiving: Receiving): AsyncGenerator<Buffer> {
   let head: Buffer | undefined = Buffer.alloc(0);

@@ -31,7 +31,7 @@ export function waiting(why: string): Obstacle {
   return { reason: "Waiting", message: `the move waits: ${why}` };
 }
 
-/** What keeps the volumes from moving to their new storages, if anything. It also cancels a move in progress. */
+/** Why the volumes cannot move to their new storages. An obstacle that appears during a move cancels the move. */
 export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstacle | undefined {
   const { node, guest, record } = view;
   const refusal = moves.flatMap((move) => whyNotMovable(guest, move, view) ?? [])[0];
@@ -74,8 +74,8 @@ export function copyingJobs({ node, jobs }: Pick<MoveView, "node" | "jobs">): Re
 }
 
 /**
- * Why a volume move must wait for replication: a job is failing or has no copy, or a volume is being added. The move's
- * last transfer would then be slow, and it blocks the guest's snapshots.
+ * Why a volume move must wait until replication has caught up: a job is failing or has no copy, or a volume is being
+ * added. The move's last transfer blocks the guest's snapshots, and so must be short.
  */
 export function obstacleToRuns(view: MoveView): Obstacle | undefined {
   const { node, guest, cluster } = view;

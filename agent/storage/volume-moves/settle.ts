@@ -5,8 +5,8 @@ import type { Journal, Journals } from "./journal.ts";
 import { driverOf, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
 /**
- * Decides whether a volume move's old or new disks are valid. Resumes a machine that the move paused, unless a failover
- * could still use an outdated disk on shared storage. Needs no API server.
+ * After an attempt to move volumes, determines whether the guest uses the old or the new disks, and records that in the
+ * journal. Resumes the guest if that is already safe. Needs no API server.
  */
 export async function decide(parts: MoveParts, journals: Journals, found: Journal): Promise<Journal> {
   const { drivers, copier, memory } = parts;
@@ -44,15 +44,15 @@ export async function finish(parts: MoveParts, journals: Journals, journal: Jour
     await guests.reportNow(name);
     const guest = await client.get(GUESTS, { namespace, name });
     if (isShown(guest)) return resume(parts, journal);
-    // Abandon the volume move if the guest was deleted or has failed over to the old storage. Keep old and new disks.
+    // Abandon the move, keeping old and new disks, if the guest was deleted or has been restarted from the old storage.
     const isVoid = guest?.metadata.uid !== journal.guestUid || (guest.status?.run?.number ?? 0) > journal.run;
     if (!isVoid) return;
     await resume(parts, journal);
     return journals.remove(name);
   }
   await resume(parts, journal);
-  // Turn the old disks into recovery points while the guest is still locked. An operation that has an outdated Guest
-  // object then fails, instead of reading an old disk.
+  // Turn the old disks into recovery points before the move releases the guest's lock. Otherwise the next operation
+  // could find them through a stale Guest object, and read outdated data.
   for (const { from } of journal.pairs)
     await retire(parts, from).catch((error: unknown) =>
       log.warn({ guest: name, volume: from.volume }, `the old disk is retired later: ${classify(error).message}`),
@@ -66,7 +66,7 @@ async function resume({ drivers }: MoveParts, { process, mirrorId, phase, pairs 
   if (mirrorId !== undefined) await drivers.switcher(process)?.resume(process, Object.fromEntries(storages));
 }
 
-/** Removes an aborted volume move's new disks, unless another node has completed the move and replicated over them. */
+/** Removes the disks that an aborted volume move created. Spares any that have since received valid guest data. */
 async function destroyNewDisks(
   parts: MoveParts,
   { pairs, guestUid, run }: Journal,
@@ -89,8 +89,8 @@ async function destroyNewDisks(
       const isReplaced = state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run;
       if (isReplaced || driver.shared || driver.replication === undefined) continue;
     }
-    // If the disk has a recreated Guest's uid, keep it as a recovery point instead of destroying it. Such a Guest can
-    // repeat run numbers, so the disk's stamp does not prove that it is the aborted move's half-copied disk.
+    // Destroy the disk only if it has the uid of the Guest that began the move. Otherwise keep it as a recovery point:
+    // a recreated Guest can repeat run numbers, so the check above may have missed that the disk holds newer data.
     await (found.guest === guestUid ? driver.destroy?.(to) : retire(parts, { ...to, guest: found.guest }));
   }
 }

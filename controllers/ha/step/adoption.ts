@@ -6,7 +6,7 @@ import { haEvent } from "./events.ts";
 import type { GuestRecord, GuestView, LeftBehind } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** Starts tracking the guests that the CRM does not know yet, except `Ignored` ones. */
+/** Adds new guests to the CRM's state, unless their HAResource has `spec.state: Ignored`. */
 export function adoptNew(world: World): readonly AnyChange[] {
   const unknown: string[] = [];
   for (const id in world.view.guests) if (world.guests.get(id) === undefined) unknown.push(id);
@@ -42,7 +42,7 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
       ...adopt(id, view, left ?? world.left.get(id)),
     ];
   }
-  // Keep `desiredState` current, so that a change of the run strategy to Manual leaves the guest as it is.
+  // Remember whether the guest should run, so that a later switch to `runStrategy: Manual` neither starts nor stops it.
   if (record.withoutHa && !isOnDemand(view.withoutHa) && record.desiredState !== view.requested)
     return [{ guest: id, record: { desiredState: view.requested === "Started" ? "Started" : "Stopped" } }];
   const { guestUid } = view;
@@ -75,8 +75,8 @@ function leftBehind({ state, node, guestUid }: GuestRecord): LeftBehind | undefi
 }
 
 /**
- * Takes a guest under HA on its bound node. If the guest was last recorded on another node, it may still run there. It
- * then enters Error, unless the agent of the bound node reports it running.
+ * Adds a guest to the CRM's state. An HA guest that was last seen on a node other than its bound node may still run
+ * there. To prevent a second start, it enters the state Error, unless it already runs on its bound node.
  */
 function adopt(id: string, view: GuestView, left: LeftBehind | undefined): readonly AnyChange[] {
   const { owner, uid, guestUid } = view;

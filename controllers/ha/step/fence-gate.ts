@@ -4,7 +4,7 @@ import type { FenceVerdict, Milliseconds } from "./types.ts";
 /** Recorded instead of a fence device's name when a user confirmed that the host is off. */
 export const BY_HAND = "ByHand";
 
-/** Stored as `lastFence.by` when the proof is that the host rebooted, and its agent has not run since. */
+/** The value of `lastFence.by` for a host that cannot run HA guests, because it has had no agent since its reboot. */
 export const REBOOTED = "Rebooted";
 
 export interface GateInput {
@@ -21,7 +21,7 @@ export interface GateInput {
   readonly fencing: "Watchdog" | "Hardware" | "Both";
   /** Set if fence devices or a user confirmed that the host is off, and its Lease has not changed since. */
   readonly hardwareConfirmed?: { readonly device: string };
-  /** The host provably rebooted (`isProvenVacant`), and its agent has not started within the grace period. */
+  /** Whether the host rebooted and its agent did not start within the grace period, so that it runs no HA guests. */
   readonly rebooted?: boolean;
 }
 
@@ -110,9 +110,9 @@ export function isProvenSilent(input: GateInput, now: Milliseconds, parameters: 
 }
 
 /**
- * Sums the votes of hosts that have had no packet from the node for `silence.delay`. If they are a majority, the node
- * cannot have reached one itself, so its keeper has stopped petting the watchdog. The QDevice (an external vote) is
- * excluded, because it may be voting for the node.
+ * Sums the votes of hosts that have had no corosync packet from the lost node for `silence.delay`. A majority proves
+ * that the node's keeper has stopped petting the watchdog, because petting needs ping replies from a majority. The
+ * QDevice (an external vote) is excluded, because it may be voting for the lost node.
  */
 function votesOfSilence(input: GateInput, now: Milliseconds, parameters: GateParameters): number {
   const { silence } = parameters;
@@ -136,8 +136,8 @@ export function silentFor(
   for (const [reporter, { renewed, changedAt, begunAt, saidAfter, lacking, report }] of Object.entries(observations)) {
     if (reporter === node || !renewed || now - changedAt > reportFreshness || lacking[node] === undefined) continue;
     if (saidAfter === undefined || saidAfter < lost.changedAt + leaseDuration) continue;
-    // Count the time without packets from the lost host only since the CRM began watching the Leases. Before that, the
-    // host may have had other quorum settings.
+    // Cap the lost host's silence at the time for which the CRM has watched the Leases. Earlier silence proves nothing,
+    // because the host may have had other quorum settings then.
     found.set(reporter, Math.min(report?.silences?.[node] ?? 0, saidAfter - begunAt));
   }
   return found;
@@ -161,12 +161,12 @@ function votesWithout(
     // The QDevice votes for a whole partition, and each host in it reports these votes. Count them only once.
     device = Math.max(device, Math.min(qdeviceVotes, observations[reporter]?.report?.qdeviceVotes ?? 0));
   }
-  // `longest` only shows users the progress of fencing, so it includes reports from before the node's Lease expired.
+  // The node's longest absence is only displayed, so it may use reports from before the node's Lease expired.
   const durations = [...missingFor(input, now, { ...parameters, leaseDuration: 0 }).values()];
   return { votes: sum + device, longest: durations.length === 0 ? undefined : Math.max(...durations) };
 }
 
-/** Reporting node -> how long it was provably quorate without `node` as a corosync member. Omits stale Leases. */
+/** For each other node with a current Lease: how long it has provably had quorum while `node` was absent. */
 export function missingFor(
   { observations, node }: GateInput,
   now: Milliseconds,
@@ -192,7 +192,7 @@ function disagreements(observations: FenceObservations, now: Milliseconds, param
     .filter(([, seen]) => seen.renewed && now - seen.changedAt <= parameters.reportFreshness)
     .flatMap(([node, { report }]) => (report?.ringId === undefined || report.hasUnnamed ? [] : [{ node, report }]))
     .sort((a, b) => (a.node < b.node ? -1 : 1));
-  // On this hot path, avoid comparing all pairs: if two member lists of a ring differ, one differs from the first.
+  // Compare each report only with the first of its corosync ring. That finds a disagreement in linear time.
   for (const [one, ...others] of Map.groupBy(reports, ({ report }) => report.ringId).values()) {
     for (const other of others) {
       if (one === undefined || isSameList(one.report.members, other.report.members)) continue;

@@ -7,7 +7,7 @@ import type { Case, Rule } from "./guest-case.ts";
 import { waitWhileElsewhere } from "./whereabouts.ts";
 import { isLost, isOnline, type World } from "./world.ts";
 
-/** Puts a lost node's guest into state `Fence`. If no watchdog was armed for it, it waits: it may still be running. */
+/** Begins the failover of a lost node's guest (state `Fence`), provided that fencing will prove the guest stopped. */
 export function fenceWithNode(guest: Case, world: World): Change | undefined {
   const { record } = guest;
   if (!isLost(world, record.node)) return undefined;
@@ -16,7 +16,7 @@ export function fenceWithNode(guest: Case, world: World): Change | undefined {
   return { to: "Fence" };
 }
 
-/** Keeps a guest that ran without an armed watchdog on its lost node, until the host is confirmed off or returns. */
+/** Delays a guest's failover until its lost host is confirmed off, because no armed watchdog would have stopped it. */
 function waitForProof({ id, record: { node } }: Case, world: World): Change {
   const asks = named(world.view.nodes, node)?.hardwareFencing === true;
   const effects = asks ? ([{ type: "fenceHardware", node }] as const) : [];
@@ -55,19 +55,19 @@ export function freezeForRestart({ record }: Case, world: World): Change | undef
 const ABSENT_MODES: ReadonlySet<string | undefined> = new Set(["Restart", "Shutdown", "Disarmed", "Lost"]);
 
 /**
- * Fails over a guest in state `Freeze` only if its host is confirmed off or has rebooted. A timeout proves nothing,
- * because the host's watchdog may be closed in that state.
+ * Fails over a guest whose HA is paused (`Freeze`) only if its host is confirmed off or has rebooted. A timeout proves
+ * nothing, because the host's watchdog may be disarmed during the pause.
  */
 export function fenceWhenKnownOff(guest: Case, world: World): Change | undefined {
   return isKnownGone(guest, world) && world.cluster.disarm === undefined ? fenceWithNode(guest, world) : undefined;
 }
 
-/** Resumes HA for a guest in state `Freeze`, once its agent is back and `spec.ha.disarm` is unset. */
+/** Ends a guest's HA pause (`Freeze`), once its agent is back and `Cluster.spec.ha.disarm` is unset. */
 export function thaw(guest: Case, world: World): Change | undefined {
   const { record, view } = guest;
   if (world.cluster.disarm !== undefined || !isOnline(world, record.node)) return undefined;
   if (ABSENT_MODES.has(named(world.view.nodes, record.node)?.agentMode)) return undefined;
-  // Clear `guarded`: the watchdog may have been closed during `Freeze`, so the agent must confirm it as armed again.
+  // The watchdog may have been disarmed while HA was paused, so do not rely on it until the agent reports it armed.
   return (
     waitWhileElsewhere(guest, world) ?? {
       to: view.requested === "Started" ? "Started" : "RequestStop",

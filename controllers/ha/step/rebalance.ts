@@ -27,7 +27,7 @@ interface Move {
 
 const MOVING = new Set<DecidedState>(["Migrate", "Relocate", "RequestStartBalance", "Fence", "Recovery"]);
 
-/** After a guest has started or arrived, the agents have measured and reported the new loads within this time. */
+/** The time allowed for the nodes' load reports to reflect a guest's start or move. */
 const MEASURED_AFTER = 30_000;
 /** The cooldown of a rebalanced guest, so that fluctuating loads do not move it back and forth. */
 const REST_AFTER_BALANCE = 30 * 60_000;
@@ -70,7 +70,7 @@ function followsMeasuredLoads({ policy, view }: World): boolean {
   return policy.balanceSettles && view.policy.scheduler === "dynamic";
 }
 
-/** Whether load reports may predate the last start or move. Acting on them would cause a needless move. */
+/** Whether rebalancing must wait, because the nodes' load reports may not reflect a recent guest start or move yet. */
 function awaitsLoads(world: World): boolean {
   const isNew = (record: GuestRecord | undefined) =>
     record?.state === "Started" && world.now - record.since < MEASURED_AFTER;
@@ -149,8 +149,8 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
 }
 
 /**
- * The guests that must move together with `id`, including it. Undefined unless all run on one node and may move, and
- * `id` sorts first, so that each group is considered once.
+ * The group of guests that HARules keep together with guest `id`, if all run on one node and may move. Returned only
+ * for the group's alphabetically first guest, so that rebalancing considers each group once.
  */
 function unitOf(id: string, world: World): readonly string[] | undefined {
   const unit = [id, ...(world.rules.together.get(id) ?? [])]
@@ -171,7 +171,7 @@ function targetsOf(unit: readonly string[], source: string, world: World): reado
     const record = world.guests.get(member);
     const best = record === undefined ? [] : (onlineClasses(member, record, "start", world)[0]?.nodes ?? []);
     const allowed = targets.filter((node) => best.includes(node));
-    // Include the source node, so that a move cannot spread guests over topology domains worse than staying would.
+    // Let the current node compete with the targets, so that a move never worsens the guests' topology spread.
     const spread = spreadOut(member, [source, ...keepApart(member, allowed, world)], world);
     const isLiveOnly = named(world.view.guests, member)?.migrationPolicy === "LiveOnly";
     targets = spread.filter((node) => node !== source && (!isLiveOnly || movesLive(member, node, world)));

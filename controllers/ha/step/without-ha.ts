@@ -19,7 +19,7 @@ import type { World } from "./world.ts";
 /** How long an agent's reports may still show a guest running after a stop. */
 const STOP_GRACE = 10_000;
 
-/** Executes a forced move from a host that a user confirmed off. Waits if the target is not eligible. */
+/** Rebinds a guest without HA when a user forces it off a dead host. Waits while the target node is not eligible. */
 export function takeByForce(guest: Case, world: World): Change | undefined {
   if (guest.view.forcedTo === undefined) return undefined;
   const desiredState = guest.view.withoutHa === "Halted" ? "Stopped" : "Started";
@@ -29,8 +29,8 @@ export function takeByForce(guest: Case, world: World): Change | undefined {
 }
 
 /**
- * Delays the recovery of a guest without HA while its node's agent is down. That agent refused to start the guest, but
- * a user may have started it there since, so a start elsewhere could run it twice.
+ * Delays moving a guest without HA off a node that refused to start it, while that node's agent is down. A user may
+ * have started the guest there by hand since, so a start elsewhere could run it twice.
  */
 export function waitWhileSilent({ record, view }: Case, world: World): Change | undefined {
   const { member, agentAlive } = named(world.view.nodes, record.node) ?? {};
@@ -38,8 +38,8 @@ export function waitWhileSilent({ record, view }: Case, world: World): Change | 
 }
 
 /**
- * Accepts a user's edit of `Guest.status.nodeName`. The CRM writes that field before `status.lifecycle`, so if the
- * lifecycle is current and names another node, the difference cannot be cache lag.
+ * Accepts a user's edit of `Guest.status.nodeName`. To rule out a stale cache, it first requires `status.lifecycle` to
+ * match the CRM's state: the CRM writes that field after `status.nodeName`.
  */
 export function followBinding({ record, view }: Case): Change | undefined {
   const isShown = view.lastNode === undefined ? record.state === "Stopped" : view.lastNode === record.node;
@@ -47,7 +47,7 @@ export function followBinding({ record, view }: Case): Change | undefined {
   return { to: "Stopped", record: { node: view.owner, desiredState: "Stopped", home: undefined } };
 }
 
-/** Notices that a guest without HA was started by hand or at boot. Otherwise a later move would leave it stopped. */
+/** Records that a guest without HA was started by hand or at boot, so that a later move starts it on the new node. */
 export function noticeStart({ record, view }: Case, world: World): Change | undefined {
   if (!isOnDemand(view.withoutHa) || view.requested === "Started" || !isListed({ record, view })) return undefined;
   if (!view.running || world.now - record.since <= STOP_GRACE) return WAIT;
@@ -82,7 +82,7 @@ export function startEndedWithoutHa(outcome: Outcome, guest: Case, world: World)
   return outcome === "Ok" && record.startBackoff ? { record: { startBackoff: undefined }, continues: true } : undefined;
 }
 
-/** Marks a failed guest as stopped. The run strategy `Always` retries indefinitely, with exponential backoff. */
+/** Marks a failed guest without HA as stopped. With `runStrategy: Always`, also sets the backoff for its next start. */
 export function restAfterFailure({ record, view }: Case, { now, parameters }: World): Change {
   const failures = (record.startBackoff?.failures ?? 0) + 1;
   const baseMs = parameters.moveRetryDelay;

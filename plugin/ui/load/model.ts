@@ -4,7 +4,7 @@ export interface LoadView {
   readonly startMs: number;
   readonly endMs: number;
   readonly runs: readonly Run[];
-  /** The host's total CPUs, or those in the guest's spec. */
+  /** The number of CPUs of the host or guest that the graphs show. */
   readonly cpus: number | undefined;
   readonly memoryBytes: number | undefined;
   /** The errors from querying agents, shown to explain why the usage graphs lack data. */
@@ -32,7 +32,7 @@ export interface Pool {
   readonly freeBytes: number;
   /** The used space by category; empty if the pool has not been measured. */
   readonly shares: readonly Share[];
-  /** The guests and copies that use space, the largest first. */
+  /** The guests and replicated copies that use space in this pool, the largest first. */
   readonly holders: readonly Holder[];
 }
 

@@ -41,7 +41,7 @@ export function containerConsole(host: Host): ConsoleAccess {
       const [attach = "lxc-attach"] = await programPaths(host, "lxc-attach");
       const variables = [`PATH=${PATH}`, "HOME=/root", "USER=root", ...(terminal ? [`TERM=${terminal.name}`] : [])];
       const argv = [
-        // Hide newuidmap from lxc-attach with a bogus PATH: it refuses uid ranges that /etc/subuid does not list.
+        // The bogus PATH keeps lxc-attach from using newuidmap, which refuses uid ranges missing from /etc/subuid.
         ...["env", "PATH=/nonexistent", attach, ...named(guest), "--clear-env"],
         ...variables.map((variable) => `--set-var=${variable}`),
         ...["--", ...command],

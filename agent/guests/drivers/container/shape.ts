@@ -19,8 +19,8 @@ export interface Container extends GuestDefinition<ContainerSpec> {
 }
 
 /**
- * Identifies a container. Its unit starts with `quorate-guest-`, like a machine's, so that one systemd drop-in orders
- * both kinds of guest at a host shutdown.
+ * A container's identity and systemd unit. The unit has the same prefix as a machine's, so that the drop-in that delays
+ * stopping machines at a host shutdown also applies to containers.
  */
 export function containerProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "LXC", unit: `quorate-guest-${guestId({ namespace, name })}.container.service` };
@@ -49,7 +49,7 @@ export function rangesOf(spec: GuestContainer, kind: "User" | "Group"): GuestIdM
   return (idMapOf(spec) ?? []).filter(({ type = kind }) => type === kind);
 }
 
-/** The ids that the container's root has on the host. */
+/** The host uid and gid to which the container's root user is mapped. */
 export function rootIdsOf(spec: GuestContainer): { uid: number; gid: number } {
   const of = (kind: "User" | "Group") => rangesOf(spec, kind).find(({ containerId }) => containerId === 0)?.hostId ?? 0;
   return { uid: of("User"), gid: of("Group") };

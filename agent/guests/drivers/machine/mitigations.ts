@@ -4,7 +4,7 @@
  */
 const MITIGATIONS = ["spec-ctrl", "ssbd", "md-clear", "ibpb", "amd-ssbd", "virt-ssbd"];
 
-/** The `MITIGATIONS` that are in every given list of CPU flags. No other string can reach QEMU's command line. */
+/** The CPU flags in `MITIGATIONS` that every list contains. Being an allowlist, it keeps QEMU's arguments safe. */
 export function mitigationsIn(...lists: readonly (readonly string[] | undefined)[]): string[] {
   return MITIGATIONS.filter((flag) => lists.every((list) => list?.includes(flag)));
 }

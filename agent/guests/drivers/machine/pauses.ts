@@ -21,7 +21,7 @@ const RESUME_PAUSE_MS = 500;
  * The folder of marker files for machines paused for a snapshot. It is outside the guests' tmpfs, which can fill up.
  */
 const PAUSED = PATHS.paused;
-/** The content of a pause marker if only the machine's disk writes are blocked. */
+/** The content of a machine's file in `PAUSED` while a snapshot blocks its disk writes but lets it keep running. */
 const WRITES = "writes";
 
 /** Pauses machines for snapshots. A marker file ensures that they are resumed even if the agent dies. */
@@ -45,7 +45,8 @@ export class Pauses {
   }
 
   /**
-   * The machine's state if a snapshot need not pause it: it is stopped, or paused by a user or a fault. Else undefined.
+   * Checks whether a machine is already stopped or paused, so that a snapshot need not pause it.
+   * @returns undefined if the machine runs, or an earlier snapshot left it paused
    * @throws QuorateError Locked if the machine is neither running, paused nor stopped
    */
   async atRest(guest: GuestProcess): Promise<"Stopped" | "Paused" | undefined> {

@@ -42,8 +42,8 @@ export function deviceArguments(guest: Machine, backends: Backends): string[] {
   const { devices } = backends.hardware;
   const has = (name: string) => devices.some((each) => each.name === name);
   const boots = bootOrder(guest);
-  // Reserve no PCI address space for an incoming machine that a Quorate release without hot-plug started (no
-  // `followsSpec`): in a live migration, the target QEMU's devices must match the source's.
+  // Reserve PCI address space for hot-plug. A machine that a release without hot-plug started lacks `followsSpec`, and
+  // gets none: in a live migration, the target QEMU's devices must match the source's.
   const reserve = guest.followsSpec && guest.spec.hotPlug === "Enabled" && FOR_NEW_CARDS;
   return [
     ...["-object", "iothread,id=io"],
@@ -160,7 +160,7 @@ export function idOf({ name }: Pick<GuestDevice, "name">): string {
   return name.replace("/", "-");
 }
 
-/** The boot devices: first any with a `bootOrder`, then the first volume if no volume has one, then other CDs. */
+/** The boot devices, sorted by `bootOrder`. Devices without that field come last: the boot volume, then CD drives. */
 function bootOrder(guest: Machine): string[] {
   const [unordered, last] = [101, 102];
   const volumes = bootVolumes(guest).map(({ volume, bootOrder = unordered }) => ({

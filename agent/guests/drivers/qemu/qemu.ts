@@ -159,7 +159,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     this.hotPlug.forget(guest);
     const started = await readStarted(this.host, guest);
     if (started === undefined) return;
-    // The unit is in the failed state after a kill, or after a broken incoming migration.
+    // Systemd keeps the machine's unit as `failed` if QEMU was killed, or its incoming migration broke.
     await this.#units.resetFailed(guest.unit);
     if (started.spec.tpm === "Enabled") await this.parts.tpms.stop(guest);
     await unplug(this.host, tapsOf(started));

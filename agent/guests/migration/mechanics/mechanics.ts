@@ -16,17 +16,17 @@ interface Sending {
   readonly settled: Promise<unknown>;
   /** The control connection to the target, kept open between requests so that no handshake adds to the downtime. */
   idle?: Channel | undefined;
-  /** The source's volumes to turn into copies as soon as its QEMU has exited. */
+  /** The migrated guest's old disks, if no job replicates back to this node. They become copies once QEMU exits. */
   unwanted?: readonly VolumeRef[];
 }
 
-/** Moves a live migration's disks and memory on a real host, as opposed to a simulated one. */
+/** Transfers the disks and memory of live migrations. The simulator has its own implementation. */
 export class HostMechanics implements Mechanics {
   readonly #options: LiveParts;
   /** The outgoing migrations. This map and the following ones are keyed by guest name. */
   readonly #sending = new Map<string, Sending>();
   readonly #receivers = new Map<string, Receiver>();
-  /** Each incoming migration's source node, which may send `handOver` or `abort` even while the API server is down. */
+  /** Each incoming migration's source node, kept to authorize its requests while the API server is down. */
   readonly #awaited = new Map<string, string>();
   readonly #mutex = new KeyedMutex();
 

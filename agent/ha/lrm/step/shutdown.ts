@@ -25,7 +25,7 @@ export function choosePlan(kind: ShutdownKind, policy: ShutdownPolicy): Shutdown
   return kind === "reboot" ? "freeze" : "stop";
 }
 
-/** Chooses once what a shutdown does with the guests. The LRM's mode then asks the CRM to pause HA or move them. */
+/** When the agent or its host begins to shut down, decides whether to stop the guests, move them, or pause HA. */
 export function planShutdown(world: World): readonly Change[] {
   const { view, state, now } = world;
   if (!view.shutdown || state.shutdownPlan !== undefined) return [];
@@ -76,21 +76,19 @@ export function shutDown(world: World): readonly Change[] {
   const stops = stopsGuests(plan, world);
   const stopping = stops ? stopGuests(world) : [];
   if (stopping.length > 0 || workRuns(world)) return stopping;
-  // Guests in `Freeze` (HA paused) keep running while the agent restarts, and need no watchdog. If any other HA guest
-  // runs, the agent exits with the Lease held and the watchdog armed.
+  // Release the Lease and disarm the watchdog only if HA is paused (`Freeze`) for every HA guest that still runs here.
   const isKept = (id: string) => !stops && plan === "freeze" && named(world.view.guests, id)?.state === "Freeze";
   return runningHere(world.view).every(isKept) ? [...release("shutdown", world), EXIT] : [EXIT];
 }
 
-/** Whether a shutdown stops the guests. With the plan `freeze`, a host shutdown does, but an agent restart does not. */
+/** Whether a shutdown stops the guests. If HA is only paused (`freeze`), they keep running through an agent restart. */
 function stopsGuests(plan: ShutdownPlan, { view }: World): boolean {
   return plan === "stop" || (plan === "freeze" && view.shutdown?.kind !== "agent-restart");
 }
 
 /**
- * Advances a host shutdown: waits a limited time for the CRM to move the guests or pause their HA, then stops them.
- * When no guest is left, the watchdog is closed and the Lease is released. Otherwise the watchdog resets the host when
- * its corosync stops, and the CRM treats it like any lost host.
+ * Advances a host shutdown: waits a limited time for the CRM to move the guests or pause their HA, then stops the
+ * remaining ones. If an HA guest does not stop, the watchdog stays armed, and resets the host after corosync exits.
  */
 function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   const { view, state, now } = world;
@@ -112,7 +110,7 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   return [...contactChanges, ...givenUp, ...stopping, ...(isStopping ? [] : exitWithHost(keepsLease, world))];
 }
 
-/** How many guests a host shutdown still waits for, until the CRM has moved them or paused their HA (`Freeze`). */
+/** The number of guests that the CRM has yet to move away, or pause HA for, before this host shuts down. */
 function waitedFor(plan: ShutdownPlan, world: World): number {
   const { shutdownGivenUp, epoch } = world.state;
   if (plan === "stop" || shutdownGivenUp === true) return 0;
@@ -133,8 +131,8 @@ function leavingWithoutHa({ view }: World): number {
 
 /**
  * Ends a host shutdown. If all HA guests have stopped, disarms the watchdog and releases the Lease.
- * @param keepsLease prevents the release, which would make the CRM fail the guests over. Set if they are to wait for
- * this host's return, but are not in `Freeze` yet
+ * @param keepsLease set if the guests are to wait for this host's return, but the CRM has not paused their HA yet.
+ * Releasing the Lease would then trigger their failover.
  */
 function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   const { view, state, before, now } = world;
@@ -152,7 +150,7 @@ function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   return isHeld || neverHeld ? [{ effects: [{ type: "disarmWatchdog", cause: "shutdown" }] }, EXIT] : [EXIT];
 }
 
-/** Stops each HA guest once for a shutdown. A host shutdown stops the others too, to replicate their last writes. */
+/** Stops the HA guests for a shutdown. A host shutdown also stops guests without HA, to replicate their last writes. */
 function stopGuests(world: World): readonly Change[] {
   const { view, state } = world;
   const begun = begunWork(world);

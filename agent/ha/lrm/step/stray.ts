@@ -13,8 +13,8 @@ export interface StrayFact {
 }
 
 /**
- * For a guest that runs here, the other node that certainly runs it too: that node has reported success for the guest's
- * current command, with its watchdog armed. Only then is the local process known to be a duplicate.
+ * Checks whether a guest's process on this node is certainly a duplicate.
+ * @returns the guest's proper node, if that node has reported a successful start with its watchdog armed
  */
 export function runsForCertainOn(
   here: string,

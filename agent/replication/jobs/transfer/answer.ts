@@ -24,8 +24,8 @@ export interface ServedVolumes {
   /** The driver of a storage in the Cluster's `spec.storages`. Other agents can access only these storages. */
   readonly storage: (name: string) => StorageDriver | undefined;
   /**
-   * Whether the node currently belongs to the cluster. Checked for each request, and again whenever `mayReceive` is. If
-   * it throws, the request is refused.
+   * Whether the requesting node belongs to the cluster. Checked for each request, and again before a copy is changed.
+   * An error counts as a refusal.
    */
   readonly isMember: (node: string) => boolean | Promise<boolean>;
   /** The vmid of the Guest with this uid, or undefined if there is none. If it throws, the request is refused. */
@@ -39,7 +39,7 @@ export interface ServedVolumes {
    * before every change, and again before received data take effect. An error counts as a refusal.
    */
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
-  /** Called before a copy is removed. Throws if synchronous replication still has unsaved writes in a clone of it. */
+  /** Called before a copy is removed. Throws if it has synchronously replicated writes that are not saved yet. */
   readonly beforeRemoval?: (volume: VolumeRef, job: string) => Promise<void> | undefined;
   /** Saves a copy's synchronously replicated writes, before the copy becomes a recovery point. May take long. */
   readonly beforeSetAside?: (volume: VolumeRef) => Promise<void> | undefined;
@@ -59,7 +59,7 @@ export interface ServedVolumes {
   readonly receiveStream?: typeof receiveStream;
 }
 
-/** A receive, rollback or other change that another agent has requested on a local volume, while it runs. */
+/** A change in progress to a local volume, such as a receive or a rollback, that another agent requested. */
 export interface Receive {
   readonly vmid: number;
   readonly abort: AbortController;
@@ -159,8 +159,8 @@ async function keep(
     if (state !== undefined && (await discardDuplicates(storage, state, job, request.to))) return "";
   }
   const wallMs = (options.clock ?? systemClock).wallMs();
-  // The argument `true` allows rolling back a volume that is not a copy, but a disk that the guest once ran on. That is
-  // safe: `mayReceive` has checked that the guest neither runs nor last ran on this node.
+  // `true` allows rolling back the guest's former disk as well as a copy. That is safe: `mayReceive` has checked that
+  // this node is not where the guest runs, or ran most recently.
   const kept = await (request.op === "set-aside"
     ? storage.setAside(volume, wallMs)
     : storage.rollBackWithRecoveryPoint(volume, job, request.to, wallMs, true));

@@ -71,7 +71,7 @@ interface Line {
 export class TransferClient implements ReplicationTarget {
   readonly #peer: TransferPeer | (RemotePeer & Partial<TransferPeer>);
   readonly #clock: Clock;
-  /** Whether the other agent predates version negotiation. Safe to cache: an upgraded one still accepts version 1. */
+  /** Whether the other agent is too old to negotiate a protocol version. Version 1 still works after its upgrade. */
   #isOld = false;
   /** Cached, because creating a TLS context costs as much as a handshake. */
   #secureContext: SecureContext | undefined;

@@ -192,7 +192,7 @@ export class BtrfsReplication implements ReplicationStorage {
       throw new QuorateError("NotOurs", `${volume.path} is no copy of job ${job}; left alone`);
     if (await holdsForeignData(this.#btrfs.host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that no job has made; left alone`);
-    // This no-op update is a check: it throws if the copy has a writable subvolume with data that no snapshot has.
+    // Refuse to destroy data that no snapshot has: `change` throws if the copy's writable subvolume holds any.
     await volume.change((same) => same);
     await volume.destroy();
   }
