@@ -168,8 +168,8 @@ export class NodeCaches {
 
   jobs(): readonly ReplicationJob[] {
     const all = this.#jobs.list(this.#namespace);
-    // Ignore a second ReplicationJob for the same guest and target only while the first exists. Once the first is
-    // deleted, the second inherits its copy and snapshots.
+    // Ignore a duplicate ReplicationJob (same guest and target) while the original job exists. When the original is
+    // deleted, the duplicate inherits its copy and snapshots.
     const counts = (job: ReplicationJob) => !isDuplicateJob(job) || twinOf(job, all) === undefined;
     if (this.#distinctJobs?.all !== all) this.#distinctJobs = { all, jobs: all.filter(counts) };
     return this.#distinctJobs.jobs;
@@ -188,7 +188,7 @@ export class NodeCaches {
     return this.cluster() !== undefined && this.corosyncConfig() !== undefined;
   }
 
-  /** This host's Cluster or, if it was deleted, the namespace's oldest Cluster, which may then adopt the host. */
+  /** The Cluster that manages this host or, if that was deleted, its likely successor: the namespace's oldest. */
   claimant(): Cluster | undefined {
     return this.cluster() ?? theCluster(this.#clusters.list(this.#namespace), undefined);
   }

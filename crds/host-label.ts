@@ -1,6 +1,6 @@
 /**
- * Label of a host's Kubernetes Node: the namespace of the cluster that the host serves. Only people who may change
- * Nodes can assign hosts. The right to write a ClusterNode in some namespace is not enough.
+ * Label of a Kubernetes Node that assigns its host to the cluster in the given namespace. It is on the Node so that
+ * permission to create a ClusterNode is not enough to gain control of a host.
  */
 export const CLUSTER_NAMESPACE_LABEL = "quorate.dev/cluster-namespace";
 

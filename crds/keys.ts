@@ -12,10 +12,7 @@ export const COROSYNC_KEYS = "quorate-corosync-keys";
  */
 export const AUTHORITIES = "quorate-authorities";
 
-/**
- * The Secret with what the corosync-qnetd of the chart needs: `ca.crt` (PEM), and `qnetd.p12`, its certificate with the
- * key.
- */
+/** The Secret with the TLS credentials of the chart's corosync-qnetd: `ca.crt` (PEM) and `qnetd.p12`. */
 export const QNETD = "quorate-qnetd";
 
 /** The fixed password that tools require for PKCS #12 files. Only the enclosing Secret protects them. */
@@ -36,8 +33,8 @@ export function qdeviceEntries(
 export const KEYS_NAMESPACE = "keysNamespace";
 
 /**
- * The entry of the ConfigMap `quorate-corosync` with a `WantedKey` as JSON. If it is absent, hosts use the corosync key
- * that the Secret `COROSYNC_KEYS` has under the name of the cluster's namespace.
+ * The entry of the ConfigMap `quorate-corosync` that identifies the authkey that hosts must use (`WantedKey` as JSON).
+ * Without it, hosts use their namespace's entry in the Secret `COROSYNC_KEYS`.
  */
 export const WANTED_KEY = "key";
 
@@ -49,7 +46,7 @@ export interface WantedKey {
   readonly revision: number;
   /** During a rotation: the fingerprint of the old key, which hosts replace without restarting corosync. */
   readonly replaces?: string;
-  /** The corosync.conf version with which hosts loaded the key. A corosync on an older version may use another key. */
+  /** The corosync config_version that introduced this authkey. Hosts on an older version may use another key. */
   readonly configVersion?: number;
 }
 

@@ -22,20 +22,20 @@ export const RESERVED_VMIDS_ANNOTATION = "quorate.dev/reserved-vmids";
 export const COROSYNC_CONFIG = "quorate-corosync";
 
 /**
- * Annotation of a ClusterNode: a user confirms that its host is off and stays off. The value is `<holder>@<number of
- * holder changes>` of the node's Lease, so that it counts only for that boot of the host.
+ * Annotation of a ClusterNode: a user confirms that its host is off and stays off. The value is
+ * `<holderIdentity>@<leaseTransitions>` of the node's Lease, so the confirmation expires when the host returns.
  */
 export const HOST_OFF_ANNOTATION = "quorate.dev/host-off";
 
 /**
- * Annotation of an HAResource: a user allows a failover to a copy older than `maxDataAgeSeconds`. The value is
- * `status.command.uid` in the state Recovery, so that it counts only for that failover.
+ * Annotation of an HAResource: a user allows one failover to a copy older than `maxDataAgeSeconds`. The value
+ * identifies the waiting failover by the HAResource's current `status.command.uid`.
  */
 export const DATA_LOSS_ANNOTATION = "quorate.dev/data-loss-accepted";
 
 /**
- * The Secret, one in each namespace, with the passwords of fence devices. Keys are `<node>.<device>.<parameter>`, or
- * `<device>.<parameter>` for all nodes that have a device of that name. Agents may read no Secret of another name.
+ * The Secret with a cluster's fence device passwords. Keys are `<node>.<device>.<parameter>`, or `<device>.<parameter>`
+ * for all nodes with that device. The name is fixed, because RBAC grants agents access by name.
  */
 export const FENCE_DEVICES_SECRET = "quorate-fence-devices";
 

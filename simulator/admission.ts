@@ -23,7 +23,7 @@ export function admit(api: MemoryApi, write: StoreWrite): void {
       throw new NamespaceTerminatingError("Forbidden", 403, `namespace ${namespace.metadata.name} is being terminated`);
   }
   if (before === undefined || after === undefined) return;
-  // As the policies quorate-guest-binding and quorate-agents-own-node: agents write only their own guests' status.
+  // Simulate the admission policies quorate-guest-binding and quorate-agents-own-node, which limit agents' writes.
   const given = (guest: KubeObject) =>
     JSON.stringify([(guest as Guest).status?.nodeName, (guest as Guest).status?.vmid]);
   if (type.plural === GUESTS.plural && manager.startsWith("quorate-agent") && given(before) !== given(after))
@@ -34,7 +34,7 @@ export function admit(api: MemoryApi, write: StoreWrite): void {
   const isOwned = type.plural === GUESTS.plural || type.plural === HA_RESOURCES.plural;
   if (isOwned && manager.startsWith("quorate-agent") && !`${manager}/`.startsWith(`${agentManager(owner ?? "")}/`))
     refuse(`${manager} may not write the status of "${after.metadata.name}", which belongs to ${owner ?? "no node"}`);
-  // As the admission policy quorate-lease-epoch: `leaseTransitions` of a node's Lease never decreases.
+  // Simulate the admission policy quorate-lease-epoch: `leaseTransitions` of a node's Lease must not decrease.
   const isNodeLease = type.plural === LEASES.plural && nodeOfLease(after.metadata.name) !== undefined;
   if (isNodeLease && leaseEpoch(after as Lease) < leaseEpoch(before as Lease))
     refuse(`leaseTransitions of "${after.metadata.name}" is its epoch and cannot fall`);

@@ -53,7 +53,7 @@ import { cutPower, makeNode } from "./world-hosts.ts";
 const WRITE_MS = 1_000;
 /** Kinds that are written periodically. Their writes are not used as crash points in exhaustive crash testing. */
 const PERIODIC = new Set(["Lease", "Event", "Cluster", "ClusterNode"]);
-/** Operations that can change the controllers' leader. Only scenarios with one simulate a second replica, for speed. */
+/** Operations that can change the controllers' leader. Scenarios without them run only one replica, for speed. */
 const NEEDS_STANDBY = /^(leader|coordinator|api|watches|release|namespace)\.|^store\.(?!reach)/;
 
 export class World implements Stage {
@@ -239,7 +239,7 @@ export class World implements Stage {
     return this.pods.find((pod) => pod.leads);
   }
 
-  /** The Cluster's bound, in milliseconds, from losing a host to the command that starts its guests elsewhere. */
+  /** The longest allowed time, in ms, from the loss of a host to the command that starts its guests elsewhere. */
   get recoveryBound(): number {
     const cluster = this.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
     return cluster?.status?.timings?.recoveryBound?.milliseconds ?? 0;
@@ -378,7 +378,7 @@ export class World implements Stage {
     }
   }
 
-  /** Records a livelock and kills all processes, because virtual time cannot advance while they write. */
+  /** Fails the simulation when an endless loop of API writes keeps virtual time from advancing. */
   #endInLivelock(subject: string): void {
     this.judge.check("decision.livelock", subject, {});
     this.time.stop();

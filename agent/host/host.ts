@@ -6,14 +6,14 @@ import type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 import type { SystemdBus } from "./systemd-bus.ts";
 
 /**
- * The host that this agent serves. The agent runs as a systemd unit or in a privileged pod. Only this interface knows
- * which. All paths are absolute paths of the host.
+ * Access to the host's commands and files. It hides whether the agent runs as a systemd unit or in a privileged pod.
+ * All paths are absolute paths on the host.
  */
 export interface Host {
   /**
-   * Runs a command of the host to its end: no shell, no inherited environment (PATH, LC_ALL=C and HOME only), its own
-   * process group. At the time-out, and when the signal aborts, the whole group is terminated, then killed; the promise
-   * rejects at most three seconds later even if the kernel cannot end the process.
+   * Runs a command on the host without a shell, and waits for it to exit. The default environment has only PATH,
+   * LC_ALL=C and HOME. A timeout or abort sends SIGTERM, then SIGKILL, to its process group. The promise then rejects
+   * within three seconds, even if the process is stuck in the kernel.
    * @throws CommandError
    */
   run(command: string, args: readonly string[], options: RunOptions): Promise<RunResult>;
@@ -25,8 +25,8 @@ export interface Host {
   /** The path by which this process reaches a file or socket of the host. Symlinks resolve in the host's root. */
   path(hostPath: string): string;
   /**
-   * Replaces a file of the host so that after a crash it holds the old or the new content, never a mixture or nothing.
-   * `backup` keeps the replaced content under that path, just as safely. Missing parent folders are made (0755).
+   * Replaces a host file atomically and durably, creating missing parent folders with mode 0755. If `options.backup` is
+   * set, the old content is saved at that path with the same guarantees.
    */
   writeFileAtomic(hostPath: string, data: string | Uint8Array, options: WriteOptions): Promise<void>;
   /** The content, or undefined when there is no such file. @throws QuorateError FileTooLarge (default limit 16 MiB). */

@@ -8,7 +8,7 @@ export interface HostMemoryUse {
   readonly arcLimitBytes: number | undefined;
 }
 
-/** Undefined if the host has no readable /proc/meminfo. */
+/** Reads the host's total and available memory, and its ZFS ARC limit. Undefined without a valid /proc/meminfo. */
 export async function memoryUse(host: Pick<Host, "readFile">): Promise<HostMemoryUse | undefined> {
   const meminfo = String(await host.readFile("/proc/meminfo"));
   const arcstats = String(await host.readFile("/proc/spl/kstat/zfs/arcstats").catch(() => undefined));

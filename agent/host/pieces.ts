@@ -76,7 +76,8 @@ export class PieceReader implements DiskReader {
 }
 
 /**
- * Reassembles a disk, which must be all zeros, from the files restored from a backup, and deletes those files.
+ * Writes the chunk files of a downloaded backup into `disk`, and deletes them. `disk` must be zeroed beforehand,
+ * because backups omit all-zero chunks.
  * @throws QuorateError StoreDamaged if a file is missing or has the wrong length
  */
 export async function pourPieces(

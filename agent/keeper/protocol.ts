@@ -37,7 +37,7 @@ export interface OverrideLimit {
   expirationTime: string;
   /** When the Cluster's `spec.quorumOverride` expires, on the keeper's monotonic clock. */
   endsAtMs: number;
-  /** The corosync votes that a pet requires once the Cluster's `spec.quorumOverride` has expired. */
+  /** After `Cluster.spec.quorumOverride` expires, the keeper accepts corosync's quorum only with this many votes. */
   neededVotes: number;
 }
 
@@ -76,15 +76,15 @@ export interface KeeperStatus {
   /** Time since this keeper process last petted the watchdog. */
   petAgeMs?: number;
   /**
-   * Without quorum, the keeper still pets if the last Lease renewal was sent at most this long ago. Absent if petting
-   * requires quorum, as it does in older keepers.
+   * How long after a Lease renewal was sent the keeper may pet the watchdog without quorum. Absent if petting always
+   * requires quorum, as in older keepers.
    */
   leaseMaxAgeMs?: number;
   /** Set while the keeper has no proof of quorum, and pets only because the node's Lease was recently renewed. */
   livesByLease?: true;
-  /** When the Cluster's `spec.quorumOverride`, which grants a minority quorum, expires, as the keeper knows it. */
+  /** The expiry time of `Cluster.spec.quorumOverride`, as last sent to the keeper. */
   overrideExpirationTime?: string;
-  /** Whether systemd holds the watchdog open too. If not, a keeper crash closes it, which the kernel takes as a pet. */
+  /** Whether systemd also holds the watchdog device open. Otherwise a keeper crash closes it, restarting its timer. */
   held: boolean;
   error?: string;
 }
@@ -99,7 +99,7 @@ export interface QuorumReply {
   quorum?: QuorumState;
   /** The corosync node ids of the hosts that announce that no agent has run on them since boot. */
   vacant?: number[];
-  /** The state of corosync's pings. Present if a pet also needs replies from hosts with a majority of the votes. */
+  /** Which hosts answer corosync's pings. Present only if the keeper uses the pings to verify corosync's quorum. */
   contact?: {
     /** How recently a member must have answered a corosync ping to count as reachable. */
     maxAgeMs: number;

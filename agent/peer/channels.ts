@@ -25,7 +25,7 @@ export interface ChannelRequest {
   readonly stream?: string;
 }
 
-/** Returns the function that serves another agent's connection, which is closed afterwards. Throws to refuse it. */
+/** Accepts another agent's request for a channel by returning the function that serves it. Throws to refuse. */
 export type ChannelHandler = (peer: string, request: ChannelRequest) => Promise<(channel: Channel) => Promise<void>>;
 
 export class Channel {
@@ -105,7 +105,7 @@ export async function openChannel(
     const answer = await nextAnswer(connection);
     if (!bare) return new Channel(connection, undefined, limit);
     const plain = await followInvitation(connection, answer);
-    // Send no data until the server confirms the unencrypted connection: it would read them with the one-time token.
+    // Wait until the server has read the plain socket's one-time token. Data sent earlier could be consumed with it.
     await nextAnswer(connection).catch((error: unknown) => {
       plain.destroy();
       throw error;

@@ -29,7 +29,7 @@ type Stopwatch = Pick<Clock, "elapsedMs">;
 /** A cheap, precise timer for single blocks. The host's `Clock` needs a system call and has a 10 ms resolution. */
 export const stopwatch: Stopwatch = { elapsedMs: () => performance.now() };
 
-/** Compresses a sender's blocks. `Auto` does so only while both sides wait for the network and the data shrinks. */
+/** Compresses an outgoing volume stream. In mode `Auto`, only while the network is the bottleneck and data shrink. */
 export class Compressor {
   /** Whether the receiver last reported waiting for data, which means that its own disk is not the bottleneck. */
   receiverWaits: boolean | undefined;
@@ -70,7 +70,8 @@ export class Compressor {
 }
 
 /**
- * Reports whether the receiver spends most of its time waiting for data: initially, and on every change.
+ * Measures whether a stream's receiver mostly waits for data, in which case compression may help. Calls `report`
+ * initially and on every change.
  * @returns a wrapper that times a read; all reads must use it
  */
 export function reportWaiting(clock: Stopwatch, report: (waits: boolean) => void): <T>(read: Promise<T>) => Promise<T> {

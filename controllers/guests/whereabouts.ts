@@ -107,8 +107,8 @@ function hasCopies({ metadata: { name } }: Guest, { jobs }: Witnesses): boolean 
 }
 
 /**
- * Whether the disks with the guest's vmid may be another hypervisor's: one has no Guest UID, and no agent remembers the
- * guest.
+ * Whether the disks with the guest's vmid may belong to another hypervisor. That is assumed if one of them records no
+ * Guest uid, and no host reports a guest of this name.
  */
 function isOfOthers(
   { guest, vmid }: GuestAdoption,

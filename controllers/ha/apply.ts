@@ -125,8 +125,8 @@ async function take(
 }
 
 /**
- * The guests that stay listed as running in a fenced node's Lease: those that HA does not recover. The host's watchdog
- * may not have been armed for them, so a timeout does not prove that they stopped.
+ * The list of running guests to leave in the Lease of a node that was fenced by timeout. Guests that HA does not
+ * recover stay listed: the watchdog may not have been armed for them, so they may still run.
  */
 function survivors({ metadata }: Lease, { resources }: ClusterObjects, remaining: readonly string[]): string {
   const named = new Map(parseRunningGuests(metadata.annotations?.[GUESTS_ANNOTATION]));
@@ -154,9 +154,8 @@ function requireMayAct({ mayAct }: ApplyContext): void {
 }
 
 /**
- * Writes the binding and run number after a live migration in one update, so that the Guest is never bound to the
- * target while its newest data appears to be on the source. Rereads the Guest first, because the CRM may just have
- * written its `status.lifecycle`.
+ * Binds a live-migrated Guest to its target node. The run number is set in the same write, or the source would appear
+ * to have the newest data. Reads the Guest uncached, because the CRM may just have written its `status.lifecycle`.
  * @throws QuorateError BindingChanged
  */
 async function recordArrival(

@@ -1,7 +1,6 @@
 /**
- * Migrations with `spec.force`, which start a dead node's guest from the target's copy. Accepting old data does not
- * prove that the node is off. An HA guest still waits for the fence, and the Migration only selects the target. Any
- * other guest needs a power-off confirmation from a user or a fence device. Pure.
+ * Decides Migrations with `spec.force`, which start a lost node's guest from the target's copy. The lost node must
+ * still be proven off: by the usual fence for an HA guest, and by a user or a fence device for any other. Pure.
  */
 import { dataByNode, type Guest, type Migration, type NodeData, UNKNOWN_TIME } from "../../crds/index.ts";
 import { leaseEpoch } from "../../lib/kube/index.ts";
@@ -58,8 +57,8 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   if (guest === undefined || source === undefined)
     return failed("GuestNotBound", `"${name}" has no node to be taken from; see its condition Ready`);
   if (source === target) return arrival(migration, facts);
-  // A forced Migration is Running only after the guest was bound to the target, so it has failed if the guest is on the
-  // source again. Judge that by the CRM's own state (`record`), because the cached Guest may not show the move yet.
+  // State Running means that the Migration has bound the guest to the target, so a guest found elsewhere has left
+  // again. Conclude that only from the CRM's own state (`record`), because the cached Guest may lag.
   const isBack = record !== undefined && migration.status?.state === "Running";
   if (source !== (migration.status?.sourceNodeName ?? source) || isBack)
     return failed("MoveFailed", `"${name}" went to ${source} meanwhile; see kubectl quorate why ${name}`);
@@ -135,8 +134,8 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
       `"${name}" may still run on ${node}. Make sure that the host is off, then: kubectl quorate confirm-off ${node} -n ${metadata.namespace}`,
     );
   if (resource !== undefined) return { ...unproven(source), recovers: true };
-  // In state `Recovery`, the source's agent has refused to start the guest. A user could still start it manually, so
-  // the guest counts as stopped only while that agent is alive, and its Lease does not list the guest as running.
+  // The source need not be off if its agent has refused to start the guest (state `Recovery`). That agent must be alive
+  // and must not report the guest as running, because a user could have started it manually.
   const { member, agentAlive, guests } = named(facts.view.nodes, source) ?? {};
   const isRefused = named(state.guests, name)?.state === "Recovery" && member && agentAlive && !guests?.has(name);
   const isOff = isRefused || isConfirmedOff(source, name, facts);

@@ -17,7 +17,7 @@ import { conditionPatch, conditionsOf, conditionWrite, type Finding } from "../c
 
 export const VMID_UNIQUE = "VmidUnique";
 
-/** The condition VmidUnique. Undefined if the vmid is unique and the Guest never had the condition. */
+/** Builds a Guest status with the condition VmidUnique. Undefined if the Guest has never had a vmid conflict. */
 export function guestStatus(guest: Guest, twins: VmidTwins | undefined, now: string): GuestStatus | undefined {
   const { conditions } = guest.status ?? {};
   const { name, generation } = guest.metadata;

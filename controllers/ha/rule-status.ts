@@ -145,7 +145,7 @@ function unknownNames(rule: ResolvedRule, objects: ClusterObjects): string[] {
   ];
 }
 
-/** Messages for an HARule or HAGroup that refers to missing nodes. `field` is the path to cite, without `.nodes`. */
+/** Messages for an HARule or HAGroup that refers to missing nodes. `field` is the path of the parent of `nodes`. */
 function nodeProblems(nodes: readonly NodePriority[], field: string, objects: ClusterObjects): string[] {
   if (nodes.length === 0) return [`${field}.nodeSelectors match no ClusterNode in this namespace`];
   const missing = nodes.filter((node) => !isThere(node, objects)).map(({ name }) => name);

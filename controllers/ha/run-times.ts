@@ -12,7 +12,7 @@ interface NodeTimes {
   until: Milliseconds;
   /** Since when the node's agent is unresponsive, and the other nodes' Leases show that the node cannot have quorum. */
   outSince?: Milliseconds | undefined;
-  /** The node lacked quorum until its watchdog fired. Its guests stay down until its agent reaches the API server. */
+  /** Whether the node has lacked quorum long enough for a watchdog reset. Cleared when its agent is alive again. */
   isDown?: boolean;
   /** The node was last seen while `spec.quorumOverride` was active, so it may be quorate alone. */
   readonly hadOverride: boolean;

@@ -46,7 +46,7 @@ export interface View {
   readonly keyFingerprint?: string;
   /** During a rotation of the corosync key, the SHA-256 of the new key. */
   readonly nextKey?: string;
-  /** While the corosync key is missing from its Secret: the public key to which hosts encrypt their copies. */
+  /** Set while the Secret lacks the corosync key: a public key with which hosts encrypt their authkey to return it. */
   readonly keyRecipient?: string;
   /** Why corosync.conf cannot be updated, for example because the key is gone or the ConfigMap is corrupt. */
   readonly obstacle?: Problem;
@@ -67,13 +67,13 @@ export interface View {
 }
 
 export interface Plan {
-  /** The Cluster that the namespace belongs to. */
+  /** The namespace's active Cluster. Only one is active, even if several exist. */
   readonly cluster: Cluster | undefined;
   readonly decision: Decision;
   readonly clusterStatuses: ReadonlyMap<string, ClusterStatus>;
   /**
-   * The plan lowers `status.config.longestWatchdogTimeoutSeconds`. This is safe only if the ClusterNodes were read
-   * after the Cluster: a stale one could hide a host's longer timeout.
+   * Whether the plan lowers `status.config.longestWatchdogTimeoutSeconds`. That is safe only if the ClusterNodes were
+   * read after the Cluster, because a stale ClusterNode could hide a host's longer timeout.
    */
   readonly shortensWatchdog: boolean;
   readonly nodeStatuses: ReadonlyMap<string, ClusterNodeStatus>;
@@ -119,8 +119,8 @@ export function planMembership(view: View): Plan {
   // Compute the statuses from the corosync.conf that this reconcile is about to publish, if any.
   const published = decision.publish ?? view.published;
   const timings = judgeTimings(cluster, view.nodes, published);
-  // Running hosts that a new Cluster inherits may have any watchdog timeout. `watchdogTimeouts` allows for that only if
-  // it is given a corosync.conf, so pass the hosts' own.
+  // When a new Cluster adopts hosts that already run corosync, pass their corosync.conf to `watchdogTimeouts`. It then
+  // allows for watchdogs that are already armed with an unknown timeout.
   const running = takes?.published ?? view.published;
   const isOurs = held === undefined || takes !== undefined;
   const watchdog = isOurs ? watchdogTimeouts(cluster, view.nodes, running, timings.problem === undefined) : undefined;
@@ -171,8 +171,9 @@ function factsOf(
 type PendingAdoption = Extract<Adoption, { state: "Proposed" | "Blocked" }>;
 
 /**
- * For a new Cluster whose hosts already run corosync. `held` is set until the Cluster controls these hosts, and blocks
- * all other changes. `takes` is the state that the Cluster inherits from them, set once the user has confirmed.
+ * The progress of a new Cluster in adopting hosts that already run corosync.
+ * `held`: the unfinished adoption, which blocks all other membership changes.
+ * `takes`: the state to inherit from the hosts, once the user has confirmed the adoption.
  */
 function heldBy(adoption: Adoption): {
   readonly held: PendingAdoption | undefined;
@@ -191,8 +192,8 @@ function isShorter(watchdog: WatchdogTimeouts | undefined, { status }: Cluster):
 }
 
 /**
- * The ReplicationJobs to delete and the ClusterNode finalizers to drop for leaving nodes. While a new Cluster does not
- * control its running hosts yet (`held`), deleted ClusterNodes lose their finalizer at once.
+ * Plans node removals: the ReplicationJobs to delete, and the ClusterNodes whose finalizer can be removed.
+ * @param held set while the Cluster does not manage its hosts yet, so that no finalizer needs to wait
  */
 function leaving(
   view: View,
@@ -212,8 +213,8 @@ function leaving(
 }
 
 /**
- * Adds the Cluster's uid, the corosync key's fingerprint and the removed nodes to the corosync configuration to
- * publish. A configuration that an older Quorate published without uid or fingerprint is republished with them.
+ * Completes the planned corosync ConfigMap with the Cluster's uid, the authkey's fingerprint and the former nodes. Also
+ * plans an update if only the uid or the fingerprint is missing, as in a ConfigMap from an older release.
  */
 function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   const { published, obstacle } = view;
@@ -226,7 +227,7 @@ function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   return { ...decision, publish: { ...publish, config, cluster: uid, ...(key === undefined ? {} : { key }) } };
 }
 
-/** The corosync key that the ConfigMap requires of hosts. Outside a key rotation, it follows the key in the Secret. */
+/** The authkey fingerprint and revision to publish to hosts. Except during a rotation, it is the Secret's key. */
 function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, published }: View): Published["key"] {
   const isSettled = published?.key === key && key?.replaces === undefined;
   if (keyFingerprint === undefined || (key !== undefined && !isSettled) || key?.fingerprint === keyFingerprint)
@@ -234,7 +235,7 @@ function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, publishe
   return { fingerprint: keyFingerprint, revision: (key?.revision ?? 0) + 1, generation: spec.crypto.keyGeneration };
 }
 
-/** No corosync node ids are assigned while a new Cluster waits to control running hosts, which already have ids. */
+/** Assigns no corosync node ids. Used until a new Cluster has adopted its running hosts, which already have ids. */
 const NO_IDS: NodeIds = { ids: new Map(), problems: [] };
 
 function idsOf(view: View, { status }: Cluster, agreement: Agreement | undefined): NodeIds {
@@ -255,7 +256,7 @@ export function awaitsHosts(view: Pick<View, "nodes" | "agents" | "agentsForMs">
 
 function judge(view: View, cluster: Cluster, alive: ReadonlySet<string>): Adoption {
   const adoption = judgeAdoption({ ...view, cluster, alive, keyFingerprint: view.keyFingerprint });
-  // A missing corosync key or an unreadable corosync ConfigMap keeps a new Cluster from controlling running hosts.
+  // Do not adopt hosts that already run corosync while the authkey is missing or the ConfigMap is unreadable.
   const isHeld = adoption.state === "Proposed" || adoption.state === "Blocked";
   return isHeld && view.obstacle !== undefined ? { ...view.obstacle, state: "Blocked" } : adoption;
 }
@@ -379,7 +380,7 @@ function observeNode(
   const failed = load?.outcome !== undefined && load.outcome !== "Loaded" && load.configVersion !== undefined;
   const up = linkStatus.filter(({ address, peersUp, peersTotal, unreachedNodeIds }) => {
     if (address === undefined || peersUp === undefined) return false;
-    // A corosync link counts as up if it reaches all current members. The other nodes may be powered off.
+    // A corosync link counts as up if it reaches all current members. Non-members are ignored, as they may be off.
     return peersUp === peersTotal || unreachedNodeIds?.every((id) => membership?.has(id) === false) === true;
   });
   return {

@@ -27,8 +27,8 @@ export function turnsOf(site: Site, { metadata, spec, status = {} }: Promotion):
     return runs ? { name, isBehind: atPeer === "Active" && caughtUp !== metadata.uid } : [];
   });
   return (guest) => {
-    // The peer may stop a guest only once the Promotion's other guests have fresh standby copies. The guest's own copy
-    // is not checked here, because the peer does that.
+    // To shorten the downtime, the old primary stops no guest until all guests of the Promotion have fresh standby
+    // copies. Check only the other guests here: the primary itself checks the one that it stops.
     const behind = running.find(({ name, isBehind }) => isBehind && name !== guest);
     const later = running.findLast(({ name }) => orderOf(name) > orderOf(guest));
     return {

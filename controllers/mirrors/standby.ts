@@ -17,7 +17,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   let { volumes = [] } = status;
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
-    // Keep volumes removed at the peer until the guest's current ones are all copied: a promotion needs a full set.
+    // A promotion uses the last fully copied spec, so keep its volumes even if the primary has since removed them.
     const copied = status.copiedDefinition === undefined ? [] : acceptedVolumes(status.copiedDefinition, peer);
     volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
   } catch (error) {
@@ -69,8 +69,8 @@ export function holders(
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
   const hasNewest = (node: string) => dataMs(node) > 0 && fitting.every((other) => dataMs(other) <= dataMs(node));
   const isCopy = (node: string) => entryOf(node)?.role === "Standby";
-  // Whether a node outside `status.nodeNames` has a newer standby copy. Listed nodes do not count: when a failover at
-  // the peer discards writes, the first node rolls back before the others, whose copies then only look newer.
+  // Whether `node` has an older standby copy than a node that is not currently chosen. Chosen nodes are not compared
+  // with each other: after the primary loses writes, a copy that has yet to be rolled back would look newer.
   const isBehind = (node: string) =>
     isCopy(node) && fitting.some((other) => !had.includes(other) && isCopy(other) && dataMs(other) > dataMs(node));
   // A peer that has given up the primary role sends nothing more, so prefer the node that has its last snapshot.

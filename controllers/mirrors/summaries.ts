@@ -1,4 +1,4 @@
-/** The status of Mirrors and ClusterPeers, and the GuestMirrors that Mirrors need. Pure. */
+/** Computes the status of Mirrors and ClusterPeers, and plans a GuestMirror for each selected guest. Pure. */
 import {
   type ClusterPeer,
   type ClusterPeerStatus,
@@ -87,7 +87,7 @@ function problemOf(mirror: Mirror, guest: Guest, record: GuestMirror | undefined
 
 function newRecord({ spec: { peerName } }: Mirror, { metadata, status }: Guest): Write {
   const { namespace = "", name, uid = "", annotations } = metadata;
-  // The mirror's id must match the peer's. For a recreated Guest, that may be the UID of the Guest that it replaced.
+  // Both sites must use the same `GuestMirror.spec.id`, so a recreated Guest keeps using its predecessor's uid.
   const spec = { peerName, id: annotations?.[MIRROR_ANNOTATION] ?? status?.adoptedFrom?.[0] ?? uid };
   return create(GUEST_MIRRORS, { metadata: { namespace, name, finalizers: [FINALIZER] }, spec }, MANAGERS.mirrors);
 }

@@ -17,7 +17,7 @@ export interface View {
   readonly problems: readonly Problem[];
 }
 
-/** Inputs that the watch caches do not hold. */
+/** The inputs for finding a cluster's problems that do not come from the watch caches. */
 interface Extras {
   readonly points: readonly RecoveryPoint[];
   readonly ages: ProcessAges;

@@ -30,7 +30,7 @@ export function statusWork<T extends Policy & { status?: Status }>(
   return applyStatus(type, { metadata: identityOf(policy), status } as unknown as Applied<T>, MANAGERS.policies);
 }
 
-/** A message suffix about selected guests that belong to older policies. */
+/** The end of a policy's status message: how many of its guests are skipped because an older policy selects them. */
 export function leftToOthers(overlaps: readonly Overlap[]): string {
   if (overlaps.length === 0) return "";
   const names = listed([...new Set(overlaps.map(({ policy }) => policy))]);

@@ -30,9 +30,9 @@ export interface Unselected {
 const SOURCE_LACKS_DATA = new Set(["StorageMissing", "DataMissing", "NoCommonBase", "Diverged", "TargetNewer"]);
 
 /**
- * Handles a generated ReplicationJob whose guest no policy selects any more. A mistyped label must not destroy copies,
- * so the job keeps running for `removalDelaySeconds`. It is then deleted with its copies, but only while the guest's
- * node is online and has its disks: otherwise a copy may be all that is left.
+ * Plans the deletion of a ReplicationJob and its copy once no policy selects its guest. It waits `removalDelaySeconds`,
+ * in case a label was mistyped. It also waits until the guest's node is online and has the disks, so that the guest's
+ * only data are never deleted.
  */
 export function planUnselected(
   job: ReplicationJob,

@@ -36,11 +36,11 @@ import {
 import { planPolicy } from "./policy.ts";
 
 const FINALIZER = "quorate.dev/snapshot";
-/** The wait before destroying a deleted GuestSnapshot's data, which must stay if its Guest is deleted right after. */
+/** The delay before a deleted GuestSnapshot's data are destroyed. If its Guest is deleted meanwhile, they are kept. */
 const ALONE_AFTER_MS = 5_000;
 
 interface Facts {
-  /** The names of Guests for which an uncached read shows that neither Guest, Cluster nor namespace is deleted. */
+  /** Guests confirmed not to be under deletion. Only their deleted GuestSnapshots may have their data destroyed. */
   readonly staying: ReadonlySet<string>;
 }
 
@@ -156,7 +156,7 @@ function withFinalizers({ metadata }: GuestSnapshot, finalizers: readonly string
   return patch(GUEST_SNAPSHOTS, metadata, { metadata: { resourceVersion, finalizers } }, MANAGERS.snapshots);
 }
 
-/** Whether the Guest was created after the GuestSnapshot was deleted, so that the snapshot is an earlier Guest's. */
+/** Whether the Guest was recreated after the GuestSnapshot's deletion began, and so does not own the snapshot. */
 function isLater(guest: Guest | undefined, { metadata }: GuestSnapshot): boolean {
   return Date.parse(guest?.metadata.creationTimestamp ?? "") >= Date.parse(metadata.deletionTimestamp ?? "");
 }

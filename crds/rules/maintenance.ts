@@ -1,4 +1,4 @@
-/** What takes a host out of service: one rule for agents, controllers and the plugin. */
+/** Decides whether a host's maintenance or reboot is requested, and whether corosync and etcd can spare the host. */
 import { findCondition } from "../conditions.ts";
 import type { Cluster, ClusterNode, QuorumStatus } from "../types.ts";
 
@@ -67,8 +67,8 @@ export function etcdMajority(members: number): number {
 }
 
 /**
- * Why etcd would lose its majority if this host went down, or undefined if it would not. Also undefined if etcd has too
- * few members ever to tolerate the loss of one, because waiting would not help.
+ * Why the host must stay up for etcd to keep its majority; undefined if it may go down. An etcd of one or two members
+ * never blocks a host, because it would do so forever.
  * @param drained hosts that are drained, although their ClusterNodes may not show it yet
  */
 export function whyEtcdNeeds(

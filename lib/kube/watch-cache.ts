@@ -184,9 +184,8 @@ export class WatchCache<T extends KubeObject> {
   }
 
   /**
-   * How stale the cache may be: the time since its last list, watch event or bookmark. Opening a watch does not reset
-   * it, because earlier changes may still arrive much later. Without changes, it grows to about `watchSeconds`: then
-   * the watch ends, and a bookmark or a new list resets it.
+   * How stale the cache may be: the time since its last list, watch event or bookmark. Merely opening a watch does not
+   * count, because its events may lag. On a healthy but idle watch, the age peaks at about `watchSeconds`.
    */
   lastSeenAgeMs(): number {
     return this.#clock.elapsedMs() - this.#lastSeenMs;
@@ -302,8 +301,8 @@ export class WatchCache<T extends KubeObject> {
     const { client, type, namespace, labelSelector, fieldSelector } = this.#options;
     if (this.#waiting.length > 0) return;
     const { watchSeconds = 30 } = this.#options;
-    // Shorten the watch's timeout by the time since the last event. A watch that ends without events triggers a full
-    // list, so the cache never goes unconfirmed for much longer than `watchSeconds`.
+    // End the watch `watchSeconds` after the cache was last known to be current. A watch that ends without events
+    // triggers a full list, so this bounds the cache's staleness.
     const limitSeconds = Math.max(
       Math.min(watchSeconds, SHORTEST_WATCH_SECONDS),
       watchSeconds - this.lastSeenAgeMs() / 1000,

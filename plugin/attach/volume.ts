@@ -69,8 +69,8 @@ export function newVolume(
       "StorageMissing",
       `${node} has no storage "${storageName}" that ${subject} can use; choose one with --storage: ${usable.join(", ")}`,
     );
-  // Put a machine's new disk on the bus of its first disk, for which the guest OS surely has a driver. If the source
-  // volume's size is unknown, start with 1Mi: `awaitFill` raises it when the agent reports the required size.
+  // Put a machine's new disk on the bus of its first disk, for which the guest OS has a driver.
+  // 1Mi is a placeholder for an unknown size: `awaitFill` replaces it with the size that the agent reports.
   const place = container === undefined ? first?.bus && { bus: first.bus } : { mountPath };
   const replicate = volumes.some((each) => each.replicate);
   return { name, storageName, size: sizeOf(offer) ?? "1Mi", replicate, source: offer.source, ...place };

@@ -73,15 +73,15 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   requireUnused(vmid, others);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
   const listed = listDisks(inventories, [guest]).filter((disk) => disk.vmid === vmid);
-  // A removal request selects disks by vmid and Guest uid, so it cannot distinguish a vmid's disks that record no uid.
-  // Find the nodes where such a disk is not this guest's: there, all of the vmid's disks without a uid must stay.
+  // Find the nodes where a disk has this vmid and no Guest uid, but is not this guest's. On those nodes, spare all
+  // disks without a uid: `DiskInventory.spec.remove` selects by vmid and uid, so it would destroy the foreign disk too.
   const mixed = new Set(listed.flatMap(({ uid, guestName, nodeName }) => (uid || guestName ? [] : nodeName)));
   const staying = listed.filter(({ uid, nodeName, role }) => !uid && mixed.has(nodeName) && role !== "Missing");
   const disks = listed.filter((disk) => disk.guestName === name && (disk.uid || !mixed.has(disk.nodeName)));
   requireConfirmed(name, disks, removal);
   const shared = await sharedFolders(guest, removal);
 
-  // Delete the Guest first: while it exists, the deletion of a ReplicationJob waits until the job's copy is removed.
+  // Delete the Guest before its ReplicationJobs. Otherwise each job's finalizer would wait for its copy's removal.
   const { items: jobs } = await client.list(REPLICATION_JOBS, { namespace });
   await deleteAll(client, [
     remove(GUESTS, guest),

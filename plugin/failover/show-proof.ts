@@ -1,7 +1,7 @@
 import type { Style } from "../shared/palette.ts";
 import type { FenceCheck } from "./prove.ts";
 
-/** The proof of a fence: one sentence for each step, and the verdict. */
+/** Formats the evidence that a fenced host was off: one line for each check, then the verdict. */
 export function showProof({ name, by, fenceTime, holds, steps }: FenceCheck, { colours }: Style): string {
   const when = fenceTime === undefined ? "" : ` at ${fenceTime}`;
   const lines = steps.map(({ holds, says }, index) => {

@@ -55,8 +55,8 @@ export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallI
 }
 
 /**
- * Rules that let guests' bridged traffic through the host's forward chain, which sees it because Kubernetes networks
- * set `bridge-nf-call-iptables`. They belong in the host's own firewall: a separate table cannot override its drops.
+ * Renders forward-chain rules that accept guests' bridged traffic, which is filtered because Kubernetes enables
+ * `bridge-nf-call-iptables`. They must go into the host's firewall: another nftables table cannot undo its drops.
  */
 export function bridgeRules(guests: readonly Guest[]): string {
   const named = guests.flatMap(({ spec }) => networksOf(spec).map(({ bridge }) => bridge));

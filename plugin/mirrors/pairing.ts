@@ -99,7 +99,7 @@ export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
   await check(here, wanted, flags.replace);
   await put(here, wanted);
   if (token !== undefined) print(`ClusterPeer ${here.name} trusts ${fingerprintText(token.trustRoots)}\n`);
-  // Print this site's pairing token, unless an earlier `peer pair` did so, and this one only adds the peer's token.
+  // Adding the peer's token to an existing ClusterPeer ends the pairing. Otherwise the peer still needs our token.
   if (token === undefined || isNew) printToken(await localRoots(here, flags), flags.address ?? [], "");
   else if (flags.wait) await untilConnected(here, flags);
 }
@@ -205,8 +205,8 @@ async function put(side: Side, spec: Wanted): Promise<void> {
 }
 
 /**
- * Updates the Cluster annotations that revoke a peer's CA certificates. Removed certificates are revoked, so that an
- * old ClusterPeer manifest cannot make them trusted again. The revocation of those in `after` is lifted.
+ * Revokes the peer's CA certificates that are in `before` but not in `after`, and lifts the revocation of all in
+ * `after`. Revocations are Cluster annotations, so reapplying an old ClusterPeer manifest cannot undo them.
  */
 async function recordTrust(side: Side, before: readonly string[], after: readonly string[]): Promise<void> {
   const { metadata } = await clusterOf(side);
@@ -240,8 +240,8 @@ async function publishedRoots({ client, namespace }: Connection): Promise<string
 }
 
 /**
- * Finds the ClusterPeer that represents this site at the other site, by CA certificate. Either site trusting the
- * other's CA is enough, because rotating or revoking a CA breaks only one direction.
+ * Finds the other site's ClusterPeer for this site, by matching CA certificates. Trust in either direction counts as a
+ * match, because one site's CA may have been rotated or revoked.
  */
 async function partnerOf(here: Side, { client, namespace }: Connection): Promise<ClusterPeer | undefined> {
   const ours = await find(here);

@@ -84,7 +84,7 @@ async function promote(at: Connection, names: readonly string[], flags: PromoteF
   if (flags.wait) await follow(at, name, flags);
 }
 
-/** The selected GuestMirrors that need a promotion: this site is not their active primary, or the peer may be too. */
+/** The GuestMirrors that the user selected, without the ones for which this site is already the undisputed primary. */
 async function chosen({ client, namespace }: Connection, names: readonly string[], { mirror }: PromoteFlags) {
   const { items } = await client.list(GUEST_MIRRORS, { namespace });
   const known = new Set(items.map(({ metadata }) => metadata.name));

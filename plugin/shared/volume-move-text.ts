@@ -11,7 +11,7 @@ export function moveTexts(guest: Guest): Map<string, string> {
   return new Map(texts);
 }
 
-/** What blocks the move of a guest's volumes to another storage, by its VolumesMoved condition, if that is current. */
+/** What blocks moving a guest's volumes to another storage. Ignores a VolumesMoved condition of an older generation. */
 export function moveObstacle(guest: Guest): { reason: string; message: string } | undefined {
   const condition = findCondition(guest, VOLUMES_MOVED);
   const isCurrent = condition?.observedGeneration === guest.metadata.generation;

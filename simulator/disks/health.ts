@@ -16,7 +16,7 @@ export class Health {
   /** The hosts that have not been healthy since the last restore of etcd. */
   readonly #unreported = new Set<string>();
   /**
-   * By host: its boot count when it was last online with a majority of the hosts, and which hosts have been off since.
+   * Each host's last contact with a majority of the hosts: its boot count then, and the hosts that stayed off since.
    */
   readonly #witnessed = new Map<string, { readonly boots: number; absent: readonly string[] }>();
   /** When etcd was last restored, in virtual milliseconds. */
@@ -84,8 +84,8 @@ export class Health {
   }
 
   /**
-   * Whether the host's agent cannot rule out an etcd restore: it has not been online with a majority of the hosts since
-   * it booted, and the ledger of a powered-off host may be newer than the API objects.
+   * Whether an etcd restore could be hidden from the host's agent, because only a powered-off host remembers the newer
+   * state. That is possible from the host's boot until it is online with a majority of the hosts.
    */
   lacksWitnesses(node: string): boolean {
     const { boots, absent } = this.#witnessed.get(node) ?? {};

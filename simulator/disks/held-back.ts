@@ -1,4 +1,4 @@
-/** Detects a ReplicationJob that misses its interval while it sends a new volume that is not hot-plugged yet. */
+/** Checks that the first transfer of a newly added volume does not delay replication of the guest's other volumes. */
 import { GUESTS, HA_RESOURCES, isActiveJob, REPLICATION_JOBS } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";

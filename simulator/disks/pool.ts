@@ -41,9 +41,7 @@ export interface Volume {
   incoming?: { readonly content: Content } | undefined;
   /** Writes that a QEMU block mirror has not flushed to this volume yet. Snapshots do not include them. */
   cached?: { readonly content: Content } | undefined;
-  /**
-   * When the last completed copy of this volume from another storage began, on the logical clock `PoolContext.next`.
-   */
+  /** For the target of a volume move: when the last completed transfer into it began, as a `PoolContext.next` value. */
   syncBegan?: number;
   /** The volume's snapshots, oldest first. */
   snapshots: StoredSnapshot[];

@@ -22,7 +22,7 @@ export class Ports {
     this.#time = time;
   }
 
-  /** @param host the name of the host that has the local address */
+  /** Opens a simulated UDP socket on the named host. */
   open(host: string, { local, remote, port }: PortEnds): SharedPort {
     const own: Inbox = { host, packets: [] };
     const name = `${local} ${remote} ${port}`;

@@ -8,7 +8,7 @@ export interface Violation {
   readonly kind: string;
   /** When the invariant was violated, in virtual seconds. */
   readonly t: number;
-  /** The violation's time on the scenario's schedule, in seconds. It exceeds `t` if the simulation skipped waits. */
+  /** When the invariant was violated, in scenario seconds. Unlike `t`, it includes waits that the simulator skipped. */
   readonly at: number;
   readonly text: string;
 }

@@ -162,8 +162,8 @@ function checkPermit(permit: WritePermit, quorum: Quorum, conf: string | undefin
 }
 
 /**
- * Whether corosync's current members hold a majority of the votes in `conf`. They may still lack quorum while a node is
- * being given a vote: some members already expect that vote, but the node casts it only after its own reload.
+ * Whether corosync's current members hold a majority of the votes in `conf`. A majority can briefly lack quorum when
+ * corosync.conf gives a node a vote: other members may expect that vote before the node has reloaded and casts it.
  */
 function isMajorityOf(conf: string | undefined, members: readonly { readonly nodeId: number }[]): boolean {
   const present = classifyConf(conf);
@@ -177,8 +177,8 @@ function isMajorityOf(conf: string | undefined, members: readonly { readonly nod
 type Continued = Pick<ConfSummary, "clusterName" | "configVersion">;
 
 /**
- * The cluster name and config_version of the host's corosync.conf. A new file needs the same name and a higher version.
- * Undefined if the host's file is missing, damaged or may be discarded.
+ * The cluster name that a new corosync.conf must keep, and the config_version that it must exceed. Both come from the
+ * host's current file. Undefined if that file is missing, damaged or may be discarded.
  * @throws QuorateError OtherCluster if the file belongs to a cluster that Quorate does not manage
  */
 function continued(

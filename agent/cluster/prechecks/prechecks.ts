@@ -75,8 +75,8 @@ export class Prechecks {
     const members = membersIn(caches.corosyncConfig());
     if (self === undefined || isLeaving(self) || members.has(node)) return false;
     const running = corosync.status?.running?.clusterName;
-    // This host is not joining if its corosync already runs under the cluster's name while the corosync ConfigMap lists
-    // no members. The ConfigMap was merely lost.
+    // A lost corosync ConfigMap must not make members look like joining hosts. While no members are published, a host
+    // whose corosync runs under the cluster's name counts as one.
     return members.size > 0 || running === undefined || running !== this.#clusterName();
   }
 

@@ -1,4 +1,4 @@
-/** A FAT12 floppy of 1.44 MB with a few files in its root folder. Red Hat's qemu-img cannot make one. Pure. */
+/** Builds the 1.44 MB FAT12 image with a machine's cloud-init files, which Red Hat's qemu-img cannot do. Pure. */
 
 const SECTOR = 512;
 const SECTORS = 2880;

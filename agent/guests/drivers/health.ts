@@ -11,7 +11,7 @@ import { StartRefused } from "./start-refused.ts";
 
 const RECONCILE_MS = 2_000;
 const CONNECT_WITHIN_MS = 2_000;
-/** How long Guest.status shows why a start was refused. A start that is still requested is retried within seconds. */
+/** How long Guest.status shows why a start was refused. Each refused retry restarts this period. */
 const REFUSAL_MS = 20_000;
 /** The `StartRefused` reasons that Guest.status shows, because a user may have to act. The others are transient. */
 const SHOWN_REFUSAL = /^(Image|Source|Restoring|CloudInit|MirrorMissing|WaitsForPeer|StaleEpoch|HostsNotHeard)/;

@@ -8,8 +8,8 @@ const TIMEOUT_MS = 30_000;
 const NOT_INSTALLED = 127;
 
 /**
- * Runs the programs that parse an image: as a user who owns nothing but the work folder, and without a network. Where
- * systemd can confine a unit, they get the same view of the host's files as a machine's QEMU.
+ * Runs programs that parse untrusted disk images, as an unprivileged user without network access. If the host's systemd
+ * supports it, their file system access is restricted like that of a guest's QEMU.
  */
 export class Sandbox {
   readonly #host: Host;

@@ -19,7 +19,7 @@ export class Target {
   readonly #mutex = new KeyedMutex();
   /** Incoming migrations whose QEMU this agent process started. One from before an agent restart cannot complete. */
   readonly #receiving = new WeakSet<MigrationMark>();
-  /** Incoming migrations for which `Mechanics.resume` has succeeded since the agent started. */
+  /** Incoming migrations whose guest this agent process has already resumed. */
   readonly #taken = new WeakSet<MigrationMark>();
   /** Incoming migrations that wait for QEMU's start or the guest's memory. Deleting an entry aborts its migration. */
   readonly #waiting = new WeakSet<MigrationMark>();
@@ -88,7 +88,7 @@ export class Target {
     if (result.status === "rejected") throw result.reason;
   }
 
-  /** Aborts an incoming migration that is blocked in `#waitFor`, as on a CD image's download or a dead source. */
+  /** Aborts an incoming migration that is still waiting, for example for a CD image or for the guest's memory. */
   #interrupt(mark: MigrationMark | undefined): void {
     if (mark === undefined || !this.#waiting.delete(mark)) return;
     this.#receiving.delete(mark);
@@ -101,8 +101,9 @@ export class Target {
   }
 
   /**
-   * Acts on the source's decision: resumes the guest, discards what was received or, if the decision is unknown, keeps
-   * only the disks. `onRunning` is set if the source waits for the guest to run.
+   * Ends an incoming migration. Resumes the guest if the source gave it up, and discards the received data if the
+   * source aborted. If the outcome is unknown, fully received disks are kept.
+   * @param onRunning set if the source is waiting for confirmation that the guest runs here
    */
   async #carryOut(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
@@ -130,14 +131,14 @@ export class Target {
     else await marks.remove(move.guest);
   }
 
-  /** Finishes or aborts an incoming migration without a request from its source, by reading the Lease and the Guest. */
+  /** Finishes or aborts an incoming migration based on the API objects, in case the source's request never arrives. */
   async settle(mark: MigrationMark): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     const { move, phase, addresses = [] } = mark;
     const isWaiting = this.#waiting.has(mark);
     if (phase === "Resumed") return this.#arrive(mark);
     if (this.#mutex.isTaken(move.guest) && !isWaiting) return;
-    // Listen in the background for the source's `handOver` or `abort`. Its Lease, read below, may show either first.
+    // All data have arrived. Keep accepting the source's `handOver` or `abort` request while polling its Lease.
     if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
     const isOrphan = !isWaiting && !this.#receiving.has(mark);
     const givesUp = phase === "Incoming" && (isOrphan || records.whyCannotReceive(move) !== undefined);
@@ -151,8 +152,8 @@ export class Target {
   }
 
   /**
-   * Infers from the API server whether the source gave the guest up or aborted. Reads the source's Lease first: a
-   * migration vanishes from it only after an abort, or once the Guest is bound to the target.
+   * Infers from the API objects how an incoming migration ended. The source's Lease must be read before the Guest.
+   * Otherwise a migration that completes between the reads would appear in neither, and look aborted.
    */
   async #verdict({ move, guestUid }: MigrationMark): Promise<Verdict | undefined> {
     const { node, records } = this.#parts;
@@ -171,8 +172,8 @@ export class Target {
   }
 
   /**
-   * Resumes a guest that has migrated here. The migration stays in this node's Lease until the CRM has bound the guest
-   * to this node, or cannot do so because the migration is missing from the source's Lease.
+   * Resumes a guest that has migrated here. Stops reporting the migration in this node's Lease once the CRM has bound
+   * the guest here, or once the source has stopped reporting it.
    */
   async #arrive(mark: MigrationMark): Promise<void> {
     const { marks, records } = this.#parts;

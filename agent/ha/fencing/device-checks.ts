@@ -65,7 +65,7 @@ export class DeviceChecks {
     });
   }
 
-  /** Drops the check results of fence devices that another agent checks. Keeps those of a lost node, to fence it. */
+  /** Forgets the results for nodes that another agent checks. A lost node's results stay: fencing it needs them. */
   #forget(): void {
     const { namespace, nodes, members } = this.#options;
     const withDevices = nodes().filter(({ spec }) => (spec.fencing.devices ?? []).length > 0);

@@ -42,8 +42,8 @@ export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {
 }
 
 /**
- * Trims a ledger entry for publication in the node's Lease. Of the already used values of the single-use annotations
- * `mirror-ended` and `without-peer` (`spent`), it keeps only the ones that the Guest still carries.
+ * Shortens a ledger entry for publication in the node's Lease. `spent`, the list of single-use annotations that were
+ * already used, is reduced to the annotations that are still on the Guest.
  */
 export function published({ releases: _, spent = [], ...entry }: LedgerEntry, guest: Guest): LedgerEntry {
   const present = releasesOf(guest).filter((release) => spent.includes(release));

@@ -38,8 +38,8 @@ const MOST_DELETED = 1_000;
 const LONGEST_ANNOTATION = 100_000;
 
 /**
- * This host's on-disk memory of all Guests and of its own Lease, which reveals an etcd restore. The file is written in
- * the background, so a slow or full disk delays no guest start and no Lease renewal.
+ * Detects etcd restores, by comparing the Guests and this node's Lease with their last known state in a host file. The
+ * file is written in the background, so a slow or full disk delays no guest start and no Lease renewal.
  */
 export class Ledger {
   readonly #options: LedgerOptions;
@@ -51,8 +51,8 @@ export class Ledger {
   #published: string | undefined;
   #isChanged = false;
   /**
-   * The ledger file is saved again when the node's Lease reaches this renewal count. Any etcd backup from before the
-   * ledger's last change has a lower count, so the saved count reveals a restore of that backup.
+   * The Lease renewal count at which to save the ledger again. It is higher than in any etcd backup that predates the
+   * ledger's last change, so restoring such a backup shows as a drop below the saved count.
    */
   #countToStore = 0;
   #saved = { renewals: 0, at: -Infinity };
@@ -66,8 +66,8 @@ export class Ledger {
     const { host, namespace, caches, log } = this.#options;
     const { guests, ...header } = await readLedger(host, namespace).catch((error: unknown): StoredLedger => {
       log.error(`cannot read the ledger: ${classify(error).message}`);
-      // If the ledger file is unreadable, assume the worst: each Guest's single-use `mirror-ended` or `without-peer`
-      // annotation has been used, and any other host may have run guests while this one was off.
+      // Without the ledger's history, assume the worst: the Guests' single-use annotations (`RELEASE_ANNOTATIONS`) are
+      // all used up, and any other host may have run guests while this one was off.
       const entries = caches.guests().map((guest) => ({ uid: guest.metadata.uid ?? "", spent: releasesOf(guest) }));
       return { renewals: 0, absent: [], guests: entries };
     });
@@ -137,7 +137,7 @@ export class Ledger {
     for (const { key } of RELEASE_ANNOTATIONS) {
       const value = annotations[key];
       if (value === undefined) continue;
-      // The single-use annotation `mirror-ended` names a mirror, so it counts as used whichever Guest has used it.
+      // A `quorate.dev/mirror-ended` value is valid once per mirror, not per Guest, so search all Guests' entries.
       const entries = key === MIRROR_ENDED_ANNOTATION ? [...this.#entries.values()] : this.#entriesOf(guest);
       if (entries.some(({ spent }) => spent?.includes(releaseName(key, value)))) delete annotations[key];
     }
@@ -174,8 +174,8 @@ export class Ledger {
 
   #changed(): void {
     this.#isChanged = true;
-    // The saved Lease renewal count must exceed the count in any etcd backup from before this ledger change. The next
-    // renewal may have been sent already, so wait for the one after it.
+    // To detect an etcd restore that undoes this change, save the count of a Lease renewal sent after it. Add 2,
+    // because the next renewal may already be in flight.
     this.#countToStore = this.#header.renewals + 2;
   }
 }

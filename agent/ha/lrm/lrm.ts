@@ -163,8 +163,8 @@ export class Lrm {
   }
 
   /**
-   * Whether the node's Lease was renewed within its duration, so that the LRM may act. For a Lease that is missing or
-   * has another holder, the last read counts instead, so that the LRM can react to having lost the Lease.
+   * Whether the LRM's view of its Lease is recent enough to act on. The age counts from the last renewal or, if the
+   * Lease is lost and cannot be renewed, from the last read.
    */
   #observationIsFresh(now: number): boolean {
     const { holder, renewedAt, readAt } = this.#options.lease.observation;

@@ -28,7 +28,7 @@ export async function forbidSleep(host: Host): Promise<void> {
   }
 }
 
-/** Removes only the masks that `forbidSleep` made. */
+/** Unmasks the systemd sleep targets that `forbidSleep` masked. An administrator's masks remain. */
 export async function allowSleep(host: Host): Promise<void> {
   for (const target of await marked(host)) {
     const path = `${FOLDER}/${target}`;

@@ -67,8 +67,8 @@ function bind(): Bindings {
 export type Entries = [key: string, value: string][];
 
 /**
- * Wraps `read` with persistent cmap connections. The returned function waits while corosync is frozen, and must not be
- * called concurrently.
+ * Returns a function that calls `read` with connections to corosync's cmap databases, which stay open between calls.
+ * Calls must not overlap, and wait for as long as corosync is unresponsive.
  * @throws CorosyncError, LibraryMissing. The next call reconnects.
  */
 export function overMaps<T>(read: (maps: Maps) => Promise<T>): () => Promise<T> {

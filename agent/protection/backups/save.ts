@@ -52,7 +52,7 @@ export interface SaveOrder {
    * verified by downloading it before it is tagged complete.
    */
   readonly trustedSinceMs?: number | undefined;
-  /** Called before each upload. Throws if the disks may have changed during the read, or the store was replaced. */
+  /** Called before each upload. Throws if the disks may have changed while read, or the BackupStore was replaced. */
   readonly confirm?: () => Promise<void>;
   readonly onProgress?: (bytes: number, totalBytes: number) => void;
 }
@@ -71,7 +71,7 @@ interface Parent {
 
 interface Volume extends Shape {
   readonly disk: Disk;
-  /** The mtime of the file for each fixed-size chunk of the disk. 0 means all zeros, or not read yet. */
+  /** Per disk chunk: the number of the upload that stored it, used as its file's mtime. 0: all zeros, or unread. */
   readonly generations: Uint32Array;
   /** The indexes of the disk's chunks that are still to be read, in descending order. */
   readonly pending: number[];

@@ -24,13 +24,13 @@ export interface SnapshotRecord {
   readonly policy?: string;
   /** The snapshot's time, volumes and Guest spec. Absent while it is being taken, or if that was interrupted. */
   readonly facts?: SnapshotMetadata;
-  /** The result of the GuestSnapshot's highest `spec.restoreRequest`, so that a reapplied one is not run again. */
+  /** The result of the last rollback to this snapshot. It keeps the same `spec.restoreRequest` from running twice. */
   readonly restore?: SnapshotRestore;
   /** The GuestSnapshot was deleted, and this host must destroy its data. */
   readonly isUnwanted?: true;
 }
 
-/** The host's file with a GuestSnapshot's metadata. If damaged it is skipped: the storages still list the snapshot. */
+/** The host file with a GuestSnapshot's metadata. A damaged file counts as missing; the snapshot's data remain. */
 export const RECORD = new StateFile<SnapshotRecord>(
   record({ name: text, set: textThat((set) => SET_NAME.test(set)) }),
   {
@@ -108,7 +108,7 @@ export class SnapshotRecords {
 
 /** How many deleted snapshots are remembered per guest: half a year of hourly ones. */
 const MAX_DELETED = 4096;
-/** The names of deleted snapshots. A damaged list counts as empty, so replication leaves them on the copies. */
+/** The host file that lists a guest's deleted snapshots, for their removal from copies. Ignored if damaged. */
 const DELETED = new StateFile<readonly string[]>(list(text), { use: undefined });
 
 /** The on-disk names of a guest's deleted GuestSnapshots. Replication destroys them on copies that still have them. */

@@ -30,8 +30,8 @@ export function isOwn({ state }: HeldData): boolean {
 }
 
 /**
- * Converts the guest's disks into copies. Writes since the last snapshot get a new snapshot, and become a recovery
- * point when the peer next sends.
+ * Turns the guest's disks into standby copies when this site stops being the primary. Writes since the last snapshot
+ * are saved in a new one, which becomes a recovery point at the peer's next mirror run.
  */
 export async function release(held: readonly HeldData[], parts: MirrorParts): Promise<void> {
   const vmid = held[0]?.volume.vmid;
@@ -56,8 +56,8 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
 }
 
 /**
- * Turns a guest's disks into standby copies after an interrupted snapshot or backup restore. Half-restored data must
- * not become the newest copy, so they go to recovery points, and the disks roll back to the last complete snapshot.
+ * Turns disks that are only partly restored from a snapshot or backup into standby copies. Each is rolled back to the
+ * last snapshot that all volumes share, and its inconsistent data are kept as a recovery point.
  */
 async function abandonRestore(vmid: number, held: readonly HeldData[], parts: MirrorParts): Promise<void> {
   // Ignore the snapshots that the interrupted disk restore took (job id `<vmid>-0`). It takes them one volume at a
@@ -70,7 +70,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
   for (const { volume, state } of held.filter(isOwn)) {
     const { replication } = driverOf(parts, volume);
     const snapshot = state.versions.find(({ name }) => name === set?.name);
-    // Avoid a name clash: recovery point names have one-second resolution, and the disk restore may just have used one.
+    // Recovery points are named by the second. Wait, in case the interrupted disk restore has just created one.
     await parts.clock.sleep(1_000);
     if (snapshot === undefined) await replication.setAside(volume, parts.clock.wallMs());
     else

@@ -19,21 +19,21 @@ export function dispositionOf(
   const { nodeName, lastNodeName = copy.source, run } = guest?.status ?? {};
   if (!copy.wasInSync) return "Discard";
   if (copy.use === "RecoveryPoint") return "SetAside";
-  // The synchronous writes are already in this node's volumes, so discarding the synchronous copy loses no data.
+  // A guest start has applied the synchronous copy to this node's volumes, so discarding it loses no data.
   if (copy.isPromoted && (guest === undefined || lastNodeName === node)) return "Discard";
   const laterRuns = (run?.number ?? 0) - copy.run;
-  // The synchronous copy became the guest's disks here. If the guest has not started since, they may be the newest.
+  // A start attempt applied the synchronous copy to the local volumes. With no later run, they may be the newest.
   if (copy.isPromoted && laterRuns <= 0) return nodeName === copy.source ? "AskSource" : "Wait";
   if (copy.isPromoted) return nodeName === node ? "Wait" : "SetAside";
-  // If a volume here has become the guest's disk, a migration has brought newer data than the synchronous copy has. A
-  // mirror's promotion also turns copies into disks, but saves the synchronous copy first.
+  // The synchronous copy is obsolete once this node has the guest's own disks: either a migration brought newer data,
+  // or a mirror's promotion has already saved the copy.
   if (volumes.some(({ exists, replicaOf }) => exists && replicaOf === undefined)) return "Discard";
   if (haveAllOfRun(volumes, copy.run)) return "Discard";
-  // The guest is moving to this node, so leave the copies alone: a live migration may be writing to them. If the Guest
-  // was recreated instead, its start turns the synchronous copy into recovery points.
+  // Leave the volumes alone while `status.lastNodeName` is this node: a live migration may be writing to them. For a
+  // recreated Guest, the next start saves the synchronous copy as recovery points.
   if (lastNodeName === node) return "Wait";
-  // If the guest has started twice since the synchronous copy was written, it may have failed over to an older copy and
-  // moved back. The source node's disks would then lack the synchronous writes, so keep those as recovery points.
+  // Keep the synchronous copy as recovery points if the source node may lack its writes. Two later guest runs are
+  // enough for that: a failover to an older copy, then a move back to the source.
   return lastNodeName === copy.source && laterRuns <= 1 ? "AskSource" : "SetAside";
 }
 
@@ -61,9 +61,8 @@ export function holdsWrites(inventory: DiskInventory | undefined, guest: Guest |
 }
 
 /**
- * Whether the source node's disks are certain to include all writes of the synchronous copy. False if the guest is
- * stopped, and has a higher run number than the copy: its disks may since have been restored from a snapshot or backup,
- * or replaced from an older copy.
+ * Whether the source node's disks are certain to include all writes of the synchronous copy. A stopped guest with a
+ * later run number gives no such certainty: its disks may have been replaced from a snapshot, backup or older copy.
  */
 export function continuesSession(guest: Guest | undefined, copy: SyncCopy): boolean {
   const { run, state } = guest?.status ?? {};
@@ -84,8 +83,8 @@ function lastReceived(volume: VolumeState): Base[] {
 }
 
 /**
- * The snapshot to roll a volume back to, so that the synchronous writes applied to it become a recovery point.
- * Undefined if it is already an ordinary copy, or has data from a later guest run.
+ * The volume's last snapshot from before the synchronous copy was applied to it, as a rollback target. Undefined if
+ * there is nothing to undo, or the volume has data from a later guest run.
  */
 export function baseToRestore(volume: VolumeState, { run, bases }: SyncCopy): Base | undefined {
   const { id, replicaOf, versions } = volume;
@@ -93,8 +92,8 @@ export function baseToRestore(volume: VolumeState, { run, bases }: SyncCopy): Ba
     (each) => each.volume === id.volume && versions.some((snapshot) => snapshot.id === each.id),
   );
   const newest = versions.at(-1);
-  // A volume that is already a copy needs no rollback, unless its job id is the placeholder `<vmid>-0`. An interrupted
-  // guest start leaves such a copy, with the synchronous writes in a snapshot after `base`.
+  // A copy needs a rollback only if an interrupted guest start left the synchronous writes on it. Such a copy has the
+  // placeholder job id `<vmid>-0`, and a snapshot after `base`.
   if (replicaOf !== undefined && (replicaOf !== `${id.vmid}-0` || newest?.id === base?.id)) return undefined;
   return ((replicaOf === undefined ? volume : newest)?.stamp?.run ?? 0) > run ? undefined : base;
 }

@@ -52,13 +52,13 @@ export class NodeSync {
     if (copy && (volume === undefined || covers(copy, volume))) await this.#target.save(copy.guest);
   }
 
-  /** Refuses to remove a volume's copy while a synchronous copy is cloned from it: saving the clone needs both. */
+  /** Refuses to remove a replicated volume while the synchronous copy, which is a clone of it, is still needed. */
   async #beforeRemoval(ref: VolumeRef, job: string): Promise<void> {
     const { node, storages, syncCopies } = this.#parts;
     const copy = await syncCopies.ofVmid(ref.vmid);
     if (copy === undefined || !covers(copy, ref)) return;
     if (!(await this.#target.reconcile(copy.guest))) return;
-    // A removal by a job that does not maintain this copy needs no check here: the storage driver rejects it.
+    // If `job` does not own the replicated volume, leave the refusal to the storage driver.
     if ((await storages.of(ref.storage)?.inspect([ref]))?.[0]?.replicaOf !== job) return;
     if (copy.use === "RecoveryPoint") throw notSaved(this.#parts, copy);
     const message = `${node} keeps the synchronous copy of "${copy.guest}" until its writes are safe elsewhere`;
@@ -108,7 +108,7 @@ export class NodeSync {
     }
   }
 
-  /** Awaits running reconciles when the agent stops; abort the signal of `tick` first. Guests keep replicating. */
+  /** Waits for running reconciles at agent shutdown. Abort `tick`'s signal first. QEMU's replication continues. */
   async close(): Promise<void> {
     await Promise.all(this.#busy.values());
     this.#mechanics.source.close();

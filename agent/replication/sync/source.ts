@@ -18,7 +18,7 @@ import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
 import { hasOwnDisks, lockForRun, sendRun } from "./runs.ts";
 import { type Action, awaitsVolume, hasMajorityContact, type Leave, type SourceView, sourceStep } from "./step.ts";
 
-/** The delay before synchronous replication restarts, so that the operations that it blocks get a chance to run. */
+/** The delay before synchronous replication restarts, in which other operations can take the guest's lock. */
 const PAUSE_MS = 5_000;
 /** The delay before reconnecting to a synchronous target that keeps failing, since each failure stalls the guest. */
 const LONG_PAUSE_MS = 30_000;
@@ -71,8 +71,9 @@ export class Source {
   }
 
   /**
-   * Takes the next action for the guest's synchronous replication. Calls must not overlap, and the host's state
-   * (`session`) must have been read after the previous call. @param isHeld the guest is paused to wait for its target
+   * Takes the next action for the guest's synchronous replication. Calls must not overlap.
+   * @param session the state of the connection to the target, read after the previous call ended
+   * @param isHeld whether the guest is paused to wait for its target
    */
   async reconcile(session: SourceStatus | undefined, isHeld: boolean, signal: AbortSignal): Promise<void> {
     const { caches, clock, guests } = this.#parts;
@@ -134,8 +135,8 @@ export class Source {
     const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
     const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
     const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
-    // Ignore the `Activation` lock during synchronous replication. It stands for a mirror's promotion, which cannot be
-    // running now: a restarted agent merely assumes one until it has loaded the GuestMirrors.
+    // A restarted agent treats the lock for mirror promotions (`Activation`) as held until it has loaded the
+    // GuestMirrors. Ignore that lock for a guest that already replicates synchronously: it cannot be in a promotion.
     const busy = session && locks.isHeld(this.#name, "Activation") ? undefined : locks.whyBusy(this.#name, LOCK);
     const changeMs = caches.cluster()?.status?.timings?.membershipChange?.milliseconds ?? Infinity;
     return {
@@ -185,15 +186,15 @@ export class Source {
     if (action.type === "Hold") return this.#hold(guest, job);
     if (action.type === "Join") return this.#join(guest, job, signal);
     if (action.type !== "Replicate") return;
-    // Release the guest's `Synchronous` lock, or the replication run would queue behind an operation that waits for it.
-    // That is safe: the guest's driver itself refuses changes that would break synchronous replication.
+    // Avoid a deadlock: the replication run would queue behind an operation that waits for our `Synchronous` lock.
+    // Unlocking is safe, because the guest's driver also refuses changes that would break synchronous replication.
     if (view.conflict !== undefined) this.#unlock();
     void this.#replicate(guest, job, signal);
   }
 
   /**
-   * Throws if the guest's local disks are unreadable: the synchronous copy is then the only current data, and must stay
-   * InSync. Before throwing, releases the guest's lock, so that a waiting operation fails instead of hanging.
+   * Keeps a synchronous copy InSync when it has the only current data, by throwing if the local disks are unreadable.
+   * Releases the guest's lock first, so that an operation that waits for it fails instead of hanging.
    */
   async #requireDisks(guest: Guest, session: SourceStatus | undefined): Promise<void> {
     if (syncInForce(guest)?.state !== "InSync") return;
@@ -253,7 +254,7 @@ export class Source {
     const run = { run: currentRun(guest) ?? 0, reservedRun: guest.status?.reservedRun ?? 0 };
     await this.#record(guest, { state: "Joining", id, sourceNodeName: node, targetNodeName: targetOf(job), ...run });
     try {
-      // Lock out other replication runs to the target, which could replace the new snapshot before it is cloned there.
+      // The target clones the snapshot sent here. Until then, block other replication runs, which could replace it.
       using turn = await lockForRun(this.#parts, job, signal);
       const replicate = () => sendRun(this.#parts, guest, job, turn.signal);
       const prepare = () => ask(guest, targetOf(job), id, signal).finally(turn.release);
@@ -262,7 +263,7 @@ export class Source {
     } catch (error) {
       const reason = signal.aborted ? "OtherOperation" : "JoinFailed";
       if (!signal.aborted) this.#failedJoins++;
-      // The target never became InSync in the Guest's status, so it is safe to detach it before setting OutOfSync.
+      // Disconnecting before the status is OutOfSync is safe here: no failover uses a copy that was never InSync.
       await source.leave({ guest: this.#name, id });
       await this.#leave(await this.#read(), undefined, { type: "Leave", reason, message: classify(error).message });
     }

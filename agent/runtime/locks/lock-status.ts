@@ -18,8 +18,8 @@ interface Shown {
 }
 
 /**
- * The `Guest.status.lock` value of each operation, most important first. It uses only values that every version of the
- * CRM clears after a fence. Replication and mirror runs are too frequent to be shown.
+ * Maps operations to `Guest.status.lock` values, most important first. Add no new values: an older CRM would not clear
+ * them after a fence. Replication and mirror runs are omitted, because they are too frequent.
  */
 const SHOWN: readonly (readonly [Holder["operation"], string])[] = [
   ["MigrationCutover", "Migrate"],
@@ -39,7 +39,7 @@ const SHOWN: readonly (readonly [Holder["operation"], string])[] = [
 /** Publishes the locks of this node's guests in their status, for information only. */
 export class LockStatus {
   readonly #options: LockStatusOptions;
-  /** The messages of the guest locks held at the previous `report`. They keep brief locks out of the Guest's status. */
+  /** The locks seen by the previous `report`, by message. A lock is published only when seen twice in a row. */
   #previous = new Set<string>();
 
   constructor(options: LockStatusOptions) {
@@ -84,8 +84,8 @@ export class LockStatus {
     // field set, the agent would never start it.
     const versions = new Set(this.#options.caches.nodes().flatMap(({ status }) => status?.agent?.version ?? []));
     const manual = manualLock(guest);
-    // Set `status.lock` only once `status.lockHolder` has been stored. An older CRD drops that field, and the lock
-    // would then look like an administrator's, and never be cleared.
+    // Write `status.lock` only after `status.lockHolder`, which an older CRD drops, has been stored. A lock without a
+    // holder counts as set by an administrator, and is never cleared.
     const own = manual === undefined && versions.size <= 1 && lockHolder !== undefined ? holder?.lock : undefined;
     const lock = manual ?? own;
     if (lock === shown && holder?.message === lockHolder?.message) return undefined;

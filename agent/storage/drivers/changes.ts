@@ -17,8 +17,8 @@ export interface StorageChange {
 
 type Change = Omit<StorageChange, "storage">;
 /**
- * Maps a driver method's arguments to the StorageChange that a call causes. Null for members that affect neither
- * whether a volume is a copy nor the data that a guest would start from.
+ * Maps a driver method's arguments to the StorageChange that a call causes. Null if the method changes neither a
+ * volume's role (disk or copy) nor the data that a guest would start from.
  */
 type Effect<M> = M extends (...args: infer A) => Promise<unknown> ? ((...args: A) => Change) | null : null;
 /** The StorageChange that each method of a driver interface causes. The compiler requires an entry for each. */

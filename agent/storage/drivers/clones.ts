@@ -11,12 +11,12 @@ import type { VolumeState } from "./volume-state.ts";
 export interface SyncClones {
   /**
    * Creates a durable clone of the copy's newest snapshot, replacing any previous clone. Errors: `StaleData`
-   * @returns the clone, the snapshot's id, and the path of a second clone for test writes
+   * @returns the clone, the snapshot's id (`version`), and a throwaway clone that health probes write to (`scratch`)
    */
   create(id: VolumeId): Promise<ActiveVolume & { readonly version: string; readonly scratch: string }>;
   /**
-   * Durably writes the synchronous clone's content to the copy. This can be undone until `IncomingCopies.keep` makes
-   * the copy the guest's disk. Writes to the clone must have stopped. Errors: `DataMissing`, `StaleData`
+   * Durably applies the clone's synchronous writes, which must have stopped, to the copy that it was cloned from. This
+   * is reversible until `IncomingCopies.keep`. Errors: `DataMissing`, `StaleData`
    */
   stage(id: VolumeId): Promise<void>;
   remove(id: VolumeId): Promise<void>;

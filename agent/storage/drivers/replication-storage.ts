@@ -20,11 +20,11 @@ export interface SendStep {
   readonly resumeToken?: string;
   /** The snapshot `to` was taken outside Quorate, and the user has asked to replicate such snapshots. */
   readonly isForeign?: true;
-  /** The target first removes empty snapshots that other tools took after `from`. */
+  /** If set, the target node first destroys its copy's empty non-Quorate snapshots that are newer than `from`. */
   readonly removesEmpty?: true;
 }
 
-/** The send stream that a receiver expects. `from` and `to` are snapshot ids; the stream itself has the name. */
+/** The send stream that a receiver expects. `from` (the incremental base) and `to` are snapshot ids, not names. */
 export interface ExpectedStream {
   readonly from?: string;
   readonly to: string;
@@ -55,8 +55,8 @@ export interface Receiving {
   /** How many leading bytes of the stream the caller must collect for validation by `check`. */
   readonly headBytes: number;
   /**
-   * Validates the stream's first `headBytes` (or all, if shorter) before the receive command gets them: the source node
-   * may be compromised. Throws `StreamRefused` unless `send` could have produced them for the requested snapshot.
+   * Validates the stream's header before the receive command gets it, because the source node may be compromised.
+   * Throws `StreamRefused` unless it matches the expected stream. `head` has `headBytes`, or fewer if the stream ends.
    */
   check(head: Buffer): void;
   /** Validates each chunk of the stream after its header. The buffer is reused, so copy what you keep. */
@@ -93,12 +93,12 @@ export interface ReplicationStorage {
    */
   stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void>;
 
-  /** Turns a guest's idle disk into `job`'s copy. Throws `TargetModified` on known writes after snapshot `newest`. */
+  /** Turns an unused disk into `job`'s copy. Throws `TargetModified` if it detects writes after snapshot `newest`. */
   becomeCopy(id: VolumeId, job: JobId, newest: SnapshotRef): Promise<void>;
 
   /**
-   * Reports for each disk whether it is unchanged since its newest snapshot, counting all writes before this call. The
-   * number of commands does not grow with the disks. Without this method, disks always count as changed.
+   * Checks in one batch whether each disk was written to between its newest snapshot and this call. If a driver lacks
+   * this method, its disks always count as changed.
    * @param how `Fresh` bypasses caches. Use it before concluding that a copy has the guest's last writes
    */
   observe?(ids: readonly VolumeId[], how?: "Fresh"): Promise<Observed[]>;
@@ -116,8 +116,8 @@ export interface ReplicationStorage {
   receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving>;
 
   /**
-   * Stores which snapshot each listed node's copy ends with, so that pruning keeps those incremental bases.
-   * @param snapshots the current snapshots, if known, to save a listing
+   * Records the newest snapshot that each target node has, so that pruning keeps it as an incremental base.
+   * @param snapshots the volume's current snapshots, if known, to avoid listing them again
    */
   mark(id: VolumeId, marks: readonly CopyMark[], snapshots?: readonly Snapshot[]): Promise<void>;
 
@@ -137,10 +137,10 @@ export interface ReplicationStorage {
   release(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;
 
   /**
-   * Destroys the `old` snapshots, after releasing the deletion locks (holds) of `job` and of the job that took each.
-   * Skips missing ones. Returns the ones kept by another hold or a dependent recovery point. Throws `NotOurs` up front
-   * if a snapshot is not from one of the guest's jobs, or if its id does not match.
-   * @param snapshots the current snapshots, if known, to save a listing
+   * Destroys the `old` snapshots, ignoring missing ones. Releases only the holds of `job` and of each one's creator.
+   * @param snapshots the volume's current snapshots, if known, to avoid listing them again
+   * @returns the snapshots that another hold or a recovery point still needs
+   * @throws NotOurs, before any change, if a snapshot has another id or is not from one of the guest's jobs
    */
   discard(
     id: VolumeId,
@@ -157,8 +157,8 @@ export interface ReplicationStorage {
 
   /**
    * Rolls a copy back to a snapshot, and keeps all later data as a recovery point, whose path or dataset is returned.
-   * Throws `NotOurs` if the volume is not a copy.
-   * @param ranElsewhere also accept the guest's former disk, and make it a copy: the guest has since run elsewhere
+   * @param ranElsewhere set if the guest has since run on another node, to turn its outdated disk here into a copy
+   * @throws NotOurs if the volume is not a copy, unless `ranElsewhere` is set
    */
   rollBackWithRecoveryPoint(
     id: VolumeId,

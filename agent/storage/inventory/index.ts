@@ -1,6 +1,6 @@
 /**
- * Reports this node's disks, copies and storage health in its DiskInventory, from which HA chooses a guest's data. A
- * replicated volume counts as a copy only at a snapshot that the guest's other replicated volumes share.
+ * Reports this node's disks, copies and storage health in its DiskInventory, which HA uses to choose a failover target.
+ * A guest's copy is reported only as of a snapshot that all its replicated volumes have.
  */
 export { diskReports } from "./disk-reports.ts";
 export { Inventory } from "./inventory.ts";

@@ -48,8 +48,8 @@ export function storageInStatus({ status }: Guest, volume: string): string | und
 }
 
 /**
- * Transfers a disk that a volume move left behind from an earlier Guest uid (`status.adoptedFrom`) to the current one.
- * When a Guest is recreated, only the disks on its current storages get the new uid.
+ * Marks a disk that a volume move left on another storage as owned by a recreated Guest. Such a disk still has the
+ * previous Guest's uid, because recreation updates only the disks on the guest's current storages.
  */
 export async function adoptLeftover(
   parts: MoveParts,

@@ -51,8 +51,8 @@ export class MoveReports {
   }
 
   /**
-   * Builds the Guest's `status.volumeMoves` and its VolumesMoved condition. After a move they are set to empty and True
-   * rather than omitted, because an agent cannot remove fields that another node's agent wrote.
+   * Builds the Guest's `status.volumeMoves` and its VolumesMoved condition. Both are still written after the last move
+   * ends: omitting them from a server-side apply would leave the values of another node's agent in place.
    */
   of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } {
     const [{ name }, moves, type] = [guest.metadata, this.#movesOf(guest), VOLUMES_MOVED];
@@ -72,8 +72,8 @@ export class MoveReports {
   }
 
   /**
-   * The entries for `Guest.status.volumeMoves`. If the user reverts a move while the guest is already switching disks,
-   * the move stays listed. Otherwise other nodes would delete their copies of the new disk.
+   * The entries for `Guest.status.volumeMoves`. A move stays listed while the guest switches to the new disk, even if
+   * the user reverts `storageName`. Otherwise other nodes would delete their copies of that disk.
    */
   #movesOf(guest: Guest): VolumeMove[] {
     const [wanted, progress] = [volumeMoves(guest), this.#progress.get(guest.metadata.name)];

@@ -93,8 +93,8 @@ export function worldOf(state: CrmState, view: CrmView): World {
 }
 
 /**
- * The CRM's next state while corosync has no quorum. After an etcd restore, the wait for absent nodes starts over,
- * because only absence from a quorate cluster proves a node off.
+ * The CRM's next state while corosync has no quorum. After an etcd restore, the CRM waits until unresponsive hosts must
+ * have reset. That timer restarts here, because those hosts may have quorum in another partition.
  */
 function withoutQuorum(state: CrmState, now: Milliseconds): CrmState {
   return state.storeWentBack === undefined

@@ -33,8 +33,8 @@ export function avoidOutdatedData({ id, record: { node }, view }: Case, world: W
 }
 
 /**
- * Stops a guest whose storage has failed. Its agent then refuses the restart, which triggers a failover. If no other
- * node can run the guest, it is left alone, since it may resume when a full pool gets space.
+ * Begins the failover of a guest whose storage has failed, by stopping it; its agent then refuses to restart it. Does
+ * nothing if no other node can run the guest, since the storage may recover.
  */
 export function leaveFailedStorage({ id, record, view }: Case, world: World): Change | undefined {
   const { node } = record;
@@ -47,8 +47,8 @@ export function leaveFailedStorage({ id, record, view }: Case, world: World): Ch
 }
 
 /**
- * Binds a guest that failed over while stopped back to the node that still has its newest disks. Replication and moves
- * send from the bound node, so they need the newest disks there.
+ * Rebinds a stopped guest to the node with its newest disks, as when that node returns after a failover. Replication
+ * and migration always send from the bound node.
  */
 export function returnToData({ id, record }: Case, world: World): Change | undefined {
   if (hasNewest(id, record.node, world) || world.now - record.since < ARRIVAL_GRACE) return undefined;

@@ -19,7 +19,7 @@ export interface GivenOrder {
   readonly isLast?: true;
 }
 
-/** A request to power a host off, valid for one boot of it, with the fence devices and agents that can do it. */
+/** A host that must be powered off, and the fence devices and agents available for it. Void once the host reboots. */
 export interface FenceNeed {
   readonly boot: string;
   /** The last renewal of the lost node's Lease. Absent for a manual fence, where the host may be alive. */

@@ -11,9 +11,8 @@ import type { Arrival, CrmView, GuestRecord, GuestView } from "./types.ts";
 import type { World } from "./world.ts";
 
 /**
- * Rebinds each guest that a live migration has switched to its target, even if the migration was cancelled too late or
- * its source was lost. `Guest.status.nodeName` is written after the CRM's own state, because agents stop reporting the
- * migration once that field names the target.
+ * Binds each live-migrated guest to its target node, even if the migration has since been cancelled or lost its source.
+ * The CRM stores its own state first: once `Guest.status.nodeName` changes, agents stop reporting the migration.
  */
 export function followArrivals(world: World): readonly GuestChange[] {
   const changes: GuestChange[] = [];
@@ -55,8 +54,8 @@ export function awaitsBinding({ record, view }: Case): boolean {
 }
 
 /**
- * Whether a live migration's target has a paused instance of the guest. If the source is fenced, the failover waits
- * until the target resumes that instance, discards it, or is fenced too.
+ * Whether a guest's failover must wait for the target of its interrupted live migration. The target has a paused QEMU,
+ * and could still resume the guest, until it discards that QEMU or is fenced too.
  */
 export function waitsForTarget({ record, view }: Case): boolean {
   return view.incomingOn?.some((node) => node !== record.node) === true;
@@ -88,9 +87,7 @@ export function tooOldForLive(nodes: readonly string[], view: Pick<CrmView, "nod
   return old && `the agent of ${old} is too old for live migration`;
 }
 
-/**
- * If the agent refuses a live migration, moves the guest by stop and start, unless the Migration or Guest forbids it.
- */
+/** Falls back to stop and start when an agent refuses a live migration, unless the move must be live. */
 export function relocateInstead({ id, record, view }: Case, world: World): Change | undefined {
   const { state, node, target, command } = record;
   const why = refusalOfLive(view.result);

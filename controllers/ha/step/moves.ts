@@ -33,7 +33,7 @@ function modeOf(guest: Case, target: string, world: World): MoveMode {
   return whyNotLive(guest, target, world) === undefined ? "live" : "restart";
 }
 
-/** Remembers a node that enters maintenance as the guest's `home` to return to. Clears that once the guest is back. */
+/** Sets `home`, the node to which a guest returns after that node's maintenance. Clears it when the guest is back. */
 export function markHome({ id, record }: Case, world: World): Change | undefined {
   const { node, home } = record;
   // A guest must not return to a node that is leaving the cluster.
@@ -64,7 +64,7 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   return { ...change, events: [returns, ...(change.events ?? [])] };
 }
 
-/** Clears a guest's "cannot migrate live" status once it need not move, or its policy is no longer `LiveOnly`. */
+/** Clears `status.moveBlockedBy` once the guest can stay on its node, or may be moved by stop and start. */
 export function unblockMove({ id, record, view }: Case, world: World): Change | undefined {
   if (record.moveBlockedBy === undefined) return undefined;
   if (view.migrationPolicy !== "LiveOnly")
@@ -77,8 +77,8 @@ export function unblockMove({ id, record, view }: Case, world: World): Change | 
 export function waitUntilItLeft({ id, record, view }: Case, world: World): Change | undefined {
   const { target } = record;
   if (target === undefined) return WAIT;
-  // While the source's stale Lease lists the guest as running, the target cannot start it. Keep the guest assigned to
-  // the source: only fencing clears the Lease's list, and the CRM would not fence a node without guests.
+  // Keep the guest bound to the source while the source's expired Lease lists it as running, which blocks its start
+  // elsewhere. Only a fence clears that list, and the CRM fences only nodes that have guests.
   if (named(world.view.nodes, record.node)?.lastGuests?.has(id) === true) return WAIT;
   const arrives = view.requested === "Started" && answerOf(record, view.result)?.outcome === "Ok";
   if (!arrives || !world.policy.heedsWhatRuns) return undefined;
@@ -107,8 +107,8 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
           home: target === home ? undefined : home,
           moveBackoff: undefined,
           failover: undefined,
-          // After a live migration, the guest runs on the target, whose watchdog may not be armed yet. After other
-          // moves, the target's agent arms its watchdog before it starts the guest.
+          // `guarded` means that an armed watchdog covers the guest. An agent always arms it before a start, but a
+          // live-migrated guest may already run on the target without it.
           guarded: record.state !== "Migrate",
         },
         shown: { node: target },
@@ -139,8 +139,8 @@ function blockedByAgent(guest: Case): Change {
 }
 
 /**
- * Chooses the disk data from which the guest starts after a move. A source node without the newest data transfers no
- * disks. If no user requested the move, the guest may then start from the target's older copy.
+ * Decides whether a moved guest may start from the target's outdated copy. That is allowed if the source had no current
+ * disks to send, the copy is recent enough, and the CRM itself began the move.
  */
 function dataAfterMove({ id, record, view }: Case, target: string, world: World): Change["data"] {
   if (hasNewest(id, record.node, world))

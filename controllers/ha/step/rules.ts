@@ -80,7 +80,7 @@ export function compileRules(
   };
 }
 
-/** Lists the HARules that cannot be satisfied. Each check sees all rules, even those that another check rejects. */
+/** Lists the HARules that cannot be satisfied. The checks are independent, so their order does not matter. */
 function checkFeasibility(rules: readonly Rule[], nodeCount: number): DroppedRule[] {
   const nodeRules = rules.filter(isNodeRule);
   const apart = rules.filter(isApart);
@@ -129,9 +129,9 @@ function notBoth(sets: readonly TogetherSet[], apart: readonly ResourceRule[]): 
 }
 
 /**
- * Rejects a guest affinity rule and a node affinity rule that share a guest, if the nodes have several priorities. The
- * preferred nodes would change as nodes come and go, splitting guests that belong together, or leaving too few nodes
- * for guests that must stay apart.
+ * Guests that must run together or apart cannot also have a nodeAffinity rule with unequal node priorities, so both
+ * HARules are rejected. Following the priorities as nodes come and go could separate guests that belong together, or
+ * leave too few nodes to keep guests apart.
  */
 function onePriorityWithResourceRules(
   together: readonly ResourceRule[],

@@ -148,7 +148,7 @@ function isConnected(item: Element, notices: Notices): boolean {
   return false;
 }
 
-/** The drives in the order of VMware's BootOrderSections, plus the first disk if they name only CDs. May be empty. */
+/** The boot drives from VMware's BootOrderSection elements, if any. Appends the first disk if all are CD drives. */
 function bootOrderOf(system: Element, disks: readonly Element[], cds: readonly Element[], notices: Notices): Element[] {
   const named = system.all("BootOrderSection").flatMap(({ attributes: { instanceId, type }, place }, index) => {
     const kind = type === "disk" ? disks : type === "cdrom" ? cds : [];
@@ -263,7 +263,7 @@ function systemOf(system: Element, hardware: Element, tpm: Element | undefined, 
   };
 }
 
-/** Warns of OVF properties and licence agreements. @param parents the VirtualSystem and the collections around it */
+/** Warns of OVF properties and licence agreements. @param parents the VirtualSystem and its enclosing collections */
 function reportTerms(parents: readonly Element[], notices: Notices): void {
   const sections = (name: string) => parents.flatMap((parent) => parent.all(name));
   const [property] = sections("ProductSection").flatMap((section) => section.all("Property"));

@@ -163,7 +163,7 @@ function sizeFields(createContext: CreateContext): Field[] {
   ];
 }
 
-/** A new guest's network form fields. @param configurable the `when` condition for showing "Static address" */
+/** A new guest's network fields. "Static address" shows only while other fields have the values in `configurable`. */
 function networkFields(createContext: CreateContext, configurable: Readonly<Record<string, string>>): Field[] {
   return [
     heading("Network"),

@@ -1,4 +1,4 @@
-/** Shows a host's or guest's usage graphs, and a host's storage pools. The agents' data has its own WebSocket. */
+/** Shows a host's or guest's usage graphs and a host's storage pools, updated over a dedicated WebSocket. */
 import { h } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { LoadView } from "../load/model.ts";

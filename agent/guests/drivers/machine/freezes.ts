@@ -22,8 +22,8 @@ export class Freezes {
   readonly #clock: Clock;
   readonly #connect: ConnectAgent;
   /**
-   * Connections to QEMU guest agents, kept open from freeze to thaw. A guest agent that cannot deliver a late reply
-   * stops reading commands, and would miss the thaw.
+   * Connections to qemu-guest-agent, kept open from freeze to thaw. If one closed with a reply outstanding,
+   * qemu-guest-agent would block on sending that reply, and never read the thaw command.
    */
   readonly #agents = new Map<string, AgentConnection>();
   readonly #thaws = new Map<string, Promise<void>>();

@@ -39,8 +39,8 @@ export interface MachineOptions extends SupportOptions {
   /** Detects the host's QEMU, firmware and TPM emulator. Default: a new `MachineSupport`. */
   readonly support?: MachineSupport;
   /**
-   * Called when a machine shuts down or fails. To receive these events, the driver stays connected to each machine's
-   * QMP socket, which serves only one client. So no process other than the agent may set this.
+   * Called when a machine shuts down or fails. Only the agent may set this callback: it makes the driver stay connected
+   * to each machine's QMP socket, which serves one client at a time.
    */
   readonly onEvent?: () => void;
 }
@@ -137,7 +137,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   /** Applies the changes that need no restart, except disk resizes. */
   protected change?(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<Changes>;
 
-  /** Runs work that must not overlap a start, snapshot or migration. Skips it during a snapshot or migration. */
+  /** Runs `work` after any ongoing start of the machine. Skips `work` during a snapshot or outgoing migration. */
   protected whenUndisturbed(key: GuestKey, work: () => Promise<void>): Promise<void> {
     const unlessSending = async () => (this.live.isSending(key) ? undefined : work());
     return this.#mutex.run(guestId(key), () => this.quiesce.whenFree(key, unlessSending));

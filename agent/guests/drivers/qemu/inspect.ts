@@ -40,8 +40,8 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
 }
 
 /**
- * Saves a definition for a machine that an earlier Quorate release started without saving one. The current spec stands
- * in for it, but its networks are omitted unless every tap device is on the specified bridge.
+ * Saves the current spec as the one that a running machine was started with, because older Quorate releases saved none.
+ * Omits `networks` if any tap device is not on the bridge that the spec names.
  */
 async function recordOlder(host: Host, guest: Machine): Promise<Machine> {
   const joined = await Promise.all(tapsOf(guest).map((tap) => isJoined(host, tap)));
@@ -70,7 +70,7 @@ export async function describeRunning(qmp: MigrationMonitor, started: Machine | 
   return { ...facts, definition: { ...started, spec }, mtus, sizes };
 }
 
-/** Refuses a migration during a hot-plug: the target would get a device that the source lacks. */
+/** Refuses a live migration while a disk or network card is being hot-plugged: both QEMUs need the same devices. */
 async function requireSettled(qmp: MigrationMonitor, devices: readonly GuestDevice[]): Promise<void> {
   for (const kind of ["network", "volume"] as const) {
     const present = (await presentDevices(qmp.run, kind)).map((name) => `${kind}/${name}`);

@@ -26,7 +26,7 @@ export class CrashLoops {
     this.#clock = clock;
   }
 
-  /** Records the unit's state, and returns a crash loop fault. None while the unit is up, as it may have recovered. */
+  /** Counts a systemd unit's failures. Returns a fault if the unit keeps failing and is currently down. */
   see(unit: string, { active, failedRun, result }: UnitStatus): GuestFault | undefined {
     if (failedRun === undefined && !this.#failures.has(unit)) return undefined;
     const now = this.#clock.elapsedMs();

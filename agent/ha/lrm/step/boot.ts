@@ -15,7 +15,7 @@ import { mayAct, type World } from "./world.ts";
 /** The next group in the boot order proceeds if no guest of the current one has started for this long. */
 const TURN_TIMEOUT: Milliseconds = 120_000;
 
-/** HAResource states in which a guest starts after its host boots. The CRM ends `Freeze` and `Fence` at that point. */
+/** HAResource states of guests that will start after a boot. `Freeze` and `Fence` end when the host returns. */
 const ABOUT_TO_START = new Set<DecidedState | undefined>(["RequestStart", "Started", "Freeze", "Fence"]);
 
 /** Whether the guest's start must still wait for guests that precede it in the host's boot order. */

@@ -19,7 +19,7 @@ export interface StartFacts {
   };
   /** The Leases of all nodes of the cluster, including this one. */
   readonly leases: readonly LeaseFact[];
-  /** Other corosync members that have not renewed their Lease since this agent began to renew its own. */
+  /** Corosync members whose Lease may be from an etcd backup: it was not renewed since this agent began renewing. */
   readonly unheard?: readonly string[];
   readonly object: GuestFact | undefined;
   /** The Guest as read before its disks were prepared for this start. If it has changed, the start is refused. */
@@ -49,7 +49,7 @@ export interface ResourceFact {
   readonly state: string;
   readonly node: string;
   readonly command: string;
-  /** The guest has no HAResource, and may start at boot although its recorded state is Stopped. */
+  /** Whether `spec.onBoot` permits starting this non-HA guest, even if the CRM has it in state Stopped. */
   readonly onBoot?: boolean;
 }
 

@@ -132,7 +132,7 @@ export class Gate {
     for (const socket of this.#open.keys()) socket.destroy();
   }
 
-  /** Accepts a socket if its certificate matches a peer's current CAs, which may have changed during the handshake. */
+  /** Identifies the peer of a TLS socket, or closes it. Rechecks the CAs, which may change during the handshake. */
   #admit(socket: TLSSocket, expected?: string): Secured | undefined {
     const leaf = socket.authorized ? socket.getPeerX509Certificate() : undefined;
     const agent = leaf && agentOf(leaf, this.#trust.roots);

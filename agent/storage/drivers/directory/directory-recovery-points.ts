@@ -14,8 +14,8 @@ import { folderSpace } from "../space.ts";
 import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
 
 /**
- * A symlink in a recovery point, whose target is the name of the node that created it. Unlike writing a file, creating
- * a symlink never recreates a folder that another node has renamed.
+ * Records which node created a recovery point, as the target of a symlink. `writeFileAtomic` is unsuitable: on shared
+ * storage, it would recreate the volume's folder if another node had just renamed it.
  */
 const NODE_LINK = "retired-by";
 
@@ -69,7 +69,7 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
     while (await isThere(recoveryPointName(id, keptAt))) keptAt += 1000;
     try {
       await run("ln", "-sfT", "--", this.#node, `${folder}/${NODE_LINK}`);
-      // Close the folder to the Unix user of the guest's QEMU, which may still be running.
+      // Revoke QEMU's access to the old volume's folder, because the guest may still be running.
       await run("chmod", "0700", "--", folder);
       await run("mv", "-T", "--", folder, this.#of(recoveryPointName(id, keptAt)));
     } catch (error) {

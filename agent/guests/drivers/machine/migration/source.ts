@@ -25,7 +25,10 @@ const CLEAN_UP_MS = 60_000;
 
 /** Forwards the source QEMU's streams to the target's QEMU. */
 export interface Relay {
-  /** Connects to the target host, for `memory` or a disk's block node. @returns a function that pipes a socket there */
+  /**
+   * Opens a tunnel to the target's QEMU, and returns a function that attaches a local socket to it.
+   * @param stream "memory", or the QEMU block node name of a disk
+   */
   open(stream: string): Promise<(socket: Socket) => void>;
   sentBytes(): number;
 }
@@ -40,7 +43,7 @@ export interface CopyOptions {
   readonly signal: AbortSignal;
 }
 
-/** The disks to mirror: `held` ones have a paused job that tracks writes, `whole` ones are sent in full. */
+/** The disks to migrate. `held`: a paused QEMU mirror job tracks the changes to send. `whole`: sent in full. */
 type Disks = Readonly<Record<"held" | "whole", readonly DiskNode[]>>;
 
 /** The source machine of a migration, whose disk writes are being tracked. */
@@ -62,8 +65,8 @@ export class MigrationSource implements Disposable {
 
   /** Sends the machine's disks and memory to the target host. Resolves when all is sent, with the machine paused. */
   async copy(options: CopyOptions): Promise<void> {
-    // Limit QMP commands to the longest allowed pause. An unresponsive target host can block the source QEMU, and halt
-    // the guest, without a STOP event. A QMP timeout reveals that, and closing the migration's sockets unblocks QEMU.
+    // Use the QMP timeout to detect a stalled guest: an unresponsive target host can block the source QEMU, which then
+    // emits no STOP event. Closing the migration's sockets after the timeout unblocks QEMU.
     this.#qmp.timeoutMs = options.longestPauseMs;
     try {
       await this.#copy(options);
