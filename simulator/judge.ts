@@ -1,4 +1,4 @@
-/** Collects the result of every invariant check, excuses documented limits, and counts the outcomes. */
+/** Counts the results of invariant checks. A failure is a violation unless a documented limitation explains it. */
 import type { Health } from "./disks/health.ts";
 import { type Details, EXEMPTIONS } from "./exemptions.ts";
 import type { Recorder } from "./recorder.ts";
@@ -14,7 +14,7 @@ const OF_START = /^(guest\.(runs-twice|started-without-lease)|data\.(not-newest|
 export class Judge {
   readonly verdicts: Verdicts = {};
   readonly ops: Op[] = [];
-  /** The guest starts, as `<guest> <time>`, that violated an invariant but were excused as a documented limit. */
+  /** Each start of a guest, as `<guest> <time>`, whose failed check is explained by a documented limitation. */
   readonly exemptStarts = new Set<string>();
   starts = 0;
   readonly #world: Stage & { readonly recorder: Recorder };
@@ -34,7 +34,7 @@ export class Judge {
     this.#lastStart.set(guest, this.#world.time.now);
   }
 
-  /** Records an invariant check: a failure if `details` is given. A failure counts once per guest run and node. */
+  /** Records an invariant check, as failed if `details` is given. Ignores repeated failures per guest run and node. */
   check(rule: string, subject: string, details?: Details | false): void {
     if (!details) return void this.#count(rule, "held");
     const world = this.#world;

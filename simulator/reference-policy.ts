@@ -1,4 +1,4 @@
-/** The CRM and LRM policies for the HA conformance scenarios. They disable behaviour that those do not expect. */
+/** CRM and LRM settings that disable the features which the HA conformance scenarios do not expect. */
 import type { LrmPolicy } from "../agent/ha/lrm/step/index.ts";
 import type { CrmPolicy } from "../controllers/ha/step/index.ts";
 

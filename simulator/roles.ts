@@ -12,7 +12,7 @@ export const STANDBY_ROLES = ["$receiver", "$standbyCopy", "$standbySpare"];
 export type Cast = Readonly<Record<string, string | undefined>>;
 
 /**
- * Maps placeholders such as `$host` and `$copy` to hosts. If there are too few hosts, the last one repeats.
+ * Maps a scenario's placeholders, such as `$host` and `$copy`, to hosts. Surplus placeholders all get the last host.
  * @param first the host for the first placeholder
  */
 export function castOf(

@@ -38,7 +38,7 @@ export interface Subvolume {
   readonly changed: bigint;
 }
 
-/** @throws QuorateError StorageFailed */
+/** Reads a btrfs subvolume's UUIDs, read-only flag and transaction ids. @throws QuorateError StorageFailed */
 export async function readSubvolume(host: Host, path: string): Promise<Subvolume> {
   try {
     await using folder = await open(host.path(path), constants.O_RDONLY | constants.O_DIRECTORY);

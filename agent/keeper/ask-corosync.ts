@@ -12,11 +12,11 @@ export type Timer = (ms: number, ring: () => void) => () => void;
 const hostTimer: Timer = (ms, ring) => clearTimeout.bind(undefined, setTimeout(ring, ms));
 
 /**
- * Maximum age of a cached corosync answer that is passed to the agent, and how long to wait for a new one. The CRM's
- * wait before it fences a host allows for this age.
+ * The maximum age of the cached quorum state that the keeper gives to the agent, and the time limit for refreshing it.
+ * The CRM's fence delay includes this age.
  */
 const FRESH_MS = 100;
-/** Minimum timeout of a corosync query, even if waiting for the previous query took up most of the usual timeout. */
+/** The least time that corosync gets to answer a query, even after a long wait for the previous query. */
 const LEAST_MS = 250;
 
 export interface CorosyncViewOptions {
@@ -30,8 +30,8 @@ export interface CorosyncViewOptions {
 }
 
 /**
- * Queries the local corosync over persistent connections, one query at a time. A frozen corosync blocks further
- * queries. A late answer to a query that timed out is discarded, and only unblocks the next query.
+ * Reads and caches the local corosync's quorum state. Only one query is in flight: after a timeout, no new query is
+ * sent until corosync answers the old one. That late answer is discarded.
  */
 export class CorosyncView {
   readonly #options: CorosyncViewOptions;
@@ -40,9 +40,9 @@ export class CorosyncView {
   #last: { reply: QuorumReply; askedAtMs: number } | undefined;
   #contacts: Contacts | undefined;
   /**
-   * Whether corosync's `knet_ping_precision` is high enough to count all ping replies. If so, a pet also needs replies
-   * from hosts with a majority of the votes. This flag never reverts to false, and undefined counts as true, because
-   * fencing assumes that a cut-off host stops petting.
+   * Whether petting the watchdog also requires ping replies from hosts with a majority of the votes. False if
+   * corosync's `knet_ping_precision` is too low to count replies. Fencing relies on this check, so it also applies
+   * while the flag is undefined, and a true flag stays true.
    */
   #countsAnswers: boolean | undefined;
 
@@ -104,8 +104,8 @@ export class CorosyncView {
   }
 
   /**
-   * Reads corosync's quorum state and ping counters. Any error discards the earlier counts. Unreadable counters do not
-   * fail the query, but then no other host counts as reachable.
+   * Reads corosync's quorum state, and updates from its ping counters which hosts are reachable. If the counters cannot
+   * be read, the query still succeeds, but no other host counts as reachable.
    */
   async #question(): Promise<QuorumState> {
     const { library, nowMs, contactMaxAgeMs } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * Unencrypted (`Insecure`) streams. The receiver authorizes the request over TLS, and replies with a port and a
- * one-time ticket. The send command writes directly to that port. Progress, the end of the stream and the result still
- * use TLS. The port is open only while a ticket is outstanding.
+ * Unencrypted (`Insecure`) transfer of disk data between agents. Control messages still use TLS, over which the
+ * receiver issues a port and a one-time token. The sender's command, such as `zfs send`, writes directly to that port.
+ * The port is open only while a token is unused.
  */
 
 import { randomBytes } from "node:crypto";
@@ -28,7 +28,7 @@ export class PlainStreams {
     this.#listeners = new Listeners(port, (socket) => this.#accept(socket));
   }
 
-  /** Has the sender open an unencrypted connection, and returns its reader. @throws QuorateError NetworkUnreachable */
+  /** Asks the sending agent to connect without TLS, and returns a reader. @throws QuorateError NetworkUnreachable */
   async invite(connection: Connection): Promise<SocketReader> {
     return new SocketReader(await this.inviteSocket(connection));
   }

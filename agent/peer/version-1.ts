@@ -5,9 +5,9 @@ import type { Request, Result, WireVolume } from "./protocol.ts";
 import type { WireFormat } from "./wire-format.ts";
 
 /**
- * Protocol version 1 names volumes by vmid, and uses ZFS's field names. It keeps jobs and moves working during an
- * upgrade from releases that have no other version. Delete it, with its entry in `wire-formats.ts`, when such upgrades
- * become unsupported.
+ * Version 1 of the protocol between agents, which names volumes by vmid and uses ZFS's field names. It keeps
+ * replication and migration working while older agents are upgraded. Delete it, with its entry in `wire-formats.ts`,
+ * once all supported releases have a later version.
  */
 export const VERSION_1: WireFormat = { version: 1, readRequest, writeRequest, readResult, writeResult };
 

@@ -29,7 +29,7 @@ export interface Remaining {
 const INACTIVE_STATES = new Set<HAState | undefined>([undefined, "Queued", "Stopped", "Error", "Ignored"]);
 const NAMED_GUESTS = 8;
 
-/** The guests that run on the host, are about to, or move from or to it. Stopped guests stay, with their disks. */
+/** The guests that a drain must wait for: running or starting on the host, or migrating from or to it. */
 export function remainingOn(host: string, { cluster, ...others }: DrainObjects, wallMs: number): Remaining[] {
   const processes = processesOn(host, others);
   const isKnown = (name: string) =>
@@ -41,7 +41,7 @@ export function remainingOn(host: string, { cluster, ...others }: DrainObjects, 
   const resources = new Map(resourcesOf(objects).map((resource) => [resource.metadata.name, resource]));
   const { state, view } = onRecord(objects, wallMs);
   const all = worldOf(state, view);
-  // Do not count the drained host as a possible node for its guests, even before its maintenance has begun.
+  // Exclude the drained host from the placement candidates, even if it is not in maintenance yet.
   const world = { ...all, placeable: all.placeable.filter((node) => node !== host) };
   const known = objects.guests.flatMap((guest) => {
     const { name } = guest.metadata;

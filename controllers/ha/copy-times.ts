@@ -15,7 +15,7 @@ type Objects = Pick<ClusterObjects, "guests" | "inventories" | "leases">;
 const TOLERATED_MS = 2_000;
 
 export class CopyTimes {
-  /** Node -> its Lease's last `renewTime`, and a lower bound on its wall clock minus this process's monotonic clock. */
+  /** By node: its Lease's last `renewTime`, and the least offset of its wall clock from the local monotonic clock. */
   readonly #clocks = new Map<string, { readonly renewTime: string; readonly offsetMs: number }>();
   /**
    * For each replicated snapshot: its timestamp, and the latest local monotonic time at which it can have been taken.

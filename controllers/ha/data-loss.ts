@@ -70,8 +70,8 @@ export function dataOf(
 }
 
 /**
- * Finds a volume that was removed from the spec, and added again after the guest had moved. Its disk is still on the
- * old node, and starting there would roll the other volumes back. Only volumes needed for a start are checked.
+ * Finds a required volume whose disk is not on the node where the guest last ran. This happens if a volume is removed
+ * from the spec, and added again after the guest has moved. Starting on the old node would roll the other volumes back.
  */
 function volumeLeftBehind(guest: Guest, required: readonly GuestVolume[]): Data["leftBehind"] {
   for (const { name } of required) {
@@ -82,8 +82,8 @@ function volumeLeftBehind(guest: Guest, required: readonly GuestVolume[]): Data[
 }
 
 /**
- * A mirrored guest fails over only to a local copy that lags the peer site's standby copy by at most this time plus two
- * replication intervals.
+ * How much older than the peer site's copy a local copy may be, for a mirrored guest to fail over to it. Two
+ * replication intervals are added to this limit.
  */
 const BEHIND_PEER_SECONDS = 300;
 
@@ -114,8 +114,8 @@ export function updatedNodes(jobs: readonly ReplicationJob[]): string[] {
 }
 
 /**
- * When a storage failure stopped the guest's writes. A failover's data loss is measured up to this time. Undefined if
- * the guest may still write, such as to another storage or to an open file on an unmounted one.
+ * The time at which a storage failure stopped all of the guest's writes, and so the end of a failover's data loss.
+ * Undefined if the guest may still write: to a healthy storage, or to a file that stayed open after an unmount.
  */
 function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number | undefined {
   const { storages = [] } =

@@ -31,7 +31,7 @@ export class CrmMetrics {
     for (const event of events) this.#count(event, events, cutAt);
   }
 
-  /** Updates the gauges and recovery times from a result of `crmStep`. Call `count` with its events first. */
+  /** Updates the HA gauges and failover durations after a `crmStep`. Pass the step's events to `count` first. */
   step(result: CrmStepResult, view: CrmView, now: Milliseconds): void {
     const namespace = this.#namespace;
     if (!shown.has(namespace)) for (const outcome of ["Fenced", "Cancelled"]) fences.inc({ namespace, outcome }, 0);

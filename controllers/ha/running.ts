@@ -14,8 +14,8 @@ const namesIn = onceForEach(({ metadata }: Lease) => {
 });
 
 /**
- * The guests that a host's reboot has stopped, from `VACATED_ANNOTATION` of a Lease that no agent holds. The Lease's
- * list of running guests is no substitute: fencing can empty it while guests without an armed watchdog still run.
+ * The guests that are known to be stopped because their host rebooted. Undefined while an agent holds the node's Lease.
+ * An empty list of running guests would not prove this: fencing clears it even if guests without HA still run.
  */
 export function vacatedIn(lease: Lease | undefined): readonly string[] | undefined {
   const isFree = lease !== undefined && ["", CRM_HOLDER].includes(leaseHolder(lease));

@@ -11,14 +11,14 @@ import {
 import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import type { Milliseconds, StoreWentBackRecord } from "./step/index.ts";
 
-/** The CRM's state for an etcd restore, if the condition StoreWentBack is True. The wait for nodes begins at `now`. */
+/** Lets a new leader resume handling an etcd restore, from the condition StoreWentBack. Timeouts restart at `now`. */
 export function storeWentBackOf(cluster: Cluster, now: Milliseconds): StoreWentBackRecord | undefined {
   return findCondition(cluster, STORE_WENT_BACK)?.status === "True"
     ? { since: now, waitsFor: "all objects are being read again" }
     : undefined;
 }
 
-/** Sets the Cluster's condition StoreWentBack while an etcd restore (`record`) is handled, and to False afterwards. */
+/** Writes the Cluster's condition StoreWentBack: True while the CRM handles an etcd restore, and False afterwards. */
 export function storeWentBackWrite(
   cluster: Cluster,
   record: StoreWentBackRecord | undefined,

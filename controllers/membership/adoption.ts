@@ -161,7 +161,7 @@ function foreignObstacle(input: AdoptionInput, clusterName: string): { reason: s
 function reported({ nodes, alive }: AdoptionInput): { node: string; text: string }[] {
   return nodes.flatMap((node) => {
     const text = node.status?.found?.corosyncConf;
-    // StartAsNew: the user has chosen to discard the host's previous cluster.
+    // Ignore a host's corosync.conf if the user has chosen to discard its previous cluster (`StartAsNew`).
     if (text === undefined || !alive.has(node.metadata.name) || decidedOf(node) === "StartAsNew") return [];
     return [{ node: node.metadata.name, text }];
   });

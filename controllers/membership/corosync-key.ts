@@ -18,7 +18,7 @@ const KEY_BYTES = 256;
 export interface KeyFacts {
   /** The corosync keys of all clusters, from the Secret in the release namespace. */
   readonly keys: Keys;
-  /** If Quorate was reinstalled in another namespace: the corosync key (base64) from the previous one. */
+  /** The corosync key (base64) that an earlier Quorate installation left in another namespace, if any. */
   readonly keyElsewhere: string | undefined;
   readonly formerKey: Secret | undefined;
   /** A newly generated corosync key, in base64. */
@@ -31,11 +31,11 @@ export interface KeyFacts {
 
 export type KeyDecision =
   | { readonly needs: readonly (keyof KeyFacts)[] }
-  /** Writes to Secrets, after which `decideKey` runs again. `isTaken`: the corosync key was recovered from hosts. */
+  /** Apply these Secret writes, then call `decideKey` again. `isTaken` marks a key recovered from the hosts. */
   | { readonly work: Work; readonly isTaken?: true }
   /** Fingerprints of the current corosync key and, during a rotation, of the next one. */
   | { readonly fingerprint: string; readonly next?: string }
-  /** The Secret's corosync key is wrong or missing. Hosts can send their key back, encrypted for `recipient`. */
+  /** The Secret's corosync key is wrong or missing. Hosts may supply theirs, encrypted to `recipient`'s public key. */
   | { readonly problem: QuorateError; readonly recipient?: Recipient };
 
 export interface KeyInput {
@@ -43,7 +43,7 @@ export interface KeyInput {
   readonly releaseNamespace: string;
   /** Whether a corosync key may be generated, because no host has one yet. */
   readonly mayCreate: boolean;
-  /** This process has not read the corosync key before, so it also checks for a legacy Secret to delete. */
+  /** Whether this is the process's first read of the corosync key, which also deletes the key's legacy Secret. */
   readonly isFirst: boolean;
   readonly published: PublishedKey | undefined;
   /** All corosync members have loaded the latest corosync.conf, and with it the latest key. */
@@ -78,8 +78,8 @@ export function gatherKeys(
 }
 
 /**
- * Creates a new cluster's corosync key, or migrates one from a previous Secret. Once a corosync.conf is published, a
- * lost key is recovered from the hosts and never regenerated, because hosts with different keys cannot communicate.
+ * Decides the next step in creating, migrating, rotating or recovering a cluster's corosync key. Once hosts may have a
+ * key, a lost one is recovered from them and never regenerated: hosts with different keys cannot communicate.
  */
 export function decideKey(input: KeyInput, facts: Partial<KeyFacts>): KeyDecision {
   const { namespace, mayCreate, isFirst } = input;
@@ -118,7 +118,7 @@ function rotate(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys, kept: str
   return { work: write(input, keys, { [entry]: facts.newKey }) };
 }
 
-/** Whether the Secret's corosync key differs from the hosts' key or, if they report none, from the published one. */
+/** Whether `fingerprint` is not that of the key in use, as reported by the hosts or else stored with corosync.conf. */
 function differs({ published, members }: KeyInput, fingerprint: string): boolean {
   return published !== undefined && (members ?? published).fingerprint !== fingerprint;
 }

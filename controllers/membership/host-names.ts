@@ -6,7 +6,7 @@ import type { Clock } from "../../lib/clock.ts";
 
 export type Resolve = (name: string) => Promise<string | undefined>;
 
-/** How long a DNS answer is cached. It only delays the AddressDrift warning: addresses in use never follow DNS. */
+/** How long a DNS answer is cached. A changed answer only raises a warning; corosync keeps the host's address. */
 const TTL_MS = 60_000;
 
 export class HostNames {

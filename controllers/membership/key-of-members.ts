@@ -25,9 +25,9 @@ export interface MembersInput {
 }
 
 /**
- * Returns the corosync key that more than half of the quorate members report, so one host can neither inject a key nor
- * withhold it. If the ConfigMap with corosync.conf is missing too, more than half of all nodes must report the key, and
- * run a cluster of this name.
+ * Identifies a lost corosync key by a majority vote of the corosync members, so that one host can neither inject nor
+ * withhold a key. If the ConfigMap with corosync.conf is lost too, the members are unknown. The vote then needs a
+ * majority of all ClusterNodes, and counts only hosts with the right `cluster_name`.
  */
 export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
   const { nodes, alive, published, clusterName } = input;

@@ -6,9 +6,8 @@ import type { ClusterNode, ConfigStatus, OverrideRisk } from "../../crds/index.t
 import type { Published } from "./rollout-types.ts";
 
 /**
- * Lists the nodes that may still run a corosync.conf with `spec.quorumOverride`. At first these are all nodes, since a
- * host may load the file and be cut off before its agent reports that. A node is removed from the list once it reports
- * a later version of the file.
+ * Lists the nodes that may still apply `spec.quorumOverride`. Every node is listed until it reports a corosync.conf
+ * version later than the override's, because a host may load the override and be cut off before it reports that.
  * @param before the Cluster's `status.config`
  */
 export function overrideRisk(
@@ -27,8 +26,8 @@ export function overrideRisk(
 }
 
 /**
- * The newest corosync.conf version that may contain a quorum override, or 0. Versions that the Cluster's status never
- * recorded, as after an etcd restore or a failed status write, are assumed to contain one.
+ * The newest corosync.conf version that may contain `spec.quorumOverride`, or 0. If the Cluster's status has missed a
+ * version, as after an etcd restore or a failed write, its content is unknown, so it counts too.
  */
 function newestAtRisk(before: ConfigStatus | undefined, { version, config }: Published): number {
   if (config.expectedVotes !== undefined) return version;

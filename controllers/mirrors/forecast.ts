@@ -24,13 +24,13 @@ export interface SiteObjects
 
 export interface PromotionForecast {
   readonly name: string;
-  /** `Promoted` means that the guest stays stopped, as it is at the peer. */
+  /** `Promoted`: this site would become the primary, but not start the guest, because it is stopped at the peer. */
   readonly outcome: "Started" | "Promoted" | "Blocked";
   readonly nodeName?: string;
   /** The timestamp of the guest's standby copy. A planned promotion first fetches all later writes from the peer. */
   readonly dataTime?: string;
   readonly obstacle?: Obstacle;
-  /** Warnings, such as jobs or an HAGroup that the guest would lack at this site. */
+  /** Problems that do not block the promotion, such as ReplicationJobs or an HAGroup missing at this site. */
   readonly warnings: readonly string[];
   /** The Guest that the Promotion would create, so that the caller can validate it with a server-side dry run. */
   readonly newGuest?: Written<Guest>;

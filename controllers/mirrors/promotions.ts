@@ -40,8 +40,8 @@ export function namesOf(site: Site, { spec }: Promotion): string[] {
 }
 
 /**
- * Validates the guests of a new Promotion before the peer stops any, and lists them in start order.
- * @param invalid guest name -> why the API server rejects its Guest
+ * Lists a new Promotion's guests in start order. Validates them first, so that the peer stops no guest in vain.
+ * @param invalid by guest name: why the API server would reject the Guest at this site
  * @param taken the guests of other unfinished Promotions
  */
 export function begin(
@@ -132,7 +132,7 @@ function wait(asked: Case): Progress {
 function request({ site, promotion, record, entry, turn }: Case): Progress {
   const { phase, peer } = record.status ?? {};
   const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);
-  // The last mirror runs can take hours, so until the peer stops the guest, recheck that it could start at this site.
+  // Keep checking that the guest could start at this site: hours of mirroring may pass before the peer stops it.
   const isDue = turn.stopsAfter === undefined && phase === "Following" && peer?.role === "Primary";
   const obstacle = found && "reason" in found ? found : isDue ? preflight(site, record, true) : undefined;
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };

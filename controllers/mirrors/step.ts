@@ -23,21 +23,21 @@ export interface Facts {
   readonly runs: boolean;
   /** The Guest was just recreated for existing disks, and its agent has not reported yet whether it runs. */
   readonly isUnreported?: boolean;
-  /** The node with a recreated Guest's disks. If they are marked Primary, the guest may start without a Promotion. */
+  /** The node whose existing disks a recreated Guest has adopted. Disks with the role Primary need no Promotion. */
   readonly adoptedOn?: string | undefined;
-  /** If an earlier GuestMirror of this guest was deleted while this site was the only primary: its epoch. Else 0. */
+  /** The epoch of the guest's previous GuestMirror, if deleted while this site was the only primary. Otherwise 0. */
   readonly endedEpoch: number;
   /** The role and epoch recorded on each node's volumes. */
   readonly volumes: readonly MirrorVolumes[];
-  /** The role, epoch and snapshot of the guest's volumes on the local node that sends to or receives from the peer. */
+  /** The mirror state stored on the guest's volumes, at the node that handles this site's end of the mirror. */
   readonly held: MirrorVolumes | undefined;
   readonly sent: MirrorRun | undefined;
   readonly hasFailed: boolean;
   /** The guest has not run here since this site was promoted. */
   readonly hasNotRun: boolean;
-  /** The ID for an attempt to pass the primary role to the peer. Undefined until the guest may be stopped for that. */
+  /** Identifies a planned transfer of the primary role to the peer. Set once this site may stop the guest. */
   readonly handover: string | undefined;
-  /** A local Mirror selects the guest, which was never mirrored before. */
+  /** Whether the guest is being mirrored for the first time, by a Mirror at this site. */
   readonly isFirst: boolean;
   /** A user has confirmed that the peer does not run the guest. */
   readonly isWithoutPeer: boolean;
@@ -82,7 +82,7 @@ function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn,
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
   );
   if (newest?.epoch === undefined || newest.epoch <= epoch) return undefined;
-  // Wait until the agent reports whether the guest runs, because the phase Promoting would stop a running guest.
+  // Wait for the agent to report whether the guest runs. Wrongly assuming not would enter Promoting, and stop it.
   if (newest.role === "Primary" && isUnreported) return {};
   const isInPlace = runs || endedEpoch === newest.epoch || adoptedOn === newest.name;
   const phase = newest.role !== "Primary" ? "Demoting" : isInPlace ? "Active" : "Promoting";
@@ -92,8 +92,8 @@ function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn,
 /** Adjusts this site's role when the peer reports a higher epoch. */
 function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
-  // A recreated GuestMirror starts at epoch 0, so a higher epoch at the peer does not prove a promotion there. Recover
-  // the real epoch from the deleted GuestMirror (`endedEpoch`) or, if the guest runs, wait for the one on its disks.
+  // Do not demote this site just because a recreated GuestMirror starts at epoch 0. Take the real epoch from the
+  // previous GuestMirror or, if the guest runs, wait until its agent reports the epoch stored on the disks.
   if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
   if (phase === undefined && runs && held === undefined) return undefined;
   const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
@@ -104,7 +104,7 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
       handover: undefined,
     };
   if (isStandby || !isFresh || peer.phase === undefined) return undefined;
-  // The peer is the standby of a higher epoch, so this site is that epoch's primary, and its GuestMirror is outdated.
+  // If the peer is a standby in a higher epoch, only this site can be its primary. Catch up to that epoch.
   if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
 }
@@ -167,7 +167,8 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
   Releasing: (now, facts) => {
     const { isAtRest, held } = facts;
     if (!isAtRest) return undefined;
-    // Wait until the agent marks the guest's disks as Standby or, in case its host is lost, the peer reports Primary.
+    // This site stops being primary once its disks are marked Standby. If their host is lost, wait for the peer's
+    // promotion instead.
     return held?.role === "Standby" && held.epoch === now.epoch ? { phase: "Released" } : follow(now, facts);
   },
   Released: (now, facts) => follow(now, facts) ?? take(now, facts),
@@ -190,7 +191,7 @@ function giveUp(_: RoleState, { peer, hasFailed }: Facts): Change {
 function take({ epoch }: RoleState, { peer, held, isFresh }: Facts): Change {
   if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
     return undefined;
-  // The standby copy must have the peer's last snapshot. A peer that never ran the guest has none, so use `dataTime`.
+  // Check that the standby copy has all of the peer's writes: by snapshot name, or by time if the peer names none.
   const hasAll =
     peer.snapshotName === undefined
       ? Date.parse(held.sourceDataTime ?? held.dataTime ?? "") >= Date.parse(peer.dataTime ?? "")

@@ -35,7 +35,7 @@ export interface GuestJobs {
   readonly work: readonly Work[];
   /** The guest has a node. Until then there is nothing to copy. */
   readonly isPlaced: boolean;
-  /** How many nodes get a copy. */
+  /** The number of nodes to which the guest is to be replicated. */
   readonly targets: number;
   /** How many target nodes have a complete copy of the guest. */
   readonly copies: number;
@@ -45,7 +45,7 @@ export interface GuestJobs {
   readonly isReplacing: boolean;
 }
 
-/** Creates, updates and deletes a guest's ReplicationJobs to match its policy. `jobs` must include manual ones. */
+/** Plans a guest's ReplicationJobs to match its policy. @param jobs all its jobs, including those that users created */
 export function planGuestJobs(
   guest: Guest,
   policy: ReplicationPolicy,
@@ -59,8 +59,8 @@ export function planGuestJobs(
   const { nodes, inventories, wallMs } = context;
   const { targets, maxDataAgeSeconds = Number.POSITIVE_INFINITY } = policy.spec;
   const copying = copyingOf(jobs, source, adoptedCopies(guest, inventories));
-  // If the guest runs on a job's `spec.targetNodeName`, only the job's status names the node with the copy, and a
-  // recreated job has lost that status. Wait for all online nodes' DiskInventories before choosing a new target.
+  // A recreated job has lost its status, and with it possibly the record of which node has its copy. Wait for all
+  // online nodes' DiskInventories, so that the existing copy is found before a new target is chosen.
   const isUnreported = (node: ClusterNode) =>
     isOnline(node) && !inventories.some(({ metadata, status }) => metadata.name === node.metadata.name && status);
   const lacksTarget = guest.status?.adoptedFrom !== undefined && copying.some(({ target }) => target === undefined);
@@ -150,7 +150,7 @@ function reconcileJob(
   const name = `${metadata.name}.${node}`;
   // An earlier job to this node is still being deleted.
   if (jobs.some((job) => job.metadata.name === name)) return undefined;
-  // `Keep` preserves the copy if a user deletes the job, or garbage collection does after the policy's deletion.
+  // With `Keep`, the copy survives if a user deletes the job or its ReplicationPolicy.
   const own = { guestName: metadata.name, targetNodeName: node, removalPolicy: "Keep" };
   return createManaged(REPLICATION_JOBS, name, policy, settings, own);
 }

@@ -4,8 +4,8 @@ const HEARTBEAT_MS = 3_000;
 const MISSED_LIMIT = 4;
 
 /**
- * Terminates a WebSocket whose peer is silent, as after a power loss. Both ends send pings, because an end that is
- * paused by backpressure cannot answer them. For the same reason, silence is ignored while this end is paused.
+ * Terminates a WebSocket whose other end is silent, as after a power loss. Each end watches for the other's pings, not
+ * for pongs: a socket paused by backpressure still sends, but reads nothing. So a paused end also never times out.
  */
 export function keepAlive(socket: WebSocket): void {
   let missed = 0;

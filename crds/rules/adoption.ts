@@ -1,9 +1,9 @@
-/** Adoption: once a user confirms it, a recreated Cluster controls running hosts, or a Guest uses existing disks. */
+/** The rules for adoption, by which a recreated Cluster reclaims its running hosts, or a recreated Guest its disks. */
 import type { Cluster, ClusterNode, Guest } from "../types.ts";
 
 /**
- * Set to the object's UID, this annotation confirms that a recreated Cluster may control the running hosts, or that a
- * recreated Guest may use the existing disks. On a ClusterNode, the only valid value is `startAsNew(uid)`.
+ * A user sets this annotation to the object's UID to let a recreated Cluster control the running hosts, or a recreated
+ * Guest use the existing disks. A ClusterNode accepts only the value `new/<uid>` (see `startAsNew`).
  */
 export const ADOPT_ANNOTATION = "quorate.dev/adopt";
 
@@ -54,8 +54,8 @@ export function exportedUidOf({ metadata }: Pick<Guest, "metadata">): string | u
 }
 
 /**
- * The `ADOPT_ANNOTATION` value that makes a Guest ignore the disks of an earlier Guest, or a ClusterNode's host leave a
- * corosync cluster that Quorate does not manage.
+ * The `ADOPT_ANNOTATION` value that declines adoption. A Guest then ignores an earlier Guest's disks. On a ClusterNode,
+ * it makes the host leave a corosync cluster that Quorate does not manage.
  */
 export function startAsNew(uid: string): string {
   return `new/${uid}`;

@@ -1,6 +1,6 @@
 import { HAState } from "../types.ts";
 
-/** HA states that the API allows but the CRM's state machine never enters. */
+/** The valid values of `HAResource.status.state` that are not states of the CRM's state machine. */
 const NEVER_DECIDED = ["Queued", "Starting", "Stopping", "Disabled"] as const;
 
 /** The values of `HAResource.status.state` that the CRM's state machine uses. */

@@ -24,7 +24,7 @@ export function parseRequest({ metadata }: Guest): RunRequest | undefined {
 }
 
 /**
- * The restart request that makes a container use its volumes on the storage to which they moved. The request's ID
+ * Requests the restart that a container needs to finish moving its volumes to another storage. The request's ID
  * contains `metadata.generation`, so a move that keeps failing causes only one restart per change of the spec.
  */
 export function restartForMove(guest: Guest): RunRequest | undefined {
@@ -39,8 +39,8 @@ export function restartForMove(guest: Guest): RunRequest | undefined {
 }
 
 /**
- * The `runStrategy` of a guest without an HAResource. Such a guest does not arm its host's watchdog, so a timeout
- * cannot prove that it has stopped, and causes no failover.
+ * The `runStrategy` of a guest without an HAResource. Such a guest does not fail over when its host times out: it does
+ * not arm the watchdog, so it may still be running.
  */
 export type WithoutHa = RunStrategy | "Unset";
 
@@ -50,11 +50,11 @@ export function isOnDemand(strategy: WithoutHa | undefined): boolean {
 }
 
 export interface AnyResource extends HAResource {
-  /** Set if this HAResource exists only in memory: the Guest from which it is derived, with its `status.lifecycle`. */
+  /** Set only on the in-memory HAResource that stands in for a guest without HA: that guest's Guest object. */
   readonly guest?: Guest;
 }
 
-/** The Guest's `runStrategy`, given the in-memory HAResource of a guest without HA. Undefined for a real HAResource. */
+/** The guest's `runStrategy` if it has no HA. Undefined for an HA guest. */
 export function withoutHa({ guest }: AnyResource): WithoutHa | undefined {
   return guest && (guest.spec.runStrategy ?? "Unset");
 }

@@ -23,7 +23,7 @@ const MOVE_BLOCKED: Advice = [
   WHY,
 ];
 
-/** Advice by problem type: an object kind, optionally with a condition type or reason. In the web page's order. */
+/** The advice for each problem, keyed by `<kind>` or `<kind> <condition or reason>`. The web UI keeps this order. */
 export const ADVICE: Readonly<Record<string, Advice>> = {
   "Cluster Quorate": [
     "Critical",
@@ -60,7 +60,7 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Check its power and its cluster network. Its guests under HA are recovered once it is fenced.",
     NODES,
   ],
-  // A fenced host's notification replaces the Critical "Host is not a member", so it must be Critical too.
+  // Critical, because this notification replaces "Host is not a member", and must not lower its severity.
   "ClusterNode Fenced": [
     "Critical",
     0,

@@ -24,8 +24,8 @@ export interface KubeconfigOptions {
   /** A context of the kubeconfig other than its current one. */
   context?: string;
   /**
-   * For interactive commands. A kubeconfig takes precedence over the pod's service account, and a later `use-context`
-   * does not redirect a running command.
+   * If set, a kubeconfig takes precedence over the pod's service account, as in kubectl. Its current context is read
+   * once, so that `kubectl config use-context` cannot redirect a running command.
    */
   likeKubectl?: boolean;
 }
@@ -167,7 +167,10 @@ function headersOf(options: https.RequestOptions): Record<string, string> {
   return headers;
 }
 
-/** @param path a kubeconfig. Default: the pod's service account unless a context is chosen, else kubectl's files */
+/**
+ * Loads credentials from the kubeconfig at `path`, or from kubectl's default files. In a pod, uses the service account
+ * instead, unless a path or context is chosen.
+ */
 export function findCredentials(path: string | undefined, options: KubeconfigOptions, clock: Clock): Credentials {
   const files = path === undefined ? defaultFiles() : [path];
   const context = options.context || (options.likeKubectl ? mergeFiles(files).current : undefined);

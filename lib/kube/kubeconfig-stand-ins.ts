@@ -5,7 +5,7 @@ export const CONFIG_MODULE = "/@kubernetes/client-node/dist/config.js";
 const LEFT_OUT = ["undici", "socks", "./gen/index.js"];
 const ON_DEMAND = ["socks-proxy-agent", "./azure_auth.js", "./gcp_auth.js", "./oidc_auth.js"];
 
-/** The stub file that replaces a slow import of @kubernetes/client-node; undefined to load the real module. */
+/** The stub file to load when @kubernetes/client-node imports `specifier`; undefined to load the real module. */
 export function standInFor(specifier: string, importer: string): string | undefined {
   if (!importer.endsWith(CONFIG_MODULE)) return undefined;
   if (specifier === "node:http") return "node-http.ts";

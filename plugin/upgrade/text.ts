@@ -58,8 +58,8 @@ function parse(text: string, file: string): { root: Span | undefined; data: unkn
 }
 
 /**
- * Parses YAML into parser events. Unlike kubectl, the parser refuses an under-indented closing bracket. In that case,
- * it retries with the line break before the bracket replaced by spaces, which keeps all offsets.
+ * Parses YAML into parser events, accepting under-indented closing brackets as kubectl does. The parser rejects them,
+ * so a second attempt replaces the line break before each with spaces, which keeps all offsets.
  */
 function eventsOf(source: string): Event[] {
   try {

@@ -75,7 +75,7 @@ export class DataRules implements DiskObserver {
   #copies: UsableCopies | undefined;
   readonly #sync: SyncRules;
   readonly #ends = new Map<Writer, End>();
-  /** For each guest that should run but is down: since when, and when the last fault restarted its start deadline. */
+  /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
   readonly #down = new Map<Writer, { readonly downSince: number; since: number; circumstances: string }>();
   readonly #lost: { readonly at: number; readonly volume: string; readonly contents: readonly Content[] }[] = [];
 
@@ -145,8 +145,8 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs });
     if (!isLoss) return;
     this.#sync.loses(guest, node, content);
-    // Expect `lastFailover` to report at most the age of the copy that the guest started from. A copy with a diverged
-    // history also lacks older writes, but the status cannot show that.
+    // Cap the data loss that `lastFailover` must report at the age of the copy that the guest started from. A diverged
+    // copy also lacks older writes, but the status cannot show that.
     this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)));
   }
 
@@ -261,8 +261,8 @@ export class DataRules implements DiskObserver {
 
   #newerHolder(guest: Writer, content: Content): Holder | undefined {
     const holders = this.#holders(guest);
-    // If the guest has `maxDataAgeSeconds`, do not expect a failover to use a synchronous copy: the CRM may reject the
-    // copy unless the node that holds it has confirmed it.
+    // Ignore synchronous copies if the guest has `maxDataAgeSeconds`. The CRM may then rightly skip such a copy, unless
+    // the copy's node has confirmed it.
     const targets = limitMs(this.#resource(guest)) < Infinity ? [] : holders;
     const clones = targets.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
@@ -302,7 +302,7 @@ export class DataRules implements DiskObserver {
     const limit = limitMs(this.#resource(guest));
     if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;
     const at = content?.at ?? 0;
-    // The data must be younger than `maxDataAgeSeconds` or, if that is unset, not far older than the peer site's copy.
+    // A failover accepts data within `maxDataAgeSeconds`. Without that limit, it must not be far behind the peer site.
     if (limit < Infinity) return this.#world.time.now - at + 2000 < limit;
     return !this.#world.isFarBehindPeer(guest.name, at);
   }
@@ -349,7 +349,7 @@ export class DataRules implements DiskObserver {
       if (!hasJob) continue;
       const has = disks.at(target).startable(guest.volumes)?.content;
       const shown = { node, target, has: numberOf(has), newest: numberOf(content), withinMs };
-      // Also accept a copy with `guest.newest`: a snapshot or backup may have been restored since the guest stopped.
+      // The copy must match the guest's data at its stop, or its current data if a snapshot or backup was restored.
       this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
     }
   }

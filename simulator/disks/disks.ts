@@ -72,7 +72,7 @@ export interface DiskObserver {
   starts(guest: Writer, node: string): void;
   /** A live migration or volume move resumes the guest on the node. It has not written yet. */
   resumes(guest: Writer, node: string): void;
-  /** A volume was hot-plugged into the guest, which has not written to it yet. */
+  /** Called after a volume is hot-plugged, before the guest first writes to it. */
   plugged(guest: Writer, node: string, id: VolumeId): void;
   /** A write of the guest has completed. */
   wrote?(guest: Writer, node: string): void;
@@ -177,7 +177,7 @@ export class Disks {
     return storagesOf(this.#parts.scenario).map(({ name }) => this.pool(node, name));
   }
 
-  /** A host's disks. For a volume on two storages, picks the one that its guest has open, or else would start from. */
+  /** A host's disks. If a storage move has left two disks of a volume, picks the one that its guest uses. */
   at(node: string): PlacedDisks {
     if (!this.#parts.scenario.cluster.movesVolumes) return new PlacedDisks(() => this.pool(node));
     return new PlacedDisks((id) => {
@@ -191,7 +191,7 @@ export class Disks {
     return new PlacedDisks(({ volume }) => this.pool(node, this.#open.get(`${name}@${node}`)?.storages.get(volume)));
   }
 
-  /** Injects the faults scheduled for this phase of a storage move. In them, `$target` is another host with a copy. */
+  /** Injects the faults that the scenario schedules for this phase of a volume's move to another storage. */
   reached(step: MoveStep, guest: string | undefined, source: string): void {
     const [id] = this.writers.get(guest ?? "")?.volumes ?? [];
     if (id === undefined) return;
@@ -258,8 +258,8 @@ export class Disks {
   declared(name: string, before: readonly string[], after: readonly string[]): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
-    // A volume that the guest writes to counts as removed even if `before` lacks it. This happens when a Guest is
-    // recreated from a manifest that predates the volume.
+    // Compare the new spec with the volumes in use, not only with `before`: a Guest that is recreated from an old
+    // manifest can drop a volume that `before` does not list.
     for (const volume of [...before, ...guest.volumes.map((id) => id.volume)]) guest.removed.add(volume);
     for (const volume of after) guest.removed.delete(volume);
     const idle = [...guest.idle, ...guest.volumes.map(({ volume }) => volume)];

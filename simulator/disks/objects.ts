@@ -60,7 +60,7 @@ export function policySpec(guest: string, policy: ScenarioJob): ReplicationPolic
   };
 }
 
-/** Applies the schema defaults of ReplicationJobs, on which the jobs that a promotion creates rely. */
+/** Applies the CRD's defaults to a ReplicationJob, as an API server would. Promotions create jobs that need them. */
 export function withDefaults({ kind }: ResourceType, object: KubeObject): KubeObject {
   if (kind !== "ReplicationJob") return object;
   return { ...object, spec: { ...jobSpec("", "", {}), ...(object as { spec?: object }).spec } } as KubeObject;

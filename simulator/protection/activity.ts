@@ -47,7 +47,7 @@ export interface Operation {
 
 type Asked = readonly [kind: OperationKind, guest: string | undefined] | false;
 
-/** By API kind, such as Backup: returns the operation and guest that an object requests, unless it has finished. */
+/** For each API kind, such as Backup, a function that returns an object's unfinished operation and its guest. */
 const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
   Migration: ({ spec, status }: Migration) => status?.completionTime === undefined && ["migration", spec.guestName],
   GuestSnapshot: (object: GuestSnapshot) => {
@@ -55,7 +55,7 @@ const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
     const { request = 0, state, message } = status?.restore ?? {};
     const isRestoring = (spec.restoreRequest ?? 0) > request || state === "Running" || (state && !message);
     if (isRestoring) return ["snapshot-restore", spec.guestName];
-    // The agent retries taking or deleting a snapshot indefinitely, so a condition that reports a failure ends it too.
+    // Even a False condition counts as finished, because the agent would retry a failed snapshot operation forever.
     const isAnswered = findCondition(object, metadata.deletionTimestamp === undefined ? "Ready" : "DataRemoved");
     return !isAnswered && ["snapshot", spec.guestName];
   },
@@ -72,7 +72,7 @@ export class Activity {
   readonly #world: Stage;
   /** The unfinished operations, by `<kind> <name>` of the requesting object, such as a Backup. */
   readonly #open = new Map<string, Operation & Pick<StoreWrite, "type">>();
-  /** By guest: the start or stop that its HAResource's `spec.state` requests, until it happens or ends in Error. */
+  /** By guest: the pending start or stop that a change of `HAResource.spec.state` has requested. */
   readonly #requested = new Map<string, "start" | "stop">();
 
   constructor(world: Stage) {
@@ -95,7 +95,7 @@ export class Activity {
     else this.#open.set(key, { type, kind, guest, name, since: this.#world.time.now });
   }
 
-  /** Forgets operations whose objects an etcd restore has removed or reverted, which no API write announces. */
+  /** Call after an etcd restore, to forget the operations that the restored API objects do not request. */
   storeRestored(): void {
     for (const [key, { type, name }] of this.#open) {
       const object = this.#world.api.peek(type, { namespace: NAMESPACE, name });

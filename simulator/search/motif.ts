@@ -56,7 +56,7 @@ export function lasting(fault: Fault, longest = 90): Motif {
   ];
 }
 
-/** Injects a fault that lasts long enough for a failover. Four in five end early, once the guests have recovered. */
+/** Injects a fault long enough for a failover. With 80% probability, it is repaired as soon as the guests recover. */
 export function outage(fault: Fault, longest = 90): Motif {
   return ({ random, node }) => [
     [0, fault(node, false)],
@@ -102,7 +102,7 @@ export function together(...motifs: readonly Motif[]): Motif {
 }
 
 /**
- * Makes a combinator that follows one fault sequence with a random other one, often on another host.
+ * Returns a function that combines two fault sequences: `first`, and a random one of `others`, often on another host.
  * @param begins computes the second sequence's start time from the first sequence's end time, both in seconds
  */
 function joined(begins: (random: Random, end: number) => number) {

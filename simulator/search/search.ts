@@ -1,4 +1,4 @@
-/** Simulates generated fault scenarios up to a limit, and minimizes the first one that violates each invariant. */
+/** Searches generated fault scenarios for invariant violations, and minimizes one failing scenario per invariant. */
 import { systemClock } from "../../lib/clock.ts";
 import { DEFECTS } from "../defects.ts";
 import { DATA_DEFECTS } from "../disks/data-defects.ts";
@@ -23,7 +23,7 @@ export interface SearchOptions {
   readonly seconds?: number;
   /** The name of a deliberate bug to inject. The search then ends at its first violation. */
   readonly defect?: string | undefined;
-  /** The kinds of scenario to alternate between, such as "sites". Default: the simplest that shows the injected bug. */
+  /** The kinds of scenario to generate, such as "sites". With `defect`, defaults to the simplest that exposes it. */
   readonly kinds?: readonly Kind[] | undefined;
   /** Instead of random faults, tries every crash point of the operations whose names match, such as "migration". */
   readonly crashes?: RegExp | undefined;

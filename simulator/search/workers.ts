@@ -1,4 +1,4 @@
-/** Runs simulations in child processes. Each reruns this command, which works in a checkout, npm package or bundle. */
+/** Runs simulations in child processes. They fork the running script, so that no separate worker file is needed. */
 import { type ChildProcess, fork } from "node:child_process";
 import { countFaults, type Plan } from "./plan.ts";
 import { exception, type Outcome, play } from "./play.ts";
@@ -16,7 +16,7 @@ export function serveAsWorker(args: readonly string[]): boolean {
 export class Worker {
   #child: ChildProcess | undefined;
 
-  /** Simulates a scenario in the child process. A crash counts as a violation, and the next call forks a new one. */
+  /** Simulates a scenario in the child process, forking it if needed. A crash of the child counts as a violation. */
   readonly play = (plan: Plan): Promise<Outcome> => {
     // A simulation makes mostly short-lived objects, so a large young generation saves garbage collections.
     const execArgv = [...process.execArgv, "--max-semi-space-size=64"];

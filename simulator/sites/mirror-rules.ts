@@ -20,7 +20,7 @@ export class MirrorRules {
   readonly #falselyConfirmed = new Set<string>();
   /** Guests being promoted without the old primary's cooperation, so that losing their last writes is expected. */
   readonly #seized = new Set<string>();
-  /** By guest: the site whose GuestMirror was in `WaitsForPeer` until a user's unplanned Promotion ended the wait. */
+  /** By guest: the site that an unplanned Promotion allowed to start it without waiting for the peer's answer. */
   readonly #released = new Map<string, World>();
   /** By host: when its agent last could not reach the other site. */
   readonly #disconnectedAt = new Map<string, number>();
@@ -29,14 +29,14 @@ export class MirrorRules {
     this.#sites = sites;
   }
 
-  /** Whether a primary rightly keeps the guest stopped: it must ask the peer about promotions, but cannot reach it. */
+  /** Whether the guest must stay stopped because its site cannot reach the peer to rule out a promotion there. */
   awaitsPeer(cluster: World, guest: string): boolean {
     return waitsForPeer(this.#sites.record(cluster, guest)) && !this.#areConnected([...this.#disconnectedAt.keys()]);
   }
 
   /**
-   * Whether a user forced `cluster` to start the guest although the other site had been promoted. The guest then lacks
-   * what it wrote at the other site.
+   * Whether a user forced `cluster` to start the guest although the other site had been promoted. Losing the writes
+   * made at the other site is then expected.
    */
   isReleased(cluster: World, guest: string): boolean {
     return this.#released.get(guest) === cluster && cluster.isAtPeer(guest);
@@ -61,8 +61,8 @@ export class MirrorRules {
           const record = sites.record(cluster, guest);
           const ends = [record?.status?.nodeNames?.[0], boundNode(sites.peerOf(cluster), guest)];
           if (this.#areConnected(ends)) continue;
-          // The user has wrongly confirmed that the other site is off. The guest can then run twice if this site is a
-          // standby, or a former primary whose GuestMirror is in `WaitsForPeer`.
+          // The user wrongly confirmed that the other site is off. If that site may have the primary role, the guest is
+          // expected to run twice.
           if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
             this.#falselyConfirmed.add(guest);
         }

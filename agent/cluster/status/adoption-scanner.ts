@@ -85,9 +85,9 @@ export class AdoptionScanner {
   }
 
   /**
-   * For each unbound Guest that an administrator chose to recover from this node's copies, rolls all its volumes back
-   * to a snapshot that they share. Call it before `searchFor`, which must not report a half-done rollback.
-   * @returns the unbound Guests, except any whose rollback is incomplete
+   * Prepares the recovery of recreated Guests from this node's copies, where an administrator chose that: rolls each
+   * guest's volumes back to a common snapshot. Call it before `searchFor`, which must not report a partial rollback.
+   * @returns the Guests not yet bound to a node, except any whose rollback has just run or failed
    */
   async prepareChosen(guests: readonly Guest[], node: string): Promise<Guest[]> {
     const sought = new Set(guests.filter(({ status }) => status?.nodeName === undefined));

@@ -44,7 +44,7 @@ export interface NodeFacts extends LinkFacts {
       }
     /** The watchdog's state is undefined while the keeper does not respond. */
     | undefined;
-  /** Why the keeper could not be installed. Reported only while it does not respond. */
+  /** Why the keeper could not be installed. The node's status shows this only while no keeper responds. */
   readonly keeperProblem?: string | undefined;
   /** The longest timeout that the watchdog has or is about to get. 0 if it is closed; undefined if unknown. */
   readonly longestWatchdogTimeoutSeconds: number | undefined;

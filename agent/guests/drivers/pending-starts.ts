@@ -7,7 +7,7 @@ const NOT_RUNNING: ReadonlySet<string | undefined> = new Set([...ON_THE_WAY, "Un
 export class PendingStarts {
   readonly #since = new Map<string, number>();
 
-  /** Whether to defer writing `status` to the Guest. Never for a fault, a running guest's stop or a new run number. */
+  /** Whether writing `status` to the Guest can wait, because it shows only a routine step towards a start. */
   defers(guest: Guest, status: GuestStatus, now: number): boolean {
     const isRoutine = ON_THE_WAY.has(findCondition({ status }, "Ready")?.reason);
     if (!isRoutine || !NOT_RUNNING.has(guest.status?.state) || status.run?.number !== guest.status?.run?.number)

@@ -11,7 +11,7 @@ export interface SleepWatchOptions extends Pick<NodeContext, "clock" | "log"> {
   readonly renewedAt: () => number | undefined;
 }
 
-/** The host counts as suspended if, between two checks, `Clock.elapsedMs` gains this much on CLOCK_MONOTONIC. */
+/** The shortest host suspend that is detected. `Clock.elapsedMs` counts a suspend, and CLOCK_MONOTONIC does not. */
 const SLEPT_MS = 1_000;
 
 /**

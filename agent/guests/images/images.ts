@@ -12,7 +12,7 @@ import { type Job, Jobs } from "./jobs.ts";
 import { digestOf, keyOf, namedBy, neededOn } from "./needs.ts";
 import { ImageStore, isArchive, type Stored } from "./store.ts";
 
-/** An unused image stays this long, so that deleting and applying objects again costs no download and no upload. */
+/** How long an unused image is kept, so that a Guest or GuestImage that is deleted and recreated can reuse it. */
 const UNUSED_MS = 600_000;
 /** An image counts as needed for this long after a start asked for it. */
 const ASKED_MS = 60_000;
@@ -25,7 +25,7 @@ const CONVERTING: Progress = { state: "Converting", message: "it is being conver
 export interface ImagesOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
   readonly client: KubeApi;
   readonly guests: () => readonly Guest[];
-  /** False while this host's Cluster object is missing or was recreated, so that Guests may be missing too. */
+  /** Whether the list of Guests can be trusted to be complete. False while the Cluster is missing or just recreated. */
   readonly hasObjects: () => boolean;
 }
 
@@ -57,8 +57,8 @@ export class Images {
   }
 
   /**
-   * The host path of the raw file for this GuestImage, or else for the file of that name in the image folder. Starts a
-   * download or conversion if necessary.
+   * Returns an image's path on the host, and starts its download or conversion if necessary.
+   * @param name a GuestImage or, if there is none, a file in the host's image folder
    * @throws StartRefused ImageNotReady; ImageRefused; ImageMissing, which fails the start so that HA tries another node
    */
   async resolve(name: string, signal: AbortSignal, kind: "Disk" | "Archive" = "Disk"): Promise<string> {
@@ -80,7 +80,7 @@ export class Images {
     throw this.#notReady(`GuestImage "${name}"`, this.#fetch(image));
   }
 
-  /** Starts needed downloads, updates this node's status entries, and removes unused images. Awaits no download. */
+  /** Starts needed downloads in the background, updates the GuestImages' status, and removes unused images. */
   async reconcile(signal: AbortSignal): Promise<void> {
     const { node, namespace, clock, guests } = this.#options;
     this.#cache.start().catch(() => undefined);

@@ -11,7 +11,7 @@ export const LONG_TIMEOUT_MS = 6 * 3_600_000;
 export const MAX_FILE_BYTES = 256 * GIB;
 /** The limit on an image's virtual disk size. */
 export const MAX_DISK_BYTES = 2048 * GIB;
-/** The Unix uid that downloads and converts images. No account has it, and the guests' Unix uids follow it. */
+/** The unprivileged Unix uid that downloads and converts images. No account or guest has this uid. */
 export const IMAGE_USER = 2_010_000_000;
 
 /** A fully imported guest image in this host's image store. */

@@ -1,6 +1,6 @@
 /**
- * The source of a live migration, which alone decides the outcome. It may resume the guest until it has stored the
- * phase `HandedOver`, and never afterwards.
+ * The sending side of a live migration, which alone decides where the guest resumes. It commits the migration by
+ * storing the phase `HandedOver`. Before that, only this host may resume the guest; afterwards, only the target.
  */
 import { type Guest, isSameMove, type MoveFigures, type MoveReport, type SourcePhase } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -77,7 +77,7 @@ export class Source {
       await this.#transfer(guest, attempt, limits, AbortSignal.any([signal, transfer.signal]));
     } finally {
       attempt.transfer = undefined;
-      // Resume the paused guest at once, on the target or here. If that fails, `LiveMigrations` retries it.
+      // Commit or abort the migration at once, as the guest may be paused. `LiveMigrations` retries after a failure.
       const mark = marks.get(name);
       if (mark !== undefined) await this.settle(mark).catch(() => undefined);
       setRateMetrics(this.#parts.namespace, name, {});
@@ -105,7 +105,7 @@ export class Source {
     await marks.set({ ...mark, phase: "HandedOver" });
   }
 
-  /** Ends a migration: has the target resume the guest if the saved phase is `HandedOver`, or else resumes it here. */
+  /** Resumes a migrating guest: on the target if the migration is committed (`HandedOver`), otherwise on this host. */
   settle(mark: MigrationMark): Promise<void> {
     const { marks, records } = this.#parts;
     const { move, guestUid } = mark;

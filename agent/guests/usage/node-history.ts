@@ -21,7 +21,7 @@ import { History } from "./history.ts";
 /** How long the usage history of a guest that left this node is kept, so that its graphs span a migration. */
 const KEPT_MS = 24 * 3_600_000;
 const MAX_DEPARTED = 256;
-/** A guest that has used less CPU time than this since its disk I/O counters were read is idle, and is not reread. */
+/** A guest's disk I/O counters are reread only after it has used this much CPU time, so that idle guests are cheap. */
 const IDLE_CPU_MS = 10;
 
 const LABELS = ["namespace", "guest"] as const;

@@ -6,7 +6,7 @@ import { count, list, longText, optional, PATHS, record, StateFile, text } from 
 export interface StoredLedger {
   /** The highest write count seen in this node's Lease. A Lease with a lower count proves an etcd restore. */
   readonly renewals: number;
-  /** This host's boot id at the time when enough hosts had confirmed that etcd was not restored from a backup. */
+  /** The id of the last boot in which this host ruled out an etcd restore, by comparing with enough other hosts. */
   readonly verifiedBootId?: string | undefined;
   /** The nodes missing from corosync when this host last had quorum. Unset until the first etcd restore check. */
   readonly absent?: readonly string[] | undefined;
@@ -29,14 +29,14 @@ const LEDGER = new StateFile<StoredLedger>(
 );
 
 /**
- * The file in which Quorate 0.2.0 tracks the single-use annotations `mirror-ended` and `without-peer`, which let a
- * formerly mirrored Guest start. It is still written and read, so that a downgrade and a later upgrade lose nothing.
+ * Quorate 0.2.0's state file, still read and written so that downgrades are safe. It records the use of the single-use
+ * annotations `mirror-ended` and `without-peer`, with which a formerly mirrored Guest may start.
  */
 export const SPENT_RELEASES = new StateFile<{
   releases: readonly { uid: string; key: string; value: string; isSpent?: true }[];
 }>(record({ releases: list(record({ uid: text, key: text, value: longText(256 * 1024) })) }), ON_DAMAGE);
 
-/** @throws QuorateError StateFileDamaged, or an I/O error */
+/** Reads the host's records for detecting an etcd restore. @throws QuorateError StateFileDamaged, or an I/O error */
 export async function readLedger(host: Host, namespace: string): Promise<StoredLedger> {
   const stored = await LEDGER.read(host, pathOf(namespace));
   const former = await SPENT_RELEASES.read(host, releasesPathOf(namespace)).catch((error: unknown) => {

@@ -10,7 +10,7 @@ import type { LrmWork, Outcome } from "./step/index.ts";
 /** How long a start, stop or move is retried after transient errors, such as a lock, before it fails. */
 const TRY_FOR_MS = 30_000;
 const RETRY_MS = 500;
-/** The `StartRefused` reasons for a mirrored guest that may not yet run at this site. They are retried with backoff. */
+/** The reasons why a mirrored guest may not run at this site yet. Its refused start is retried with backoff. */
 const HOLDS: ReadonlySet<string> = new Set(["WaitsForPeer", "MirrorMissing", "StaleEpoch"]);
 
 /** The running and finished operations on this host's guests, at most one per guest. */

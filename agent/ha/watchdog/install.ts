@@ -54,9 +54,9 @@ const START_LIMIT_MS = 60_000;
 /**
  * Installs this release and configuration of the keeper on the host, and starts it. Idempotent.
  *
- * The watchdog keeps running while an armed keeper restarts. So it is replaced only if it has just verified quorum, and
- * the new release passes `--self-check`. If the new keeper does not pet within half the watchdog's timeout, the old
- * release is reinstalled, unless the new keeper is only waiting until it can trust corosync's quorum.
+ * A failed upgrade of an armed keeper would let the watchdog reset the host, so:
+ * - The old keeper must have just verified quorum, and the new release must pass `--self-check`.
+ * - The old release is reinstalled if the new keeper does not pet the watchdog in time (see `start`).
  *
  * @returns whether anything changed
  * @throws QuorateError KeeperExpiring, KeeperNotPetting (transient, not replaced), KeeperNotStarted (rolled back)
@@ -199,8 +199,9 @@ function checkReplaceable(running: KeeperStatus): void {
 }
 
 /**
- * Starts the new keeper and waits until it responds and, if armed, has petted the watchdog. A keeper that does not
- * trust corosync's quorum yet gets the full watchdog timeout: reinstalling the old one would only restart that wait.
+ * Starts the new keeper, and waits until it responds. An armed keeper must also pet within half the watchdog timeout,
+ * which leaves time for a rollback. It gets the full timeout if it is only waiting to trust corosync's quorum, since
+ * the old release would have to wait too.
  */
 async function start(
   host: Host,

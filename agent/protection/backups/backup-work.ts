@@ -150,7 +150,7 @@ async function send(parts: BackupParts, backup: Backup, signal: AbortSignal): Pr
 }
 
 /**
- * In a damaged store, only backups after this time may be the base of an incremental one: earlier ones may lack data.
+ * The time before which a damaged BackupStore's backups may lack data, so that no incremental backup may build on them.
  * Infinity until restic's index is repaired; undefined for a healthy store.
  */
 function trustedSinceMs(store: BackupStore): number | undefined {
@@ -205,8 +205,8 @@ async function disksOfSet(parts: BackupParts, volumes: readonly GuestVolume[], n
 }
 
 /**
- * The disks of a guest on a storage without snapshots, which are consistent only while it stays stopped. The backup
- * does not block a start of the guest: the returned `confirm` then throws, which fails the backup.
+ * Lists a stopped guest's disks for a backup without a snapshot. Nothing keeps the guest from starting during the
+ * upload, so the returned `confirm` throws if it has started, which fails the backup.
  */
 async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
   const volumes = volumeRefs(guest);

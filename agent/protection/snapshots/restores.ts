@@ -99,8 +99,9 @@ async function confirm(
 }
 
 /**
- * Abandons an unfinished snapshot or backup restore, and returns true, if the guest has since run on another node. The
- * journal file, which blocks the half-restored disks from use, stays until replication has replaced them.
+ * Abandons an unfinished snapshot or backup restore if the guest has since run on another node. The restore's journal
+ * file stays until replication replaces the half-restored disks, so that they cannot be used.
+ * @returns whether the restore is abandoned
  */
 async function abandon(parts: SnapshotParts, guest: Guest, left: AnyJournal): Promise<boolean> {
   const { host, node, storages } = parts;

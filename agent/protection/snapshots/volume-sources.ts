@@ -157,8 +157,8 @@ export class VolumeSources {
    * guest has never written to it, so the copy still equals the volume's `source`.
    */
   async #takeOver(guest: Guest, fill: VolumeFill, { versions }: VolumeState): Promise<void> {
-    // Wait until the guest has started on this node. If the new volume's copy became a disk earlier, the start would
-    // replace it for having another run number than the guest's other volumes.
+    // Wait until the guest has started on this node. A start replaces any disk whose run number differs from that of
+    // the guest's other volumes, and so would replace this new disk.
     if (!isNewestOn(this.#options.node, guest, fill.ref.volume))
       throw new QuorateError("Locked", "its copy is used once the guest has started on this node");
     using _lock = await this.#lock(fill);
@@ -171,8 +171,8 @@ export class VolumeSources {
     const { caches, clock, locks } = this.#options;
     const { shared } = storageHere(this.#options, fill.ref.storage);
     using lock = await this.#lock(fill, order.signal);
-    // Copying a volume's `source` cannot be interrupted, so release the guest's lock as soon as another operation
-    // requests it. On shared storage, do so only for a guest start: a migration must wait for the copying to end.
+    // The copying cannot be aborted, so it continues without the guest's lock if another operation needs that lock. On
+    // shared storage, yield only to a guest start, because a migration must wait for the copying to end.
     lock.signal.addEventListener("abort", () => {
       if (!shared || locks.waiting(fill.guest).some(({ operation }) => operation === "Start")) lock.release();
     });
@@ -225,15 +225,15 @@ export class VolumeSources {
     const wasAttached = guest !== undefined && !isNewVolume(guest, ref.volume);
     const isHere = guest?.status?.nodeName === node;
     const isPlainVolume = guest?.spec.volumes?.some(({ name, source }) => name === ref.volume && !source) === true;
-    // Keep a complete, unattached disk if the Guest still needs it here, or if `status.volumeSources` reports it as
-    // Filled on this node: the guest would attach it after moving back.
+    // Keep a finished disk that the guest has yet to attach. Even if the guest has moved away, it would attach the disk
+    // on its return, as long as `status.volumeSources` names this node.
     if (fill.isDone && !wasAttached && (isFilledOn === node || this.#isWanted(fill, guest))) return;
     const storage = storageHere(this.#options, ref.storage);
     const [{ versions = [], stamp = undefined, replicaOf = undefined } = {}] = await storage.inspect([ref]);
     const isUntouched = versions.length === 0 && stamp === undefined && replicaOf === undefined;
-    // If `status.volumeSources` shows that another node created the volume, a local disk blocks its replication here.
+    // If another node has created this volume, the local disk is a duplicate that would block replication to this node.
     const isSuperseded = !storage.shared && (isFilledOn ?? node) !== node;
-    // An unfinished disk of a never-used volume may be destroyed, even if the Guest's status already lists the volume.
+    // A partly created disk that the guest never used has no guest data, even if the Guest's status lists the volume.
     const isHalfMade = !fill.isDone && guest !== undefined && wasNeverUsed(guest, ref.volume);
     const isKept = fill.isDone && (guest === undefined || (isHere && isPlainVolume));
     const isUnused = wasAttached && !isHalfMade ? isSuperseded : !isKept && (isHere || !storage.shared);

@@ -8,8 +8,8 @@ export interface Surveyed {
 }
 
 /**
- * Checks each storage once for volumes with new writes, on behalf of the replication jobs of many idle guests. The
- * first job that needs a storage reads it for all.
+ * Detects which volumes have new writes to replicate. The jobs of many idle guests share one instance, so that each
+ * storage is queried only once.
  */
 export class ChangeCheck {
   readonly #clock: Clock;
@@ -39,8 +39,8 @@ export class ChangeCheck {
       if (disk === undefined) return undefined;
       disks.push(disk);
     }
-    // Discard the check for writes if the volumes' newest snapshots differ: another job took one between the queries of
-    // two storages. Otherwise this job's copy could get a later stamp than that snapshot, which has newer data.
+    // If the volumes' newest snapshots differ, another job took a snapshot while the storages were being queried.
+    // Discard the result, or this job's copy could be stamped as newer than that snapshot despite having older data.
     const newest = new Set(disks.map(({ state }) => state.versions.at(-1)?.name));
     return newest.size === 1 ? { wallMs: this.#wallMs, disks } : undefined;
   }

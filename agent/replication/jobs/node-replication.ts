@@ -54,7 +54,7 @@ interface RunningSend {
 /** For this long after a live migration, replication avoids pausing the guest for snapshots. */
 const SPARED_MS = 30_000;
 
-/** A stopped guest's last writes go only to nodes that answer within this time, which allows trying two addresses. */
+/** How soon a target must respond to get a stopped guest's last writes. Long enough to try two of its addresses. */
 const ANSWERS_WITHIN_MS = 3_000;
 /** Time limit for replicating a stopped guest's last writes. After it, the guest may start from an older copy. */
 const LAST_WITHIN_MS = 60_000;
@@ -146,7 +146,7 @@ export class NodeReplication {
     return transferAddresses(caches.self(), caches.cluster(), network);
   }
 
-  /** The cluster's nodes, and those that may have a copy of this vmid. Pruning keeps their incremental bases. */
+  /** The input for deciding which base snapshots to keep: all nodes, and the nodes that may have a copy of `vmid`. */
   retentionScope(vmid: number) {
     const { caches } = this.#options;
     const mayHave = nodesOf(caches.jobs().filter(({ status }) => jobVmid(status?.jobId ?? "") === vmid));
@@ -204,7 +204,7 @@ export class NodeReplication {
     await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
   }
 
-  /** During a storage move, replicates the moving volumes to the job's target node, without writing its status. */
+  /** Replicates volumes that are moving to another storage to the job's target. The job's status is not updated. */
   async sendMoved(
     job: ReplicationJob,
     guest: Guest,
@@ -298,7 +298,7 @@ export class NodeReplication {
     return this.#migrations.list().find(({ metadata }) => metadata.uid === uid);
   }
 
-  /** Replicates the guest once to `target`, under the id of the job with that target, or else `<vmid>-0`. */
+  /** Replicates the guest once to `target`, even if no ReplicationJob has that target. */
   async #send(
     guest: Guest,
     target: string,

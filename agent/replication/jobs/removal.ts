@@ -68,7 +68,7 @@ export class Removals {
   }
 
   /**
-   * Returns a function that removes a deleted job's copies, if this node should do that now.
+   * Returns the cleanup that removes a terminating ReplicationJob's copies, if this node should run it now.
    * @param job must have a unique `status.jobId`, and no replication run in progress
    */
   due(job: ReplicationJob): (() => Promise<void>) | undefined {
@@ -105,7 +105,7 @@ export class Removals {
     const acquire = (operation: "Removal" | "Replication", target?: string) =>
       locks.acquire(job.spec.guestName, { operation, name, target, timeoutMs: LOCK_WITHIN_MS });
     let lock: GuestLock | undefined;
-    // While replicating, which may take long, hold the guest's `Replication` lock: `Removal` blocks its other jobs.
+    // Replicating may take long, so swap the `Removal` lock, which blocks the guest's other jobs, for `Replication`.
     const send = async (target: string) => {
       lock?.release();
       lock = await acquire("Replication", target);
@@ -171,14 +171,13 @@ export interface RemovalParts {
   readonly strayStorages?: readonly string[];
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly client: (target: string) => Promise<Client>;
-  /** Performs one replication run of the deleted job to `target`. */
+  /** Replicates to `target` one last time, to test that the copy there is unmodified before it is removed. */
   readonly send: (target: string) => Promise<void>;
 }
 
 /**
- * Removes the copies of a deleted job from other nodes, and then its snapshots from this node. Nothing is removed
- * unless this node has all data of all copies. A target refuses if the volume is not this job's copy, or if the guest
- * runs or last ran there. Safe to interrupt and repeat.
+ * Cleans up after a terminating ReplicationJob: removes its copies from other nodes, then its snapshots from this node.
+ * A target keeps a volume that is not this job's copy, or whose guest runs or last ran there. Safe to repeat.
  * @returns what was kept, and why
  * @throws QuorateError if a node that may have a copy is unreachable, or a copy has data that this node lacks
  */
@@ -197,8 +196,8 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
     }
     return written;
   };
-  // ZFS can report one written block on an unmodified zvol copy, as after a cancelled live migration. So replicate to
-  // copies with few written bytes, and check them again: an incremental receive fails only after real writes.
+  // Test copies that seem slightly modified by replicating to them: an incremental receive fails only after real
+  // writes. ZFS can report one written block on an unmodified zvol, as after a cancelled live migration.
   const doubtful = await check();
   for (const { node } of doubtful) await parts.send(node);
   const [written] = doubtful.length === 0 ? [] : await check();
@@ -222,9 +221,9 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
 }
 
 /**
- * Whether the guest's disk has all data of the copy. This compares snapshots, because the disk may have been lost,
- * recreated or rolled back since the guest last ran.
- * @returns false if uncertain: the copy reports a few written bytes, as ZFS also does after a mere rollback
+ * Checks that removing a copy would lose no data, by comparing its snapshots with those of the guest's disk. That disk
+ * may have been lost, recreated or rolled back since the guest last ran.
+ * @returns false if the copy reports a few written bytes, which on ZFS need not be real writes
  * @throws QuorateError if the job's copy on `node` has data that `disk` lacks
  */
 function isRedundant(
@@ -249,8 +248,8 @@ function isRedundant(
 }
 
 /**
- * Turns the copies that a volume's storage move left on other storages of `node` into recovery points, as they may
- * share no snapshot with the guest's disk. Once the job's current copy is removed, nothing else would clean them up.
+ * Cleans up the old copies that `node` still has on storages from which the volume has moved. They become recovery
+ * points, because they may share no snapshot with the guest's disk, and so cannot be proven redundant.
  * @throws QuorateError if such a copy may have the newest data
  */
 async function setStraysAside(parts: RemovalParts, client: Client, volume: GuestVolume, node: string): Promise<void> {
@@ -280,7 +279,7 @@ function driverOf({ storage }: RemovalParts, volume: GuestVolume): StorageDriver
   throw new QuorateError("StorageMissing", message);
 }
 
-/** Removes a deleted job's snapshots, ZFS holds and bookmarks from this node, except bases that other nodes need. */
+/** Removes a terminating job's local snapshots, ZFS holds and bookmarks. Keeps the bases of other nodes' copies. */
 async function forgetHere(parts: RemovalParts, volume: GuestVolume): Promise<void> {
   const { job, source, targets, nodes, mayHave } = parts;
   const driver = driverOf(parts, volume);

@@ -35,7 +35,7 @@ interface Pending extends Expected {
   readonly recoveryPoints: HandoverRecord["volumes"][number][];
   readonly dataTime: string;
   areCopies?: true;
-  /** The guest's run number after it left this node, raised by each further live migration but not by a restart. */
+  /** The highest run number that the guest has reached by live migrations alone. A higher one implies a restart. */
   lastRun: number;
 }
 
@@ -49,9 +49,9 @@ interface RunsBackOptions extends Pick<NodeContext, "host" | "clock" | "log"> {
 }
 
 /**
- * Lets a live migration's source node become a replication target, by rolling its disks back to the migration's
- * snapshot. The writes after that snapshot are kept as recovery points, in case the guest fails over to this node
- * before its new node has replicated here. If the agent restarts meanwhile, they remain as ordinary recovery points.
+ * Turns the disks that a live migration leaves on this node into copies, by rolling them back to the migration's
+ * snapshot. The rolled-back writes are kept as recovery points until the guest's new node has replicated here, in case
+ * that node fails first. After an agent restart, they remain as ordinary recovery points.
  */
 export class ReverseReplication {
   readonly #options: RunsBackOptions;
@@ -69,8 +69,8 @@ export class ReverseReplication {
   }
 
   /**
-   * Tracks the run numbers of guests that left this node through further live migrations. It recognizes those by a run
-   * number equal to `status.reservedRun`, which a restart does not use. Call this whenever a Guest changes.
+   * Updates `lastRun` for guests that have migrated live again since they left this node. Only a live migration makes
+   * the run number equal `status.reservedRun`. Call this whenever a Guest changes.
    */
   follow(): void {
     for (const pending of this.#pending.values()) {
@@ -79,14 +79,14 @@ export class ReverseReplication {
     }
   }
 
-  /** Cancels turning a migrated guest's old disks into copies. Await it before the guest uses them here again. */
+  /** Cancels the rollback of the disks that a live migration left here. Await it before the guest uses them again. */
   forget(vmid: number): Promise<void> {
     return this.#serialized(vmid, async () => void this.#pending.delete(vmid));
   }
 
   /**
-   * Turns a migrated guest's old disks into copies when its new node first replicates here. Does nothing if the guest
-   * has restarted since the migration, because it may have started from an older copy.
+   * Prepares for incoming replication by turning the disks that a live migration left here into copies. Does nothing if
+   * the guest has since restarted: it may have started from an older copy, and lack data that these disks have.
    * @param mayChange whether node `from` may change the disks here
    */
   begins(vmid: number, from: string, mayChange: () => boolean): Promise<void> {
@@ -99,8 +99,8 @@ export class ReverseReplication {
   }
 
   /**
-   * Removes the recovery points of a guest that migrated live from this node, once all its copies here have a snapshot
-   * from after the migration, and so the same data. Call it after each received stream. Never throws.
+   * Removes the recovery points that `begins` created, once replication has brought the same writes back to all of the
+   * guest's copies here. Call it after each received stream. Never throws.
    */
   received(vmid: number): Promise<void> {
     return this.#serialized(vmid, async ({ areCopies, volumes, replicated, run, lastRun, recoveryPoints }) => {
@@ -123,8 +123,8 @@ export class ReverseReplication {
   }
 
   /**
-   * Turns all of a migrated guest's old disks into copies before any is replicated to, because a guest cannot start
-   * from a mix of disks and copies. After a failure, the next call continues with the remaining disks.
+   * Turns the disks that a live migration left here into copies. All are converted together, because a guest cannot
+   * start from a mix of disks and copies. After a failure, the next call continues with the remaining disks.
    */
   async #rollBackWithRecoveryPoint(vmid: number, pending: Pending): Promise<void> {
     const { host, storages, clock } = this.#options;
@@ -135,7 +135,7 @@ export class ReverseReplication {
       // Snapshots that jobs or a mirror took during the live migration do not count as later changes to the disk.
       const isOfMigration = ({ order, job, stamp }: Snapshot) =>
         order <= (base?.order ?? 0) || (job !== undefined && !isUserId(job) && stamp?.run === base?.stamp?.run);
-      // Do not turn disks that changed after the live migration into copies. Leave them to the next replication run.
+      // Skip the rollback if a disk changed after the live migration. Ordinary replication then handles the disks.
       if (base?.job === undefined || !state?.versions.every(isOfMigration) || (state.stamp?.run ?? 0) >= pending.run)
         return void this.#pending.delete(vmid);
       if (state.replicaOf === undefined) disks.push({ ref, job: base.job, base });

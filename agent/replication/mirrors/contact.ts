@@ -7,7 +7,7 @@ import type { Peers, QueryLink } from "./network.ts";
 import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 
-/** The interval for polling a peer site. Its change notifications can be lost, and are not sent for mirror runs. */
+/** How often a peer site is polled for its mirrors' state, because its notifications do not cover every change. */
 const ASK_EVERY_MS = 15_000;
 /** Minimum time between polls, however often a peer announces changes. */
 const LEAST_PAUSE_MS = 100;

@@ -132,8 +132,8 @@ export class NodeMirrors {
   }
 
   /**
-   * The minimum lifetime of a mirrored guest's recovery points: the span of its ClusterPeer's `minimumRetention`. A
-   * peer's rollback moves snapshots into a recovery point, and must not make them expire sooner.
+   * How long a mirrored guest's recovery points must be kept to honour the ClusterPeer's `minimumRetention`. Otherwise
+   * the peer could expire this site's snapshots early, with a rollback that moves them into a recovery point.
    */
   retainedMs(vmid: number): number {
     const mirror = this.#parts.mirrors().find(({ status }) => status?.vmid === vmid);
@@ -210,7 +210,7 @@ export class NodeMirrors {
     for (const name of this.#contacts.keys()) if (this.#parts.peer(name) === undefined) this.#contacts.delete(name);
     if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).reconcile(peer);
     if (isInTouch()) this.#demotions.reconcile(this.#mayAct());
-    // During a host shutdown, send to the peer even without quorum: in a full cluster shutdown, the last hosts lose it.
+    // A host that shuts down sends to the peer even without quorum, which is lost when a whole cluster shuts down.
     if (this.#mayAct() || (isInTouch() && this.#parts.shutdown.requested)) this.#sender.reconcile();
     if (!this.#mayAct()) return;
     this.#holder.reconcile();
@@ -232,7 +232,7 @@ export class NodeMirrors {
     while (waits() && !signal.aborted && clock.elapsedMs() < endMs) await clock.sleep(LAST_POLL_MS);
   }
 
-  /** Updates the peer connections. Revoking a peer's CA works even while this agent cannot renew its certificate. */
+  /** Updates the connections to peer sites. Applies CA revocations first, so a failed renewal cannot delay them. */
   async #keepLinks(): Promise<void> {
     const { namespace, caches, clock, replication } = this.#parts;
     // The Cluster's annotations list revoked peer CAs. Without the Cluster, no peer is trusted.
@@ -286,7 +286,7 @@ export class NodeMirrors {
     throw new QuorateError("NetworkUnreachable", `no connection with ClusterPeer "${peerName}": ${why}`);
   }
 
-  /** The implicit guest lock that the mirror's state imposes: only the active primary may change the disks. */
+  /** The mirror operation that counts as holding the guest's lock, so that only an active primary changes the disks. */
   #stateOf(name: string) {
     const [guest, mirror] = [this.#parts.caches.guest(name), this.#parts.mirror(name)];
     if (!this.#mirrors.synced && guest?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined)

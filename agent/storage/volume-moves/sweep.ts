@@ -22,7 +22,7 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
-  // After an etcd restore, the Guest's status may lack a volume move. Complete it from this host's state file.
+  // Add the volume moves that an etcd restore erased from the Guest's status, using this host's state file.
   const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
   // If the Guest was recreated, label its leftover disks on the moves' target storages with its new UID. Otherwise they
@@ -43,12 +43,12 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       const [stray] = await driver.inspect([ref]).catch(() => []);
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
       if (stray?.exists !== true || isNewer(stray, valid)) continue;
-      // If the Guest was recreated, give its new uid to the leftover disk, so that it is cleaned up below. Not on
-      // shared storage: disks there have no stamp, so the leftover may be newer than the disk in use.
+      // Label a recreated Guest's leftover disk with the new uid, so that it passes the owner check below. Skip shared
+      // storage, where no stamp can prove that the leftover is older than the disk in use.
       if (!driver.shared) await adoptLeftover(parts, guest, ref);
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
-      // Delete a volume move's leftover only if it is a redundant copy; otherwise keep it as a recovery point. A
-      // recreated Guest (`adoptedFrom`) can repeat run numbers, so they cannot prove its copies redundant.
+      // Delete a leftover that is provably a redundant copy, and keep any other as a recovery point. The proof compares
+      // run numbers, so it does not hold for a recreated Guest (`adoptedFrom`), which can reuse them.
       if (!guest.status?.adoptedFrom?.length && stray.replicaOf !== undefined && addsNothing(stray, valid))
         await driver.replication?.remove(ref, stray.replicaOf);
       else await retire(parts, ref);
@@ -63,7 +63,7 @@ function possibleMoves(guest: Guest): { name: string; targetStorageName: string 
   return moves.map(({ name, targetStorageName }) => ({ name, targetStorageName }));
 }
 
-/** Whether a move's leftover (`stray`) has newer data than the volume in use (`valid`). False without both stamps. */
+/** Whether the stamps prove that a volume move's leftover (`stray`) is newer than the volume in use (`valid`). */
 function isNewer(stray: VolumeState, valid: VolumeState): boolean {
   const [one, other] = [stray, valid].map(lineageOf);
   return one !== undefined && other !== undefined && rankOf(one) > rankOf(other);
@@ -74,9 +74,9 @@ function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "ru
 }
 
 /**
- * Whether a copy that a volume move left behind (`stray`) is redundant: the volume in use (`valid`) has all its
- * snapshots. `valid` may lack the last one if its own data are at least as recent, and from the same guest run. A later
- * guest run proves nothing, because it may have started from older data.
+ * Whether a copy that a volume move left behind (`stray`) can be deleted without losing data. The volume in use
+ * (`valid`) must have each of the copy's snapshots. For the last snapshot, data at least as recent from the same guest
+ * run also suffice. A later guest run does not, because it may have started from older data.
  */
 export function addsNothing(stray: VolumeState, valid: VolumeState): boolean {
   const run = lineageOf(stray)?.run;

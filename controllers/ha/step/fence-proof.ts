@@ -148,7 +148,7 @@ export interface Attestation {
   readonly needed: Milliseconds;
 }
 
-/** For each agent: how long it has had no packet from the lost node (`Silence`), or seen a membership without it. */
+/** How long each agent has missed the lost node: its packets for `Silence` evidence, else its corosync membership. */
 export function attestations(
   { input, parameters }: GateQuestion,
   now: Milliseconds,
@@ -255,7 +255,7 @@ export function timingsOnRecord(recorded: ProofTimings): Timings {
     silenceDelay: of(recorded.silenceDelayMilliseconds),
     leaseDuration: of(recorded.leaseDurationMilliseconds),
     reportFreshness: of(recorded.reportFreshnessMilliseconds),
-    // A stored proof lacks `leaseRenewal` and `recoveryBound`, and verifying it needs neither.
+    // Placeholders: verifying a fence proof does not use these two timings, so they are not stored.
     leaseRenewal: of(0),
     recoveryBound: of(0),
   };

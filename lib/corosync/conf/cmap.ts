@@ -18,7 +18,7 @@ const TEXTS_OF_LINK = ["bindnetaddr", "mcastaddr", "broadcast", "knet_transport"
 interface Open {
   readonly kind: Kind;
   readonly path: string;
-  /** An interface's or logger's settings, held until its section ends: their cmap keys need its number or name. */
+  /** The section's settings, buffered until it ends, because their cmap keys contain its link number or logger name. */
   readonly own: Map<string, string>;
   readonly members: string[];
 }
@@ -52,7 +52,7 @@ export class Cmap {
         return undefined;
       case "logger_subsys":
       case "logging_daemon":
-        // If a logger section repeats a key, corosync keeps the first value, but the last `subsys` or daemon `name`.
+        // In a logger section, a repeated key keeps its first value. Only the key that names the logger is overwritten.
         if (!own.has(key) || key === "subsys" || (key === "name" && kind === "logging_daemon")) own.set(key, value);
         return undefined;
       case "uidgid":

@@ -56,8 +56,8 @@ export interface Container {
 }
 
 /**
- * Converts a Proxmox VE container to a Guest spec, or returns why it cannot be imported. Warnings about unused settings
- * are left to `finishContainer`, because the import of HA resources may still use `startup`.
+ * Converts a Proxmox VE container to a Guest spec, or returns why it cannot be imported. Call `finishContainer` to warn
+ * about unconverted settings, but only after importing HA resources, which may use the `startup` setting.
  */
 export function containerOf(
   owner: Owner & { readonly raw: readonly Entry[] },

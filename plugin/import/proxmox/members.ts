@@ -89,8 +89,8 @@ function describe(text: string): ConfDescription {
 }
 
 /**
- * Synthesizes a corosync configuration for a standalone Proxmox VE host. Its folder name in /etc/pve/nodes serves as
- * its name and address. Folders with guests are preferred, because renaming a host leaves an empty folder behind.
+ * Synthesizes a corosync configuration for a standalone Proxmox VE host. The node's name and address come from the
+ * folder name in /etc/pve/nodes. Empty folders, which renaming a host leaves behind, count only if all are empty.
  */
 function alone({ files, nodes: folders }: Tree, notices: Notices): ConfDescription {
   const used = folders.filter((node) => [...files.keys()].some((path) => path.startsWith(`nodes/${node}/`)));

@@ -15,7 +15,7 @@ export class BrowserFile {
     this.#ask = ask;
   }
 
-  /** Delivers a chunk to the oldest pending read. Returns false if no read is pending. */
+  /** Accepts a chunk of the file from the browser. Returns false if none was requested. */
   receive(chunk: Buffer): boolean {
     const resolve = this.#waiting.shift();
     resolve?.(chunk);

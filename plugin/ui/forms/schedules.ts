@@ -1,4 +1,4 @@
-/** The forms for a guest's BackupPolicy and SnapshotPolicy. They refuse edits that would expire data sooner. */
+/** The web UI's forms for a guest's BackupPolicy and SnapshotPolicy. They refuse edits that would shorten retention. */
 import {
   BACKUP_POLICIES,
   BACKUP_STORES,

@@ -23,7 +23,7 @@ interface Interface {
   readonly number: number;
 }
 
-/** Adds and removes a running container's interfaces to match its spec. `obstacle` is the first failure. */
+/** Makes a running container's network interfaces match its spec. Returns the first failure as `obstacle`. */
 export async function changeInterfaces(
   host: Host,
   before: Started,

@@ -7,8 +7,8 @@ import { guestId, invalid } from "../names.ts";
 
 const TIMEOUT_MS = 15_000;
 /**
- * A guest's uid and gid are this number plus its vmid. Neither systemd nor directory services (SSSD, FreeIPA: up to 2
- * 000 200 000) assign ids from here to 2^31. vmids above 137 483 647 map beyond 2^31, which is unused too.
+ * A guest's Unix uid and gid are this number plus its vmid. The ids from here upwards are free: systemd does not use
+ * them, and SSSD and FreeIPA stop at 2,000,200,000.
  */
 const FIRST = 2_010_000_000;
 const LAST_VMID = 999_999_999;
@@ -122,7 +122,7 @@ export class GuestUsers {
       this.#roots.set(id, "an earlier agent started it so; it is tried again at its next start");
   }
 
-  /** Drops the records of which guests run as root, except for `guests`, which still run on this host. */
+  /** Forgets the guests that have stopped or left this host. @param guests the guests that still run here */
   keep(guests: readonly GuestKey[]): void {
     const here = new Set(guests.map(guestId));
     for (const known of [this.#roots, this.#seen]) for (const id of known.keys()) if (!here.has(id)) known.delete(id);

@@ -15,7 +15,7 @@ import { invalid } from "../names.ts";
 const ANY_Q35 = "q35";
 export const SATA_PORTS = 6;
 
-/** The families of CPU models that are chosen by default, the best first. */
+/** The QEMU CPU model families from which a machine's default model is chosen, best first. */
 const CPU_FAMILIES = [
   ...["GraniteRapids", "EPYC-Turin", "SapphireRapids", "EPYC-Genoa", "Icelake-Server", "EPYC-Milan"],
   ...["Cascadelake-Server", "EPYC-Rome", "Skylake-Server", "EPYC", "Skylake-Client", "Broadwell", "Haswell"],
@@ -139,8 +139,8 @@ function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevi
 }
 
 /**
- * The devices to put on the PCI bridge, which alone has numbered slots and hot-plug. A card with an explicit `slot`
- * displaces any device there. Boot disks stay off the bridge, so that Linux finds them first.
+ * Chooses the devices for the PCI bridge, the only bus with numbered slots and hot-plug. A network card with an
+ * explicit `slot` always gets that slot. Boot disks stay off the bridge, so that Linux finds them first.
  */
 function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
   const { networks = [], hotPlug } = guest.spec;
@@ -215,7 +215,7 @@ function sharedFlags(model: string, { own, others }: HardwareFacts): string[] {
   return model === "host" ? [] : mitigationsIn(own.cpuFlags, ...withKvm.map((node) => node?.cpuFlags));
 }
 
-/** A node's CPU models, best first. A KVM host ignores TCG nodes, which would force an old model on all machines. */
+/** A node's CPU models, best first. Empty for a TCG node if this host has KVM, so that TCG cannot limit the choice. */
 function cpuModelsOf({ accelerator, cpuModels }: NodeMachines, own: NodeMachines): string[] {
   return own.accelerator === "KVM" && accelerator === "TCG" ? [] : bestFirst(cpuModels);
 }

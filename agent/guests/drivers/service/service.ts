@@ -25,7 +25,7 @@ const OTHER_STATES = { activating: "Starting", deactivating: "Stopping", other: 
 export interface ServiceOptions {
   readonly host: Host;
   readonly clock?: Clock;
-  /** The name of the Guest that owns this unit. Undefined when no other Guest claims it. */
+  /** Finds the Guest that controls a systemd unit: the oldest whose `spec.service` names it. */
   readonly ownerOfUnit?: (unit: string) => string | undefined;
 }
 
@@ -35,7 +35,7 @@ export class ServiceDriver implements GuestDriver {
   readonly #units: HostUnits;
   readonly #loops: CrashLoops;
   readonly #ownerOfUnit: (unit: string) => string | undefined;
-  /** By unit: the guest (`namespace/name`) that is already saved on the host as its owner, to avoid rewrites. */
+  /** Caches the files that `#mark` has written: systemd unit -> `namespace/name` of its Guest. */
   readonly #marked = new Map<string, string>();
 
   readonly name = "Service";
@@ -74,7 +74,7 @@ export class ServiceDriver implements GuestDriver {
     return this.#running(await markedServices(this.#host));
   }
 
-  /** Maps each systemd unit that may still run to its guest. The guest's name is empty if `#mark` has not saved it. */
+  /** Lists the units that may still run, as guest processes. A unit with no saved owner gets an empty guest name. */
   async #running(units: readonly string[]): Promise<GuestProcess[]> {
     const statuses = await this.#units.statuses(units);
     const running: GuestProcess[] = [];
@@ -139,7 +139,7 @@ export class ServiceDriver implements GuestDriver {
       throw new QuorateError("StopFailed", `unit ${unit} does not stop; see systemctl status ${unit}`);
   }
 
-  /** The older Guest that names the same systemd unit, if any. It controls the unit, and `guest` never runs. */
+  /** The name of an older Guest with the same systemd unit, if any. Only that Guest may start or stop the unit. */
   #owner(guest: GuestProcess): string | undefined {
     const owner = this.#ownerOfUnit(guest.unit);
     return owner === guest.name ? undefined : owner;
@@ -175,8 +175,8 @@ export class ServiceDriver implements GuestDriver {
   }
 
   /**
-   * Saves which Guest a systemd unit belongs to, in a file that lasts until a reboot. Call it before starting the unit,
-   * so that the unit is found even after its Guest is deleted, or at a host shutdown without an agent.
+   * Saves which Guest owns a systemd unit, in a file that lasts until a reboot. Call it before starting the unit: the
+   * file identifies the unit as a guest even if the Guest is deleted, or the host shuts down while the agent is down.
    */
   async #mark(guest: GuestProcess): Promise<void> {
     const unit = serviceUnit(guest);
@@ -195,7 +195,7 @@ function faultOf(unit: string, { active, aliasOf, isEnabled, result }: UnitStatu
   return isEnabled ? unitEnabled(unit) : undefined;
 }
 
-/** The fault for a unit alias, which is refused because two Guests could then control one unit. */
+/** The fault of a Guest that names a systemd unit by an alias. Aliases would let two Guests control one unit. */
 function isAlias(unit: string, real: string): GuestFault {
   return { reason: UNIT_IS_ALIAS, message: `${unit} is an alias of ${real}; set spec.service.unit to ${real}` };
 }
@@ -215,7 +215,7 @@ function unitTaken(unit: string, owner: string, guest: string): string {
   return `unit ${unit} is that of Guest "${owner}", which is older than "${guest}"; two Guests of one unit would start it twice. Delete one of them`;
 }
 
-/** @throws QuorateError InvalidDefinition */
+/** Returns the guest's systemd unit. @throws QuorateError InvalidDefinition if it is not a valid service name */
 function serviceUnit({ unit, name }: GuestProcess): string {
   if (UNIT.test(unit)) return unit;
   throw invalid(`guest "${name}": ${JSON.stringify(unit)} is not a service name; expected e.g. web.service`);

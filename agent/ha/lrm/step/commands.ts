@@ -1,6 +1,6 @@
 /**
- * Executes each of the CRM's commands once. Beyond that, it keeps a `Started` guest running and a `Stopped` guest off,
- * if the guest is under HA or has the run strategy `Always` or `Halted`.
+ * Decides how the LRM executes the CRM's commands. Each command runs once. For a guest with HA or with `runStrategy`
+ * `Always` or `Halted`, the LRM then also keeps enforcing the commanded state, `Started` or `Stopped`.
  */
 
 import { isOnDemand } from "../../../../crds/index.ts";
@@ -20,7 +20,7 @@ export function beginWork(world: World): readonly Change[] {
   return mayBegin(world) ? [...changes, ...planCommands(true, world)] : changes;
 }
 
-/** Executes the commands of guests without HA. They need no watchdog, so this also runs while idle or disarmed. */
+/** Executes the CRM's commands for guests without HA, whether or not the watchdog is armed. */
 export function beginWorkWithoutHa(world: World): readonly Change[] {
   return mayAct(world) ? planCommands(false, world) : [];
 }
@@ -52,9 +52,10 @@ function planCommands(underHa: boolean, world: World): readonly Change[] {
 }
 
 /**
- * Aborts moves whose command was replaced, and live migrations when the host must stop its guests. A host that stops
- * its guests for lack of quorum also aborts moves of HA guests that still run: copying their disks may take hours, and
- * would delay the failover of all others.
+ * Aborts a guest's move to another node if:
+ * - the CRM has replaced the command;
+ * - it is a live migration, and this host must stop its guests; or
+ * - this host is isolated, and the HA guest still runs: copying its disks could delay all failovers for hours.
  */
 export function giveUpMoves(world: World): readonly Change[] {
   const { view, state } = world;
@@ -85,7 +86,7 @@ function mayBegin(world: World): boolean {
   return mayAct(world) && isServing && !view.disarmed;
 }
 
-/** The input for executing one guest's command. `mayMove` is false at the limit of concurrent moves. */
+/** The input for executing one guest's command. `mayMove` is false if too many guests are already migrating. */
 interface Case {
   readonly id: string;
   readonly guest: LrmGuestView;
@@ -124,7 +125,7 @@ function planCommand(asked: Case, world: World): Change | undefined {
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }
-  // While a guest is locked, as by a backup, the CRM's command waits, unless it would only start a running guest.
+  // Defer the command while the guest is locked, as by a backup. Starting a running guest is a no-op, so allow that.
   const isLocked = world.policy.heedsLocks && lock !== undefined && !(state === "Started" && running === true);
   return isLocked ? undefined : carryOut(asked, world, ended);
 }
@@ -160,8 +161,8 @@ function start({ id, guest: { command } }: Case): Change {
 }
 
 /**
- * A host whose watchdog cannot be armed starts no guest. Retries would not help, so the start fails and the CRM finds
- * another node. If arming is only not complete yet, because corosync or the keeper needs time, the start waits.
+ * Fails an HA guest's start if the watchdog cannot be armed, so that the CRM tries another node. Returns undefined
+ * while arming may still succeed, which makes the start wait.
  */
 function refuseUnguarded(id: string, uid: string, world: World): Change | undefined {
   const { problem } = world.view.watchdog;
@@ -173,8 +174,8 @@ function refuseUnguarded(id: string, uid: string, world: World): Change | undefi
 function stopOnce(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   if (guest.running !== false) return stop(asked);
-  // Wait briefly for the watchdog to be armed before reporting that the guest has stopped. If this host is lost, the
-  // CRM relies on a watchdog reset only if the guest's last command result has `armed` set.
+  // Give the watchdog time to be armed, so that this stop's result has `armed` set. Without that flag, the CRM would
+  // not rely on a watchdog reset for this guest if the host is lost later.
   const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || hasArmingTimedOut(world);
   return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
 }

@@ -16,7 +16,7 @@ export interface Replacement {
   readonly beats: ReadonlyMap<string, string>;
   /** When each node was last seen to renew its Lease. Only a change between two reads proves that its agent runs. */
   readonly heard: ReadonlyMap<string, Milliseconds>;
-  /** Since when a live node has reported quorum without this host, and none has reported quorum with it. */
+  /** Since when all quorate corosync memberships that live nodes report have excluded this host. */
   readonly lackedSince?: Milliseconds;
   readonly readAt: Milliseconds;
 }

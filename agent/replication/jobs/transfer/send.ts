@@ -98,7 +98,7 @@ export async function sendUnencrypted(connection: Connection, stream: VolumeStre
       connectionLost("the connection for the data was closed"),
     );
   const { ended, kill } = watchChild(stream.produce(socket));
-  // The send command has inherited the socket. Close the agent's descriptor, so that the command's exit closes it.
+  // Close the agent's copy of the socket, so that the connection ends when the send command, which inherited it, exits.
   socket.destroy();
   const stopAlive = connection.keepAlive();
   const announced = ended.then((end) => announceEnd(connection, stream, end));
@@ -113,7 +113,7 @@ export async function sendUnencrypted(connection: Connection, stream: VolumeStre
     count({ bytes: parseResult("receive", await finalAnswer(connection, count)) });
     return counted;
   } catch (error) {
-    // A receiver's failure also breaks the send command, so report that command's error only if it was the cause.
+    // Report the failure that came first: the send command's if the receiver blames the sender, else the receiver's.
     throw classify(error).message.startsWith(SENDER_GAVE_UP) ? (failure ?? error) : error;
   } finally {
     stopAlive();

@@ -2,7 +2,7 @@ import { addRange, type ByteRange, type ChangeParser } from "../change-stream.ts
 
 const MAGIC = Buffer.from("btrfs-stream\0\x01\0\0\0");
 const [WRITE, CLONE, END, UPDATE_EXTENT] = [15, 16, 21, 22];
-/** Send commands that change no file data or names: snapshot, set and remove xattr, truncate, chmod, chown, utimes. */
+/** btrfs stream commands that change no data or names: snapshot, set/remove xattr, truncate, chmod, chown, utimes. */
 const WITHOUT_DATA = new Set([2, 13, 14, 17, 18, 19, 20]);
 const [SIZE, FILE_OFFSET, DATA, CLONE_LENGTH] = [4, 18, 19, 24];
 

@@ -106,8 +106,8 @@ export class BtrfsCli {
 
   /**
    * Makes a locally created snapshot usable as the base of an incremental receive. `btrfs receive` finds clone sources
-   * only by received UUID, which such a snapshot lacks. So this receives a twin of it into `folder`, from an empty
-   * incremental stream.
+   * only by received UUID, which a local snapshot lacks. Sending the snapshot against itself into `folder` creates an
+   * identical one that has a received UUID.
    */
   async makeCloneable(snapshot: string, folder: string): Promise<void> {
     if ((await this.show(snapshot)).receivedUuid !== undefined) return;
@@ -148,8 +148,8 @@ export class BtrfsCli {
     scratch: string,
     { isReadOnly = false, isFileSystem = false }: { isReadOnly?: boolean; isFileSystem?: boolean | undefined } = {},
   ): Promise<number> {
-    // The `btrfs send` commands that do not count as writes. A disk file's owner, mode and times are not guest data. In
-    // a container volume, only the writable subvolume's file times are ignored, because even reads change them.
+    // Ignore metadata changes that are not guest writes: a disk file's owner, mode and times, and the file times in a
+    // container's writable subvolume, which even reads change.
     const ignored = [
       "",
       "snapshot",

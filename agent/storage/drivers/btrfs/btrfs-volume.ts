@@ -79,7 +79,7 @@ export class BtrfsVolume {
     this.recordFile = `${folder}/volume.json`;
   }
 
-  /** The path of the named snapshot. @throws QuorateError NotOurs if Quorate did not name it for this guest */
+  /** A snapshot's path. @throws QuorateError NotOurs unless `name` is a Quorate snapshot name for this guest */
   version(name: string): string {
     checkedJobOfSnapshot(this.id, name);
     return `${this.path}/versions/${name}`;
@@ -197,8 +197,8 @@ export class BtrfsVolume {
   }
 
   /**
-   * Removes a copy's writable subvolume, but only if its data were saved (`endedLive`) or equal the newest snapshot.
-   * Otherwise it throws: `volume.json` may have come from a backup, and wrongly describe the guest's disk as a copy.
+   * Removes the writable subvolume that remains after a disk became a copy. Throws if it has unsaved writes: an
+   * outdated `volume.json`, such as one from a backup, may wrongly describe the guest's disk as a copy.
    */
   async #removeLive({ versions, endedLive, isFileSystem }: VolumeRecord): Promise<void> {
     const uuid = await this.checkedLiveUuid();

@@ -30,8 +30,8 @@ export class ZfsHolds {
   }
 
   /**
-   * Releases Quorate's ZFS holds on the snapshots. Userland ZFS cannot list holds, so this tries the tag of each
-   * replication job that took one of them.
+   * Releases Quorate's ZFS holds on the snapshots. Userland ZFS cannot list holds, so the hold tags are guessed from
+   * the replication job ids in the snapshots' names.
    */
   async releaseAll(snapshots: readonly { readonly snapshot: string; readonly holds: number }[]): Promise<void> {
     const makerOf = (snapshot: string) => snapshotJob(snapshot.slice(snapshot.indexOf("@") + 1));

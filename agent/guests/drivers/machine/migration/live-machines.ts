@@ -28,7 +28,7 @@ export interface LiveMachinesParts {
 
 /** The machine's volumes that a migration must transfer, because they are not on shared storage. */
 export interface LocalVolumes {
-  /** Volumes that a replication run sends first. QEMU then mirrors only the later writes. */
+  /** Volumes that are replicated to the migration's target first, so that QEMU has to copy only later writes. */
   readonly copied: readonly VolumeRef[];
   /** Unreplicated volumes, which QEMU mirrors in full to an empty disk. */
   readonly whole: readonly VolumeRef[];
@@ -154,7 +154,7 @@ export class LiveMachines {
     await Promise.all([qmp.announce(), markMigration(host, key)]);
   }
 
-  /** Kills a migration's target that was never resumed. @returns false if the guest has another process here */
+  /** Kills the target QEMU of an aborted migration. Returns false, and kills nothing, if the QEMU here is no target. */
   async discard(key: GuestKey): Promise<boolean> {
     const { host, stop } = this.#parts;
     if ((await migrationEnd(host, key)) !== "Target") return this.#isStopped(key);

@@ -62,8 +62,8 @@ export function diskNodes(machine: RunningMachine, volumes: readonly VolumeId[])
 }
 
 /**
- * The QEMU block node of each drive, and of the UEFI variables. QEMU also migrates the variables with the memory, but
- * writes them to the target's volume only on resuming. So that volume is mirrored too, in case the target must reboot.
+ * Lists the QEMU block nodes of a machine's drives and UEFI variables. A live migration must copy the variables' volume
+ * too: QEMU writes them there only on resuming, and the machine may have to boot on the target before that.
  */
 function blockNodes({ definition: { spec }, nodes }: WithNodes): { name: string; node: string }[] {
   if (nodes !== undefined) return Object.entries(nodes).map(([name, node]) => ({ name, node }));

@@ -9,18 +9,18 @@ const ANSWER_WITHIN_MS = 3_000;
 /** The time limit of fstrim in a guest, which runs while the guest's synchronous copy is detached. */
 const TRIM_WITHIN_MS = 30_000;
 /**
- * The minimum extent size for each of two `guest-fstrim` passes. ext4 skips the block groups that it has trimmed
- * before, even if QEMU dropped those discards, unless the minimum is lower than in the previous pass.
+ * The `minimum` extent size of two `guest-fstrim` passes. Lowering it in the second pass makes ext4 trim all block
+ * groups again. Otherwise ext4 would skip groups that it has already trimmed, even if QEMU dropped those discards.
  */
 const MINIMUM_BYTES = [4 * 1024 * 1024, 0];
 
 /**
- * Runs fstrim in each synchronously replicated guest once a day, while its copy is detached. This frees unused blocks,
- * because QEMU drops the guest's discards while the copy is attached, and does not reliably record them.
+ * Frees the unused blocks of synchronously replicated guests with a daily fstrim. QEMU drops a guest's discards while
+ * it writes to a synchronous copy, so fstrim runs while that copy is detached.
  */
 export class Trims {
   readonly #clock: Clock;
-  /** By guest: QEMU's pid when its synchronous copy was last attached, and the start of the daily fstrim timer. */
+  /** By guest: when its daily fstrim timer began, and its last known QEMU pid, which reveals a restart. */
   readonly #known = new Map<string, { readonly pid: number; readonly since: number }>();
 
   constructor(clock: Clock) {
