@@ -19,7 +19,7 @@ const SYNC_MS = 250;
 const STATUS_MS = 2_000;
 const LOAD_MS = 10_000;
 const TRANSFER_MS = 5_000;
-/** How often a host without guests lists guest processes. Must be below `FRESH_MS`, the list's maximum age. */
+/** The interval for polling guest processes on a host without guests. A poll's result expires after `FRESH_MS`. */
 const EMPTY_MS = 3_000;
 
 /**

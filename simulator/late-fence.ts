@@ -1,12 +1,9 @@
 /**
- * Checks that fencing completes in time. Fencing is possible while a corosync majority has agents that reach the API
- * server, and the controllers have a leader. Every host outside that majority must then lose its Lease within the
- * Cluster's `status.timings.recoveryBound`. That includes isolated hosts, unless their guests are meant to keep
- * running.
+ * Checks that a host outside the corosync majority loses its Lease within the Cluster's `status.timings.recoveryBound`.
+ * The deadline runs only while the controllers have a leader and the majority's agents reach the API server. An
+ * isolated host is exempt if its guests are meant to keep running.
  *
- * The check reads the simulated hosts, not the CRM's state, so that a CRM bug cannot hide itself. A change of the
- * leader, the majority or the host's Lease restarts the deadline. The deadline is longer if hosts report no corosync
- * ping times, or if it did not begin with a corosync membership change, after which agents renew their Leases faster.
+ * The check reads the simulated hosts, not the CRM's state, so that a CRM bug cannot hide itself.
  */
 import {
   ARMED,
@@ -45,7 +42,7 @@ const LAST_DIFFERENCE_MS = 60_000;
 /** The time allowed from an isolated host's last replication run until the CRM has taken its Lease. */
 const RELEASE_MS = 5_000;
 
-/** An isolated host lets its watchdog expire if a guest still runs after this time. */
+/** How long a host without quorum tries to stop its guests before it lets its watchdog expire. */
 const UNSTOPPABLE_MS = 120_000;
 
 export interface WatchedWorld {
@@ -88,8 +85,8 @@ export class LateFence {
   }
 
   /**
-   * Updates the fence deadlines. Call it after each event; it acts after an injected fault, and otherwise once a
-   * second. Shorter outages are still detected, because restarts, boots and Lease holder changes are counted.
+   * Updates the fencing deadlines; call it after each simulated event. It is throttled to once a second, except after
+   * an injected fault. It misses no shorter outage, because it compares counters of restarts, boots and Lease holders.
    */
   check(): void {
     const { time } = this.#world;
@@ -99,7 +96,7 @@ export class LateFence {
     this.#compare();
   }
 
-  /** Records that an operation was injected, so that the next `check` is not skipped. */
+  /** Call after injecting a fault or user action, so that the next `check` is not throttled. */
   injected(): void {
     this.#isStale = true;
   }
@@ -111,8 +108,8 @@ export class LateFence {
     this.#noteRings();
     const untimed = this.#ringsSince === time.now ? 0 : UNTIMED_MS;
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
-    // The fencing deadline without ping times, when the CRM has only the corosync memberships that agents report. The
-    // reports that begin and end its wait may each be a second old.
+    // The fencing deadline if hosts report only their corosync membership, and no ping times. The first and the last
+    // report that the CRM uses may each be a second old.
     const byMembership =
       (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + 2 * RESOLUTION;
     for (const host of nodes.values()) {
@@ -133,7 +130,7 @@ export class LateFence {
     }
   }
 
-  /** Records when the majority partition's members last changed. Its agents cannot see changes in other partitions. */
+  /** Records when the membership of the corosync majority last changed. Other partitions do not affect its agents. */
   #noteRings(): void {
     const { corosync, time } = this.#world;
     const rings = corosync
@@ -198,7 +195,7 @@ export class LateFence {
     if (!isHeld || isOverridden || node?.spec.fencing.mode === "Hardware") return undefined;
     if (livesByLease && this.#isolation === "RunOn") return undefined;
     if (livesByLease && this.#hasOnlyData(host.name)) return undefined;
-    // A host may report a stale corosync membership after a freeze, so `wokeUp` restarts the fencing deadline too.
+    // Restart the fencing deadline when a frozen host resumes (`wokeUp`): it may report a stale corosync membership.
     return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${livesByLease}`;
   }
 

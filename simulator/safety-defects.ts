@@ -53,7 +53,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         const permit = () => ({
           ...options.permit(),
           confirm: async (guest: string) => caches.guest(guest) as Guest,
-          // Also skip the Guest status write before a start: its resourceVersion check would reveal the stale cache.
+          // Skip recording the start too, or its resourceVersion check would catch this injected stale read.
           recordStart: async () => undefined,
         });
         return { ...options, permit };
@@ -179,8 +179,8 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
 };
 
 /**
- * Injected bug: when the controllers list HAResources, hides each `status.result` that answers an earlier command. A
- * new CRM leader can then mistake that result for the answer to a new command with the same uid.
+ * Injected bug: a new CRM leader's initial list of HAResources omits stale command results, so it does not learn to
+ * ignore them. It can then mistake one for the result of a new command with the same uid.
  */
 function withoutSpentResult(type: ResourceType, object: KubeObject, how: string): KubeObject {
   if (type.plural !== HA_RESOURCES.plural || how !== "list") return withoutGuests(type, object);

@@ -12,19 +12,19 @@ interface ReconcilerParts {
 }
 
 interface ReconcilerOptions extends Pick<WorkQueueOptions, "name" | "reconcile" | "transfersData"> {
-  /** A fingerprint of each key's inputs. A key is requeued when its fingerprint changes or disappears. */
+  /** Maps each key to reconcile to a summary of its inputs. A key is queued when its entry changes or disappears. */
   readonly fingerprints: () => ReadonlyMap<string, string>;
   /** Whether a change of this key's fingerprint aborts its running reconcile. */
   readonly cancels?: (key: string) => boolean;
   /** Setup that runs before the first reconcile, and is retried until it succeeds. */
   readonly prepare?: () => Promise<unknown>;
-  /** Subscribes to changes outside the agent's caches that can affect `fingerprints`. */
+  /** Registers a listener for inputs of `fingerprints` that are not in the agent's watch caches. */
   readonly subscribe?: (onChange: () => void) => void;
 }
 
 /**
- * Calls `reconcile` for each key whose entry in `fingerprints` changes, until `signal` aborts. Idle unless the corosync
- * ConfigMap exists and belongs to the current Cluster object.
+ * Calls `reconcile` for each key whose entry in `fingerprints` changes, until `signal` aborts. Reconciles nothing until
+ * the controllers have published corosync.conf for the current Cluster object.
  */
 export async function runReconciler(
   { caches, clock, log }: ReconcilerParts,

@@ -135,7 +135,7 @@ export function verdictOf(
   const ready = findCondition(clone, "Ready");
   if (source?.state === "Failed") return failed(source.reason ?? "SourceFailed", source.message ?? "");
   const isReady = readiness.type === "Console" ? !!findCondition(clone, CONSOLE_PRINTED) : ready?.status === "True";
-  // `Filled` confirms that the clone's disks got the guest's data. An older agent would start it with empty disks.
+  // Require that the clone's disks got the guest's data (`Filled`): an older agent boots the clone on empty disks.
   if (isReady && state === "Running" && source?.state === "Filled") {
     const address = readiness.address ?? addresses[0] ?? "";
     if (readiness.type === "TCP" && guest.status?.addresses?.includes(address))

@@ -21,11 +21,11 @@ interface Holding {
   readonly node: string;
   readonly disks: readonly FoundDisk[];
   readonly isOwn: boolean;
-  /** The volumes are a standby copy that a mirror's peer updates. */
+  /** Whether the volumes are a mirror's standby copy. */
   readonly isStandby: boolean;
-  /** The node has all volumes that the guest needs to start, and they are from the same point in time. */
+  /** Whether the node has all volumes that the guest needs to start, from the same point in time. */
   readonly isComplete: boolean;
-  /** The node has a copy of each volume, but from different snapshots. Using them needs a rollback to a common one. */
+  /** Whether the node has copies of all volumes, but must roll them back to a common snapshot to use them. */
   readonly isUneven: boolean;
   /** The node's newest disk of the guest. Undefined if none records a run number. */
   readonly newest: FoundDisk | undefined;
@@ -97,8 +97,8 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
   const owners = holdings.filter(({ isOwn }) => isOwn);
   const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;
-  // If several nodes have a mirror's standby copy, prefer the node that the guest is bound to, since its HAResource may
-  // name that node. An older copy there does no harm: a promotion selects the newest copy itself.
+  // Among nodes with a mirror's standby copy, prefer the guest's bound node, which its HAResource may refer to. That
+  // copy need not be the newest, because a promotion makes its own choice.
   const standbys = holdings.filter(({ isStandby }) => isStandby);
   const standby = standbys.some(isOfLastRun)
     ? (standbys.find(({ node }) => node === bound) ?? standbys.find(isOfLastRun))

@@ -20,7 +20,7 @@ export interface Obstacle {
   readonly message: string;
 }
 
-/** `spec.initialNodeName` is honored if its node has one of these verdicts, so it overrides affinity and cordons. */
+/** The placement results that still let a guest go to its `spec.initialNodeName`, despite affinity or a cordon. */
 const OVERRIDABLE_VERDICTS: ReadonlySet<NodeVerdict | undefined> = new Set([
   "Possible",
   "LessPreferred",

@@ -91,8 +91,8 @@ export class FenceOrders {
   }
 
   /**
-   * The order for another node's agent to power this node off.
-   * @param isThere the host may be alive, and only a user wants it off. The power-off then permits no failover.
+   * Builds the order for another node's agent to power `node` off.
+   * @param isThere true if only a user, not the CRM, wants the host off. Such an order is no proof for a failover.
    */
   #orderFor(
     node: ClusterNode,
@@ -162,7 +162,7 @@ function orderEvents(
   if (now === undefined || now === before) return [];
   const events: HaEvent[] = [];
   const answer = before && answerTo(before.order, nodes);
-  // If all fence devices had failed (`isLast`), `fence.failed` was already emitted before the pause between attempts.
+  // Skip the failure of the last attempt in a round: its event was emitted before the pause between rounds.
   if (answer?.outcome === "Failed" && before?.isLast !== true)
     events.push(haEvent("fence.failed", node, { by: before?.order.nodeName ?? "", error: answer.message }));
   const { uid, nodeName: by, level } = now.order;
@@ -183,7 +183,7 @@ function answerTo({ uid, nodeName }: FenceOrder, nodes: readonly ClusterNode[]):
   return asked?.status?.fenceAnswers?.find((answer) => answer.uid === uid);
 }
 
-/** The `level`s (order of use) of the node's fence devices, except levels with a device that controls another host. */
+/** The node's fence device levels, in the order to try them. Omits any level that would power off the wrong host. */
 function levelsOf(node: ClusterNode, nodes: readonly ClusterNode[], agents: readonly string[]): number[] {
   const checks = nodes
     .filter(({ metadata }) => agents.includes(metadata.name))
@@ -197,8 +197,8 @@ function levelsOf(node: ClusterNode, nodes: readonly ClusterNode[], agents: read
 }
 
 /**
- * A node whose periodic check of this node's fence devices succeeded. It is asked first to power the node off, since it
- * already has the fence program's metadata, which saves a call.
+ * The preferred node to power the node `name` off: one that has successfully checked its fence devices. Such a node has
+ * the fence program's metadata cached, which saves a call.
  */
 function checkerOf(name: string, nodes: readonly ClusterNode[], agents: readonly string[]): string | undefined {
   return nodes.find(

@@ -20,7 +20,7 @@ type Objects = Pick<ClusterObjects, "guests" | "leases">;
 interface Report extends MoveReport {
   readonly guest: string;
   readonly node: string;
-  /** The node's agent holds the Lease. */
+  /** Whether the reporting node's Lease is held by its own agent. */
   readonly isHeld: boolean;
 }
 
@@ -49,7 +49,7 @@ export class LiveMigrationView {
     this.#reports = Map.groupBy(open, ({ guest }) => guest);
   }
 
-  /** Whether the guest is paused on the node: a live migration's target before it resumes, or its source afterwards. */
+  /** Whether the node has the paused side of the guest's live migration: first the target, later the source. */
   standsStill(guest: string, node: string): boolean {
     const report = this.#reports.get(guest)?.find((each) => each.node === node);
     if (report === undefined) return false;
@@ -57,8 +57,8 @@ export class LiveMigrationView {
   }
 
   /**
-   * `arrival`: a live migration has switched the guest to its target, but the Guest does not show that yet.
-   * `incomingOn`: the nodes that are still receiving it.
+   * The guest's live migration state for the CRM. `arrival` is set if the guest has switched to the target, but its
+   * status does not show that yet. `incomingOn` lists the nodes that are still receiving the guest.
    * @param runsOn the nodes that report the guest running
    */
   ofGuest({ metadata, status }: Guest, runsOn: readonly string[] = []): Pick<GuestView, "arrival" | "incomingOn"> {

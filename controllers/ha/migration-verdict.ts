@@ -60,7 +60,7 @@ export const waits = (reason: string, message: string): MigrationVerdict => ({ s
 export const runs = (reason: string, message: string): MigrationVerdict => ({ state: "Running", reason, message });
 export const failed = (reason: string, message: string): MigrationVerdict => ({ state: "Failed", reason, message });
 
-/** The failure of a Migration whose guest or target is missing or unsuitable, whatever the guest's state. */
+/** Fails a Migration whose guest or target node is missing or unsuitable. Undefined if both are fine. */
 export function objection({ spec }: Migration, objects: ClusterObjects): MigrationVerdict | undefined {
   const { guests, nodes } = objects;
   const { guestName: guest, targetNodeName: target } = spec;
@@ -200,8 +200,8 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
 }
 
 /**
- * Evaluates a Migration whose guest has no HA and is already bound to the target. It also reads the Guest's status,
- * because older agents write no command result, and a failed start merely leaves such a guest stopped.
+ * Evaluates a Migration of a non-HA guest that is already bound to the target. The CRM's state is not enough: it shows
+ * a failed start merely as Stopped, and older agents report no result. So this reads Guest.status too.
  */
 export function arrivedWithoutHa(
   migration: Migration,
@@ -211,7 +211,7 @@ export function arrivedWithoutHa(
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const { state, lastNodeName, migrationUid, commandResult } =
     guests.find(({ metadata }) => metadata.name === guest)?.status ?? {};
-  // In a live migration, the Guest shows Running on the target before the target has resumed it.
+  // Running proves success only for a non-live migration. A live one shows it before the target resumes the guest.
   if (state === "Running" && lastNodeName === target && migration.status?.mode !== "Live")
     return { state: "Succeeded", reason: "Arrived", message: `"${guest}" runs on ${target}` };
   const hasFailed = commandResult?.nodeName === target && commandResult.outcome !== "Ok";

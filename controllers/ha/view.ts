@@ -51,11 +51,11 @@ export interface NodeObservation {
   readonly fence: FenceVerdict;
   /** When the node's agent last updated its Lease; absent unless that was recent. */
   readonly spokeAt?: Milliseconds;
-  /** If the node is absent from corosync for this long, its watchdog has reset it. Undefined if that is unknown. */
+  /** How long after leaving corosync the node is certain to have been reset by its watchdog, if known. */
   readonly fenceTime?: Milliseconds;
   /** Whether the CRM is allowed to power the host off with its fence devices. */
   readonly maySwitchOff?: boolean;
-  /** The node's guests do not fail over automatically, because of `spec.fencing.afterSuccess: None`. */
+  /** Whether `spec.fencing.afterSuccess: None` keeps the node's guests from failing over automatically. */
   readonly guestsWait?: boolean;
   readonly memberInDoubt?: boolean;
   readonly abandoned?: readonly string[];
@@ -157,8 +157,8 @@ function nodeView(name: string, input: ViewInput): NodeView {
 }
 
 /**
- * Whether a node without a Lease may have joined corosync anyway, through a corosync.conf that an etcd restore erased.
- * That is possible if a host runs a later config version than the Cluster shows, or `overrideRisk` notes missed ones.
+ * Whether a node without a Lease may have joined corosync anyway. An etcd restore can erase the record of a join, so
+ * this is also true if the hosts may have loaded a corosync.conf that the Cluster's status does not show.
  */
 function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: ClusterObjects): boolean {
   const { version = 0, overrideRisk } = cluster.status?.config ?? {};
@@ -166,7 +166,7 @@ function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: Cluste
   return node?.status?.votes !== undefined || isBehind || overrideRisk?.version !== 0;
 }
 
-/** Whether the node is being removed from the cluster. False if the Cluster or all its nodes are being deleted. */
+/** Whether the node is being removed from a cluster that continues to exist. */
 function leaves(node: ClusterNode, { cluster, nodes }: ClusterObjects): boolean {
   return isLeaving(node) && cluster.metadata.deletionTimestamp === undefined && !nobodyStays(nodes);
 }
@@ -178,8 +178,8 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
 }
 
 /**
- * The CRM's input for each bound guest. A missing prerequisite, such as an HAGroup, excludes only guests that are not
- * under HA yet, so that deleting an HAGroup does not end HA for its guests.
+ * The CRM's input for each bound guest. A guest enters HA only once its prerequisites, such as its HAGroup, exist. It
+ * stays under HA if they are deleted later.
  */
 function guestViews(
   { objects, spentResults, ranUntil, wallMs, withIncomplete }: ViewInput,
@@ -223,7 +223,7 @@ function guestViews(
 /** Forces a mirrored guest to stop while this site is not the mirror's active primary. Start requests are deferred. */
 function stoppedByMirror({ request: _, ...view }: GuestView, { status }: AnyResource): GuestView {
   if (view.withoutHa === undefined) return view.requested === "Started" ? { ...view, requested: "Stopped" } : view;
-  // A guest started manually or at boot must be recorded as Started before it can get a stop command.
+  // If the guest was started outside the CRM, let the CRM record that first: it stops no guest recorded as Stopped.
   const isUnnoticed = isOnDemand(view.withoutHa) && view.running && (status?.state ?? "Stopped") === "Stopped";
   return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
 }
@@ -235,7 +235,7 @@ function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> 
     : {};
 }
 
-/** The guest's run strategy and start/stop request. `oldestData` bars a guest without HA from using an older copy. */
+/** The guest's run strategy and start/stop request. A non-HA guest may use no outdated copy (`oldestData`). */
 function lifecycleOf(resource: AnyResource, guest: Guest): Pick<GuestView, "withoutHa" | "oldestData" | "request"> {
   const strategy = withoutHa(resource);
   const request = parseRequest(guest) ?? restartForMove(guest);

@@ -66,7 +66,7 @@ export function sameConfig(a: CorosyncConfig, b: CorosyncConfig): boolean {
   return JSON.stringify(one) === JSON.stringify(other);
 }
 
-/** Returns the corosync configuration `next`, with every node that only `now` has added to its `formerNodes`. */
+/** Returns the corosync configuration `next`, recording the nodes removed since `now` in its `formerNodes`. */
 export function successor(now: CorosyncConfig, next: CorosyncConfig): CorosyncConfig {
   const known = [...(now.formerNodes ?? []), ...(next.formerNodes ?? []), ...now.nodes];
   return normalize({ ...next, formerNodes: without(next.nodes, known) });

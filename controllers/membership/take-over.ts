@@ -41,8 +41,8 @@ export function takeOver(
 }
 
 /**
- * Binds a Guest to the node where it was found, then sets `PROVISIONED_ANNOTATION`. The second write needs no
- * resourceVersion precondition, because no guest starts until a later write publishes corosync.conf.
+ * Binds a Guest to the node where it was found, then annotates it as already having disks. The annotation cannot race
+ * with a start, because no guest starts until a later write publishes corosync.conf.
  */
 function takeGuest(guest: Guest, adoption: GuestAdoption): Work {
   const { node, vmid, uids } = adoption;

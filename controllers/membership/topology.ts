@@ -14,11 +14,9 @@ export interface Topology {
   /** Whether members report the QDevice's vote. A QDevice that does not vote only raises the votes needed. */
   readonly deviceVotes: boolean;
   readonly disconnectedPairs: readonly DisconnectedPair[];
-  /**
-   * How long corosync takes to form a new membership, and (`silenceMilliseconds`) how long until an unresponsive host
-   * must have been reset by its watchdog. Both are undefined if the Cluster's timeout settings are invalid.
-   */
+  /** How long corosync takes to form a new membership. Undefined if the Cluster's timeouts are invalid. */
   readonly membershipMilliseconds?: number | undefined;
+  /** How long until an unresponsive host must have been reset by its watchdog. Undefined with invalid timeouts. */
   readonly silenceMilliseconds?: number | undefined;
 }
 

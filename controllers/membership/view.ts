@@ -49,7 +49,7 @@ export interface Memory {
 }
 
 export interface ViewFacts extends KeyFacts {
-  /** The namespace is being deleted or its Cluster is gone, according to an uncached read. */
+  /** Whether the namespace is being deleted or its Cluster is gone, according to an uncached read. */
   readonly ends: boolean;
   /** The IP address of each host name in `ClusterNode.spec.links`. */
   readonly addresses: ReadonlyMap<string, string>;
@@ -77,7 +77,7 @@ export function buildView(
   const read = tryRead(() => readPublished(config));
   let { obstacle } = read;
   const { published } = read;
-  // `observeKey` generates a new cluster's corosync key, so first let the hosts report whether they already have one.
+  // Before `observeKey` generates a corosync key for a new cluster, wait for the hosts to report any existing key.
   const mayRead = !isNew(published, nodes) || (anyHostReported(nodes) && !awaitsHosts({ nodes, agents, agentsForMs }));
   if (obstacle === undefined && clusters.length > 0 && mayRead) {
     const key = observeKey(snapshot, published, memory, now.elapsedMs, facts, releaseNamespace);
@@ -126,7 +126,7 @@ export function buildView(
   return { view, memory: { ...memory, deaf: deaf.memory } };
 }
 
-/** Rereads the corosync key's Secret if the cached fingerprint is expired or outdated, or a rotation needs a key. */
+/** Keeps the corosync key's fingerprint in `memory` current. Requests reads and writes of its Secret as needed. */
 function observeKey(
   snapshot: CacheSnapshot,
   published: Published | undefined,
@@ -244,7 +244,7 @@ function tryRead(read: () => Published | undefined): {
 function isNew(published: Published | undefined, nodes: readonly ClusterNode[]): boolean {
   const isOfAnother = ({ status }: ClusterNode) =>
     status?.corosync?.running === true || status?.found?.keyFingerprint !== undefined;
-  // Ignore hosts whose ClusterNode is annotated to discard their previous corosync cluster and key (`StartAsNew`).
+  // A host's existing corosync cluster and key do not count if a user chose to discard them (`StartAsNew`).
   return published === undefined && !nodes.some((node) => isOfAnother(node) && decidedOf(node) !== "StartAsNew");
 }
 

@@ -71,7 +71,7 @@ function definitionFrom(site: Site, record: GuestMirror, text: string | undefine
   return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
 }
 
-/** Throws DataMissing unless one node has copies of all the guest's volumes. A start would create the rest empty. */
+/** Throws DataMissing unless one node has copies of all the guest's volumes. Missing ones would be created empty. */
 function requireCopied(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
   const names = definition.volumes.map(({ name }) => name);
   const lacking = (record.status?.nodes ?? []).map(({ volumeNames = [] }) =>
@@ -117,8 +117,8 @@ export function newGuest({ metadata, spec, status }: GuestMirror, definition: Mi
 }
 
 /**
- * The writes that give a Guest the peer's spec, the mirrored disks and its HA settings, for the Promotion with UID
- * `id`. They can be repeated as long as the guest has not started.
+ * The writes that prepare a Guest for the Promotion with UID `id`: they set its spec, disks and HA settings from the
+ * mirror. They are safe to repeat until the guest has started.
  */
 export function preparation(
   site: Site,
@@ -167,7 +167,7 @@ export function startRequest(site: Site, { metadata, spec }: Guest, id: string):
   return [patch(GUESTS, metadata, { metadata: asked }, MANAGERS.mirrors)];
 }
 
-/** The Guest status patch that makes the standby copy its disks, as if the guest had last run on the copy's node. */
+/** A status patch that assigns the mirror's standby copy to the Guest, as if it had last run on the copy's node. */
 function withDisks(
   site: Site,
   record: GuestMirror,
@@ -194,7 +194,7 @@ function withDisks(
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
   return {
     ...(!isBound && { nodeName: node }),
-    // Do not set lastNodeName per volume: this field manager would own it, and agents could not remove it on a move.
+    // Set lastNodeName for the guest only. On a volume, this controller would own it, and agents could not remove it.
     vmid,
     lastNodeName: node,
     volumes: [...here, ...others],

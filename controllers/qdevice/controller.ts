@@ -52,7 +52,7 @@ const REQUEUE_MS = 5_000;
 /** The common name and NSS nicknames that corosync-qdevice and corosync-qnetd expect of their certificates. */
 const [SERVER_NAME, SERVER_NICKNAME, CLIENT_NICKNAME] = ["Qnetd Server", "QNetd Cert", "Cluster Cert"];
 
-/** The QDevice CA's entries in the Secret of all CAs. Others are named after namespaces, which cannot contain `_`. */
+/** The QDevice CA's keys in the Secret of all CAs. The `_` avoids a clash with keys named after namespaces. */
 const [CERT, KEY] = ["_qdevice.crt", "_qdevice.key"];
 
 export function qdeviceController({

@@ -32,8 +32,8 @@ export interface Controller<Memory, Facts extends object> {
 }
 
 /**
- * For each kind, which object changes trigger a reconcile: all (`true`), or only changes of the string that a function
- * computes from the object, initially "". For a cluster-scoped object, its name serves as the namespace to reconcile.
+ * Which changes of each kind trigger a reconcile. `true` means all. A function computes a fingerprint (initially ""),
+ * and only its changes count. A cluster-scoped object is reconciled with its name in place of a namespace.
  */
 export type Reads = {
   readonly [Name in Kind]?: true | ((object: ObjectOf<Name> | undefined, snapshot: () => CacheSnapshot) => string);

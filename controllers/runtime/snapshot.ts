@@ -62,7 +62,7 @@ export interface CacheSnapshot {
   readonly agents: () => ReadonlyMap<string, AgentReport>;
   /** The published corosync configuration. */
   readonly config: ConfigMap | undefined;
-  /** The CertificateSigningRequest being reconciled, if any. It is cluster-scoped, so `namespace` holds its name. */
+  /** The CertificateSigningRequest being reconciled, if any. This snapshot's `namespace` is then the CSR's name. */
   readonly request: CertificateSigningRequest | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The admission policies for former names: one translates them, one warns, and one keeps an object that is stored with
- * them unchanged until `kubectl quorate upgrade` has converted it.
+ * Admission policies for renamed CRD fields. They translate old field names, warn of them, and block updates of objects
+ * stored with old names until `kubectl quorate upgrade` converts them.
  */
 import { dump } from "js-yaml";
 import { FORMER_NAMES, type FormerName, keepsName, placeOf, remedyOf, UPGRADE_MANAGER } from "../former-names.ts";
@@ -13,7 +13,7 @@ const NEW = "dyn(object)";
 const OLD = "dyn(oldObject)";
 const REQUESTER = "dyn(request).?options.?fieldManager.orValue('')";
 
-/** Renders the MutatingAdmissionPolicies that translate former names. Not every API server supports them. */
+/** Renders the MutatingAdmissionPolicies that translate old field names. Not every API server has that kind. */
 export function renderTranslation(manifests: readonly CrdManifest[]): string {
   return render(manifests, (manifest, all) => {
     const formers = all.filter(isInSpec);
@@ -197,8 +197,8 @@ function removal(former: FormerName): string {
 }
 
 /**
- * A CEL test for whether the request used a former name. Validation runs after the translation, so only managedFields
- * and the last-applied annotation still show it.
+ * A CEL test for whether the request used a field's old name. The mutating policy has already renamed the field, so
+ * only managedFields and the last-applied annotation still show the old name.
  */
 function wasWritten(former: FormerName): string {
   const { was } = placeOf(former);

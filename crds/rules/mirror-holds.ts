@@ -30,8 +30,8 @@ export function storeMark(cluster: Cluster | undefined): string {
 }
 
 /**
- * Whether this site is still known to be the only primary: since that was confirmed, etcd was not restored and (unless
- * `afterRestart` is Start) some host has stayed up. `boots` are the boot IDs of running hosts.
+ * Whether the confirmation that this site is the only primary is still valid. An etcd restore voids it. So does a
+ * reboot of all hosts, unless `afterRestart` is Start. @param boots the boot IDs of the running hosts
  */
 export function isCleared({ status }: GuestMirror, cluster: Cluster | undefined, boots: readonly string[]): boolean {
   const { clearance, contactRequest, settings } = status ?? {};

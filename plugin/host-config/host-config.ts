@@ -55,7 +55,7 @@ export async function writeHostConfig(
       "current-context": "agent",
     };
     writeFileSync(output, dump(config, { lineWidth: -1 }));
-    // Try signing in with the new kubeconfig, unless `--server` gave an address that only the host may reach.
+    // Test the new kubeconfig, except with `--server`: that address may be unreachable from this computer.
     if (request.server === undefined) await checkSignIn(file, user, cluster.server);
     const ends = new X509Certificate(Buffer.from(certificate, "base64")).validToDate.toISOString().slice(0, 10);
     const isLocal = /^(localhost|127\.[\d.]+|\[::1\])$/.test(new URL(cluster.server).hostname);
@@ -120,7 +120,7 @@ async function signed(client: KubeApi, pem: string, request: HostConfigRequest, 
   } catch (error) {
     await client.delete(CERTIFICATE_SIGNING_REQUESTS, key).catch(() => undefined);
     if (!(error instanceof ForbiddenError)) throw error;
-    // A ForbiddenError is printed with advice to bind a Quorate role, but no such role allows issuing certificates.
+    // Replace the usual advice to bind a Quorate role, because none of those roles allows issuing certificates.
     throw new QuorateError("Forbidden", `${error.message}\nYou need cluster-admin to issue a host's certificate.`);
   }
 }

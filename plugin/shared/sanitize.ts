@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noControlCharactersInRegex: they are what is looked for
 
-/** Colours, cursor movements and the like (CSI), of which boot messages are full. */
+/** Matches ANSI CSI escape sequences, such as the colours and cursor movements in boot messages. */
 const SEQUENCE = /\x1b\[[0-?]{0,64}[ -/]{0,4}[@-~]/g;
 const UNFINISHED = /(\x1b(\[[0-?]{0,64}[ -/]{0,4})?|\r{1,8})$/;
 /** All control characters but tab and newline, and those that reverse the direction of text. */

@@ -65,7 +65,7 @@ export function waiterOf({ timeout }: Pick<WaitFlags, "timeout">): Waiter {
 interface Goal {
   /** The text that follows "waiting for" in the timeout message. */
   readonly what: string;
-  /** Printed after a timeout or Ctrl-C, to tell the user, for example, that the operation continues. */
+  /** A hint printed after a timeout or Ctrl-C, for example that the operation continues in the background. */
   readonly advice?: string | undefined;
   readonly pollMs?: number;
 }

@@ -30,7 +30,7 @@ export interface Unconverted {
   readonly edits: readonly Edit[];
 }
 
-/** The order in which kinds get their new field names. HAResources follow the objects that HA decisions depend on. */
+/** The order of converting kinds. HAResources come late, so that the CRM acts only on converted guests and rules. */
 const ORDER: readonly ResourceType[] = [
   GUESTS,
   REPLICATION_JOBS,
@@ -59,7 +59,7 @@ export async function findUnconverted(api: Api, namespace: string | undefined): 
 /** Rewrites one stored object with the current field names. @throws ApiError if the API server refuses it */
 export async function convertStored(api: Api, { type, object, edits }: Unconverted): Promise<void> {
   const wanted = converted(object, edits);
-  // Write the status first: a Guest's node moves there from the old spec, and an interruption must not lose it.
+  // Write the status first. A Guest's `nodeName` moves from spec to status, and an interruption must not lose it.
   const written = await api.replace(type, wanted, { ...AS_UPGRADE, subresource: "status" });
   await handOver(api, type, await api.replace(type, at(written, wanted), AS_UPGRADE), wanted);
 }
@@ -82,7 +82,7 @@ function converted(object: Stored, edits: readonly Edit[]): Stored {
   return wanted;
 }
 
-/** The converted object `wanted` with the metadata and resourceVersion of `stored`, but its own annotations. */
+/** Prepares `wanted` to replace `stored`, by copying all metadata of `stored` except the annotations. */
 function at(stored: Stored, wanted: Stored): Stored {
   const { annotations } = wanted.metadata;
   return { ...wanted, metadata: { ...stored.metadata, ...(annotations === undefined ? {} : { annotations }) } };

@@ -2,7 +2,7 @@ import type { ExternalReason } from "../../lib/errors.ts";
 import { UnreachableError } from "../../lib/kube/index.ts";
 import type { ApiLink } from "./api-link.ts";
 
-/** The process that makes the request. While it is frozen it gets no answer, and a dead one sends nothing. */
+/** The simulated process that calls the API. It receives nothing while frozen, and sends nothing once dead. */
 export interface Caller {
   readonly isDead: boolean;
   deliver(work: () => void): void;

@@ -93,7 +93,7 @@ function without(value: unknown, gone: Fields, others: readonly Fields[], keep: 
     if (rest === undefined) delete left[name];
     else left[name] = rest;
   }
-  // Remove the whole value if no other manager owns it, and at most a list item's merge keys are left.
+  // Remove an object or list that is now empty apart from merge keys, unless another field manager owns it.
   if (Object.keys(left).every((name) => keep.includes(name)) && others.length === 0) return undefined;
   return keys === undefined ? left : Object.values(left);
 }

@@ -145,5 +145,5 @@ function usageOf(guests: GuestWatch, { usage }: SimulatedGuests): NodeUsage {
   return { measurementTime: MEASURED, ...total, guests: here };
 }
 
-/** A constant `measurementTime`, on which no decision depends. */
+/** The timestamp of simulated usage reports. It can be constant, because no decision depends on it. */
 const MEASURED = "2026-01-01T00:00:00Z";

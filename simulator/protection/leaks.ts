@@ -14,7 +14,7 @@ import { type Leak, leftOfMoves } from "../storage-moves/move-rules.ts";
 
 const TEMPORARY = [`${PATHS.backups}/staging`, PATHS.scratch, PATHS.volumeMoves];
 
-/** Finds the temporary snapshots, clones, locks and files that remain. None may once all operations have ended. */
+/** Finds leaked temporary snapshots, clones, locks and files. Call it once all operations have ended. */
 export function leaksOf(world: Stage, lacksData: (guest: string) => boolean): Leak[] {
   const { api, disks, guests, nodes } = world;
   const all = api.all(GUESTS);

@@ -154,8 +154,8 @@ export const FENCING: readonly Motif[] = [
     [0, { op: "watchdog.break", node }, network(node, false)],
     [random.between(45, 70), { op: "agent.restart", node }, network(node, true)],
   ],
-  // A guest runs unprotected, because its host's watchdog device vanishes while HA is disarmed. Then the guest fails to
-  // move away, and the host is cut off.
+  // A host loses its watchdog device while HA is disarmed. After HA is rearmed, a migration of its guest fails, and the
+  // host loses its network.
   () => [
     [0, { op: "disarm", mode: "ignore" }],
     [15, { op: "watchdog.gone", node: "$host" }, { op: "arm" }],
@@ -232,7 +232,7 @@ export const SETTINGS: readonly Motif[] = [
   newTimings,
   followed(newTimings, lost),
   once("votes.set", ({ random, node }) => ({ node, votes: random.int(0, 3) })),
-  // Lowers the quorum, then restores it. A host that was cut off meanwhile may still consider itself quorate.
+  // Sets and removes a quorum override. A host that was cut off meanwhile may still consider itself quorate.
   ({ random, nodes, node }) => [
     [0, { op: "quorum.override", expected_votes: random.chance(0.6) ? 1 : random.int(1, nodes.length) }],
     [random.between(0, 20), ...random.some([network(node, false)], 0.7)],

@@ -1,4 +1,4 @@
-/** Performs two-site scenario operations, and routes all others to the site of their node or their guest's primary. */
+/** Executes the steps of two-site scenarios. Single-site steps go to their node's site, or their guest's primary. */
 import { findCondition, GUESTS, MIRROR_ANNOTATION, MIRRORS, PROMOTIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { change, create, remove } from "../administration.ts";
@@ -27,7 +27,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
     for (const node of cluster.names) cluster.inject({ op: "node.power", node, on });
     for (const pod of cluster.pods) pod[on === true ? "start" : "kill"]();
   },
-  /** Promotes the guest `service` at `site`, or with `all` every mirrored guest of its peer. */
+  /** Makes a site the primary of the guest named `op.service`, or with `op.all` of all mirrored guests. */
   promote: (op, cluster, sites) => {
     const others = mirroredGuests(sites).filter((guest) => sites.primaryOf(guest) !== cluster);
     const guestNames = op.all === true ? others : [String(op.service)];
@@ -92,10 +92,10 @@ function runMirror(sites: Sites, guest: string): void {
 }
 
 /**
- * Repairs both sites and the link between them, and then follows the manual as an administrator would: reapplies
- * Mirrors that an etcd restore has removed, triggers ReplicationJobs and Mirrors that would wait for a retry, and
- * promotes each guest that has no active primary. The Promotion is unplanned only if the GuestMirror's condition
- * recommends that.
+ * Repairs both sites and the link between them, and then recovers as an administrator would:
+ * - reapplies Mirrors that an etcd restore removed
+ * - retries failed ReplicationJobs and Mirrors
+ * - promotes each guest that has no active primary, as an unplanned Promotion only if its GuestMirror advises that
  */
 function repair(op: Op, sites: Sites): void {
   const clusters = [...sites.clusters.values()];

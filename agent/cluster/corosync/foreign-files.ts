@@ -20,7 +20,7 @@ export async function keepForeignFile(host: Host, path: string): Promise<void> {
     const kept = `${path}.before-quorate${number === 1 ? "" : `-${number}`}`;
     const present = await host.readFile(kept);
     if (present?.equals(content)) return;
-    // Only root may read the `.before-quorate` copy, because it may contain corosync's secret key.
+    // Only root may read the backup, because the file may contain corosync's secret key.
     if (present === undefined) return host.writeFileAtomic(kept, content, { mode: 0o400 });
   }
 }

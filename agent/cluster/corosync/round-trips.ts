@@ -14,8 +14,8 @@ interface Path {
 }
 
 /**
- * Measures current round-trip times to the other hosts with ICMP. Corosync's own mean latency barely reacts to a
- * slowdown: `knet_ping_precision` is set so high that it averages all pings, because the keeper needs their count.
+ * Measures current round-trip times to the other hosts with ICMP. Corosync's own latency barely reacts to a slowdown:
+ * it averages all pings ever sent. Quorate raises `knet_ping_precision` that far so that the keeper can count pings.
  */
 export class RoundTrips {
   readonly #host: Pick<Host, "openEcho">;
@@ -41,7 +41,7 @@ export class RoundTrips {
       try {
         path.echo ??= this.#host.openEcho?.({ local, remote });
       } catch {
-        // The ICMP socket cannot be opened without its address or route. The LinksHealthy condition reports that fault.
+        // Opening the ICMP socket fails if the local address or the route is missing. LinksHealthy reports that fault.
       }
       path.samples = [...path.samples, path.echo?.ping()].slice(-SAMPLES);
     }

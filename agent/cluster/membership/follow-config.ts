@@ -68,9 +68,9 @@ export interface FollowInput {
   readonly quorum: Quorum;
   /** The last known runtime configuration of corosync, if any. */
   readonly running: CorosyncStatus["running"];
-  /** This host's ClusterNode is being deleted or detached, and the published corosync.conf does not admit it. */
+  /** Whether to leave corosync: this ClusterNode is being deleted or detached, and is not admitted as a member. */
   readonly leave: boolean;
-  /** An administrator has allowed replacing a corosync.conf that Quorate did not write. */
+  /** Whether an administrator has allowed replacing a corosync.conf that Quorate did not write. */
   readonly replacesForeign: boolean;
 }
 

@@ -41,8 +41,8 @@ export function newFault(guest: Guest, { conditions }: GuestStatus): GuestFault 
 }
 
 /**
- * Whether the guest has just ceased to run. Its Ready condition then gets a new `lastTransitionTime` even if it was
- * already False. That time marks the guest's last possible write, after which its copies fall no further behind.
+ * Whether the guest has just ceased to run, so that Ready needs a new `lastTransitionTime` even if it was already
+ * False. That time stands for the guest's last write when the lag of its copies is computed.
  */
 export function beginsHalt(guest: Guest, state: GuestStatus["state"], { type, reason }: Finding): boolean {
   return (
@@ -58,8 +58,8 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
   const { node, state, conflict, details, notServing } = facts;
   const not = (reason: string, message: string): Finding => ({ type: "Ready", status: "False", reason, message });
   if (conflict !== undefined) return not("UnitTaken", conflict);
-  // These faults of a service's systemd unit are only appended to the Ready message: a unit that is enabled at boot
-  // still works, and a failed one is simply stopped.
+  // If a service's systemd unit is enabled at boot or has failed, only mention that in the Ready message. An enabled
+  // unit still works, and a failed one counts as stopped.
   const isRemark = facts.fault?.reason === UNIT_ENABLED || facts.fault?.reason === UNIT_FAILED;
   const [own, remark] = isRemark ? [undefined, `; ${facts.fault?.message}`] : [facts.fault, ""];
   if (own?.reason === UNRESPONSIVE) return not(own.reason, `on ${node}, ${own.message}`);

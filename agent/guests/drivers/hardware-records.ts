@@ -45,7 +45,7 @@ export class HardwareRecords {
     return hardware ?? legacyHardware(guest);
   }
 
-  /** Saves `status.hardware` on this host, unless the host has a newer record. */
+  /** Saves the machine's virtual hardware (`Guest.status.hardware`) in a host file, unless that file is newer. */
   async keep(guest: Guest): Promise<void> {
     if (guest.status?.hardware !== undefined) await this.#write(guest, await this.of(guest));
   }
@@ -65,14 +65,14 @@ export class HardwareRecords {
   }
 
   async #write({ metadata: { name, uid, labels }, status }: Guest, hardware: GuestHardware | undefined): Promise<void> {
-    // The temporary clone of a FailoverTest starts only once, and nothing would delete its hardware file.
+    // Save no hardware file for a FailoverTest's clone: it starts only once, and nothing would delete the file.
     if (labels?.[DRILL_LABEL] !== undefined) return;
     if (uid === undefined || status?.vmid === undefined || hardware === undefined) return;
     const record = { vmid: status.vmid, uid, hardware };
     const before = await this.#read(name);
     if (isDeepStrictEqual(record, before)) return;
-    // This write cannot destroy the hardware record that a recreated Guest is to inherit: such a Guest has no
-    // `status.hardware` until it has adopted the old disks, so the function returns above.
+    // A recreated Guest inherits its hardware from this file. It cannot overwrite the file too early, because
+    // `hardware` is undefined until the Guest has adopted its old disks.
     await RECORD.write(this.#host, this.#file(name), record);
     this.#known.set(name, record);
   }

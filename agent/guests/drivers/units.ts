@@ -34,7 +34,7 @@ export interface UnitStatus {
   readonly startedAt?: string;
   /** The unit's real name, if it was asked for by an alias. */
   readonly aliasOf?: string;
-  /** The unit starts at boot. */
+  /** Set if the unit is enabled to start at boot. */
   readonly isEnabled?: true;
   /** The unit's restart count, which identifies one failure. Set only while systemd waits to restart the unit. */
   readonly failedRun?: number;
@@ -51,7 +51,7 @@ export interface TransientUnit {
   readonly command: readonly string[];
 }
 
-/** Units of the host's systemd. A failed query throws `UnitUnknown`, and never counts as a stopped unit. */
+/** Queries and controls the host's systemd units. A failed query throws `UnitUnknown`, rather than imply a stop. */
 export class HostUnits {
   readonly #host: Host;
 
@@ -76,7 +76,7 @@ export class HostUnits {
     return new Map(
       asked.flatMap((unit, i) => {
         const block = blocks[i];
-        // Check that a block of systemctl's output is about this unit. D-Bus is queried per unit, and needs no check.
+        // systemctl prints one block per unit, so verify that they line up. D-Bus results (`watched`) always do.
         const isOfUnit = watched || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
         if (block === undefined || !isOfUnit) return [];
         const status = parsed.get(block) ?? statusOf(block, unit);

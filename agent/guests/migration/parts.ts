@@ -13,13 +13,13 @@ export interface Records {
   refresh(): Promise<void>;
   /** Whether the guest had a process at the last poll. True if unknown. */
   hasProcess(guest: string): boolean;
-  /** Updates this host's saved list of a guest's volumes, which overrides Guest.status once the guest runs here. */
+  /** Saves an incoming guest's volume list on this host, or a stale list there would override Guest.status. */
   prepareArrival(guest: Guest): Promise<void>;
-  /** Reads the Guest from the API server with a quorum read, bypassing the cache. */
+  /** Reads the current Guest from the API server, bypassing all caches. */
   readGuest(name: string): Promise<Guest | undefined>;
-  /** Reserves the run number for the target in `status.reservedRun`. Fails if the Guest changed since it was read. */
+  /** Sets `Guest.status.reservedRun` to the run number for the migration's target. Fails if `guest` is stale. */
   reserve(guest: Guest, run: number): Promise<void>;
-  /** Reads a node's Lease with a quorum read. `isHeld` means that the node's own agent holds it. */
+  /** Reads a node's Lease, bypassing all caches. `isHeld` means that the node's own agent holds it. */
   readLease(node: string): Promise<{ readonly isHeld: boolean; readonly moves: MoveReports | undefined }>;
   limits(migrationUid: string | undefined): Promise<Limits>;
   /** Publishes the migrations' phases by renewing this node's Lease. Throws without the Lease or without quorum. */

@@ -27,7 +27,7 @@ export interface DeparturesOptions extends Pick<NodeContext, "node" | "clock" | 
 /** Locks guests that migrate away from this node, live or with a restart, against replication and snapshots. */
 export class Departures {
   readonly #options: DeparturesOptions;
-  /** By guest: the uid of the migration command whose data are all sent. The command's result shows that later. */
+  /** By guest: the uid of a migration command that has sent all data, but whose result may not be written yet. */
   readonly #completed = new Map<string, string | undefined>();
 
   constructor(context: ContextOf<DeparturesOptions>, collaborators: Collaborators<DeparturesOptions>) {
@@ -48,8 +48,8 @@ export class Departures {
   /**
    * Sends most of a migrating guest's disk data while its scheduled replication continues, then locks the guest.
    * @param bulk sends the data; undefined if nothing can be sent while the guest runs
-   * @param tracking QEMU's write tracking in a live migration. If this call leaves it on, `bulk` sent the last snapshot
-   * @returns the exclusive guest lock under which the remaining data are sent. It counts against `maxParallelRuns`
+   * @param tracking QEMU's write tracking in a live migration. It is left on if no further snapshot needs to be sent
+   * @returns the exclusive guest lock for sending the remaining data. It occupies a slot of `maxParallelRuns`
    */
   async begin(
     guest: string,
@@ -60,7 +60,7 @@ export class Departures {
   ): Promise<GuestLock> {
     const { locks } = this.#options;
     const name = `to ${target}`;
-    // Queue under `maxParallelRuns` before locking the guest, so that replication to the target continues meanwhile.
+    // Wait for a transfer slot (`maxParallelRuns`) before locking the guest, so its replication continues meanwhile.
     using held = new DisposableStack();
     held.use(bulk && (await this.#takeSlot(signal)));
     using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target }, signal);
@@ -76,8 +76,9 @@ export class Departures {
   }
 
   /**
-   * Runs a live migration's first replication with QEMU's write tracking on, so that no second run is needed. Returns
-   * the guest lock `cutover` on success. If the run exceeds `ONLY_RUN_WITHIN_MS`, ends the tracking and unlocks.
+   * Tries to make a live migration's first replication run its only one, by having QEMU track the writes made
+   * meanwhile. Gives up after `ONLY_RUN_WITHIN_MS`, ending the tracking and releasing the lock `cutover`.
+   * @returns `cutover`, still held, if the run finished in time
    */
   async #tryAsFinal(
     cutover: GuestLock,

@@ -26,12 +26,11 @@ export interface StartPermit {
   /** Lists the guest as running in this node's Lease, so that other nodes see the start before it happens. */
   announce(guest: string, signal: AbortSignal): Promise<void>;
   /**
-   * Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has
-   * changed.
-   * @returns the number of the run
+   * Records the start's node, time and volumes in Guest.status. Fails if the Guest has changed since it was read.
+   * @returns the guest's new run number
    */
   recordStart(guest: Guest): Promise<number | undefined>;
-  /** Called when the start has succeeded or failed. Afterwards the guest's observed state is reported again. */
+  /** Call when a start has succeeded or failed, so that the Lease lists the guest only if it really runs. */
   ended(guest: string): void;
 }
 
@@ -49,7 +48,7 @@ interface StartChecksOptions {
   readonly inventory: LocalInventory;
 }
 
-/** The checks of this host's state, one method for each stage of a start. A failed check throws. */
+/** Checks that this host may start a guest, with one method per stage of the start. A failed check throws. */
 export class StartChecks {
   readonly #options: StartChecksOptions;
 

@@ -17,7 +17,7 @@ export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers">
   readonly drivers: Pick<Guests, "states">;
   readonly locks: GuestLocks;
   readonly memory: GuestRecords;
-  /** Records in Guest.status that this node has the newest data. Returns the run number, raised if `changes`. */
+  /** Records in Guest.status that this node has the newest disks. Returns the run number; a new one if `changes`. */
   readonly holds: (guest: Guest, changes: boolean) => Promise<number | undefined>;
   readonly guest: (name: string) => Guest | undefined;
 }
@@ -92,7 +92,7 @@ export function stoppedGuests(
   };
 }
 
-/** Queries the host, because a cached state may predate a start. @throws StartRefused if the state is unknown */
+/** Whether the guest runs or is paused on this host, by an uncached query. @throws StartRefused if that is unknown */
 export async function runsHere(drivers: Pick<Guests, "states">, definition: GuestDefinition): Promise<boolean> {
   const [status] = await drivers.states([definition]);
   if (status?.state === "Stopped") return false;

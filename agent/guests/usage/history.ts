@@ -3,7 +3,7 @@ import type { UsageHistory, UsageRange, UsageValues } from "../../../controllers
 const VALUES = 6;
 /** The numbers that the ring buffer stores per time step: the step's index, then a sum and a count per metric. */
 const SLOT = 1 + 2 * VALUES;
-/** A sample also fills the time steps since the previous one, unless the gap is longer than this. */
+/** The longest gap between two usage samples that is filled with the later sample's values. */
 const MAX_SPAN_MS = 60_000;
 
 /** A ring buffer of averages over fixed time steps. */

@@ -34,7 +34,7 @@ export interface StartGateOptions extends Pick<NodeContext, "node" | "namespace"
   readonly leaseMs: () => number;
 }
 
-/** How long after this agent begins renewing its Lease guest starts wait for all corosync members to renew theirs. */
+/** How long guest starts wait for all corosync members to renew their Leases, from this agent's first renewal. */
 const REPORT_WITHIN_MS = 30_000;
 
 /** Authorizes each guest start by uncached API reads, because the caches may predate a fence or an etcd restore. */
@@ -63,8 +63,8 @@ export class StartGate {
   }
 
   /**
-   * Checks the other hosts' Leases to rule out an etcd restore. Done ahead of any guest start, because at a failover
-   * the check could have to wait for the lost host. @throws ApiError
+   * Checks the other hosts' Leases to rule out an etcd restore. Call it early: if the check were left until a failover,
+   * it could have to wait for the lost host. @throws ApiError
    */
   async verify(): Promise<void> {
     const beats = this.#began?.beats;
@@ -79,9 +79,9 @@ export class StartGate {
     this.#began = undefined;
   }
 
-  /** The hosts whose next Lease renewal is awaited. A host that detects an etcd restore reports it in that renewal. */
+  /** The hosts that must renew their Lease before an etcd restore is ruled out. A renewal would report the restore. */
   #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
-    // Count no Lease as renewed if the baseline heartbeats (`#began`) were replaced while the Leases were being read.
+    // Renewals are detected by comparison with `beats`. If that baseline was reset during the read, count no renewal.
     const noted = beats === this.#began?.beats ? beats : undefined;
     return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, noted) })));
   }
@@ -100,7 +100,7 @@ export class StartGate {
     const now = new Map(leases.map(({ node, beat }) => [node, beat === undefined ? undefined : formatBeat(beat)]));
     // Await a Lease renewal by every corosync member, even one with no Lease: an etcd restore may have removed it.
     const awaited = new Set(since < REPORT_WITHIN_MS ? members() : []);
-    // Also await non-members that hold their Lease: renewing it lets a host run guests without corosync's quorum.
+    // Also await a renewal by hosts outside corosync that hold their Lease, since they may run guests without quorum.
     for (const { node, holder } of since < leaseMs() ? leases : [])
       if (node !== own && isAgentOf(node, holder)) awaited.add(node);
     return [...awaited].filter((node) => now.get(node) === beats.get(node)).sort();
@@ -149,7 +149,10 @@ export class StartGate {
     return object as Guest;
   }
 
-  /** @throws StartRefused if a host's ledger is newer than the Guest, or an etcd restore is not yet ruled out */
+  /**
+   * Guards a start against an etcd restore. A ledger is a host's own record of guest runs and mirrors.
+   * @throws StartRefused if a ledger is ahead of the Guest, or the `awaited` hosts have yet to report theirs
+   */
   #askLedgers(guest: Guest, leases: readonly NodeLeaseFact[], awaited: readonly string[]): void {
     const { namespace, ledger } = this.#options;
     const { name } = guest.metadata;
@@ -164,8 +167,8 @@ export class StartGate {
   }
 
   /**
-   * Cancels a failover that had to wait for the etcd restore check, if the node on which the guest last ran is back.
-   * That node has newer data than the local copy. @throws QuorateError WrongData
+   * Refuses to start a guest from its local copy if the node where it last ran, which has newer data, is back. Applies
+   * only to a start first tried before an etcd restore was ruled out. @throws QuorateError WrongData
    */
   #reconsiderCopy({ metadata: { name }, status }: Guest, command: string, leases: readonly LeaseFact[]): void {
     const { node, clock, members } = this.#options;

@@ -40,7 +40,7 @@ export async function isStopping(host: Host): Promise<boolean> {
   return (await systemState(host)) === "stopping";
 }
 
-/** The host is fully up: not booting, not shutting down, and not in rescue mode. */
+/** Whether the host is fully up: not booting, not shutting down, and not in rescue mode. */
 export async function isUp(host: Host): Promise<boolean> {
   return ["running", "degraded"].includes(await systemState(host));
 }

@@ -6,8 +6,8 @@ import { KeeperClient, SOCKET_PATH } from "../../keeper/index.ts";
 import { endHost } from "./end-host.ts";
 
 /**
- * The stop command of quorate-shutdown.service. Systemd runs it first when the host goes down. It does nothing if the
- * host is not going down.
+ * Handles the guests at the beginning of a host shutdown, as the stop command of quorate-shutdown.service. Does nothing
+ * if only that service is being stopped.
  */
 export async function main(): Promise<void> {
   const host = localHost();

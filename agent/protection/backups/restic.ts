@@ -60,7 +60,7 @@ const DENIED =
 const UNWRITABLE = /: (permission denied|read-only file system)/;
 const UNREACHABLE =
   /host is down|connection (refused|reset|timed out|closed)|no such host|no route to host|i\/o timeout|unreachable|could not resolve|unable to start the sftp session|x509:|\(50[234]\)/i;
-/** Matches restic retrying its first access to the repository. The agent stops it, rather than wait 15 minutes. */
+/** Matches restic's message that it cannot reach the repository. Unless stopped, restic would retry for 15 minutes. */
 const CONFIG_RETRY = /^Stat\(<config.*retrying after/;
 const REMEDIES = {
   WrongPassword: "RESTIC_PASSWORD in its Secret does not open the repository; put the right one there",

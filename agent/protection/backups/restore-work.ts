@@ -131,8 +131,8 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   download.signal.addEventListener("abort", download.release);
   const guest = await stopped();
   const { volumes } = guestDefinition(guest, namespace);
-  // A Restore replaces disks one by one, and only a file on this host records that it is unfinished. With shared
-  // storage, another node could start the guest on a mix of old and restored disks.
+  // Refuse to restore several disks if one is shared. They are replaced one by one, and only this host would know of an
+  // interruption, so another node could start the guest on a mix of old and restored disks.
   if (volumes.length > 1 && volumes.some(({ storage }) => parts.storages.of(storage)?.shared))
     throw new QuorateError(
       "NotSupported",
@@ -292,8 +292,8 @@ async function withDisks(
 }
 
 /**
- * Selects the backup to restore. If the source names another existing Guest, only this cluster's backups qualify. For a
- * FailoverTest's clone, only backups with the tested Guest's uid do.
+ * The criteria for the backup to restore. A guest name can be ambiguous, so a clone of an existing Guest accepts only
+ * this cluster's backups, and a FailoverTest's clone only backups with the tested Guest's uid.
  */
 function wantedBackup(
   parts: BackupParts,

@@ -12,7 +12,7 @@ import { inheritPause, repairIfDue, verifyIfDue } from "./verification.ts";
 /** The maintenance steps, in order. Cleanup may find damage, so verification, repair and export repeat after it. */
 const MAINTENANCE = [exportIfDue, verifyIfDue, repairIfDue, cleanUp, verifyIfDue, repairIfDue, exportIfDue];
 
-/** Opens a BackupStore, syncs its Backup objects, and runs `MAINTENANCE`. Throws on failures that need a retry. */
+/** Opens a BackupStore, updates its Backup objects, and verifies and prunes it if due. Throws to request a retry. */
 export async function serveStore(parts: BackupParts, store: BackupStore, signal: AbortSignal): Promise<void> {
   const answered = { servedRequest: store.status?.request };
   try {
@@ -48,8 +48,8 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
 
 /** Opens the restic repository. Creates it only on first use: if it is missing later, it may just be unmounted. */
 async function open(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
-  // If the BackupStore was recovered from an export that recorded damage, set `Verified=False` first. Backups begin
-  // once `status.repositoryId` is written, and must not be incremental to a damaged one.
+  // A BackupStore recreated from an export may be known to be damaged. Record that before `status.repositoryId`, which
+  // enables backups, so that no new backup builds on a damaged one.
   await inheritPause(parts, store);
   if (repositoryIdOf(store) !== undefined) await requireSameRepository(store, repository);
   if (store.status?.repositoryId !== undefined) return;

@@ -128,7 +128,7 @@ export class GuestSnapshots {
     const pass: Pass = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
     // Disks that a recreated Guest has adopted briefly keep the old Guest's uid, so list snapshots regardless of uid.
     if (isOwner) pass.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
-    // List the GuestSnapshots uncached, so that none is taken, restored or recreated because of stale objects.
+    // Bypass the cache: a stale list of GuestSnapshots could make the agent take, restore or recreate one wrongly.
     if (isOwner && (pass.objects.length > 0 || pass.sets.some((set) => vmidOfSet(set.name) !== undefined)))
       pass.objects.splice(0, Infinity, ...ofGuest((await client.list(GUEST_SNAPSHOTS, { namespace })).items));
     const failures: unknown[] = [];
@@ -166,7 +166,7 @@ export class GuestSnapshots {
       pass.sets = pass.sets.filter(({ name }) => name !== set);
     } else {
       if (pass.objects.some(({ status }) => status?.snapshotName === set)) return;
-      // List snapshots regardless of Guest uid: a recreated Guest's disks briefly keep the old one.
+      // List snapshots regardless of Guest uid: a recreated Guest's disks briefly keep the deleted Guest's uid.
       const here = await sets.list(pass.volumes.map(ofAnyGuest));
       if (pass.volumes.length === 0 || here.some(({ name }) => name === set)) return;
     }
@@ -290,7 +290,7 @@ export class GuestSnapshots {
     await updateStatus(this.#parts, object, { nodeNames: reach.nodeNames, ...placed }, ready, replicated(reach));
   }
 
-  /** Creates GuestSnapshot objects for users' snapshots on disk that have none. */
+  /** Recreates the missing GuestSnapshot object of each user snapshot that is still on disk. */
   async #recreate({ guest, sets, objects }: Pass): Promise<void> {
     const { client, namespace, node } = this.#parts;
     const guestName = guest.metadata.name;

@@ -17,8 +17,8 @@ export interface RestoreJournal {
   /** The GuestSnapshot's `spec.restoreRequest` that started the restore. */
   readonly request?: number;
   /**
-   * The run number of this node's half-restored disks. Set if the guest ran on another node before the snapshot or
-   * backup was fully restored. The disks stay unusable until replication replaces them, which changes their run number.
+   * Set if the guest ran on another node while its disks here were half restored. The value is these disks' run number.
+   * They are unusable until that number changes, which shows that replication has replaced them.
    */
   readonly abandonedInRun?: number;
 }

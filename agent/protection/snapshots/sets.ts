@@ -1,7 +1,6 @@
 /**
- * Manages the storage snapshots of GuestSnapshots, Backups and mirrors. Replication sends them to every copy, and
- * destroys them there once the guest's own disks lack them. For a GuestSnapshot, the object must also have been
- * deleted.
+ * Manages the storage snapshots of GuestSnapshots, Backups and mirrors. Replication sends these snapshots, and later
+ * their deletion, to every copy. A copy keeps a GuestSnapshot's data until the object is deleted too.
  */
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
@@ -88,7 +87,7 @@ export class ConsistentSets {
     const name = snapshotName(owner, clock.wallMs(), taken);
     await named?.(name);
     try {
-      // Stamp the snapshot: it may end up as a copy's newest, from whose stamp a failover judges the copy's age.
+      // A failover judges a copy's age by the stamp of its newest snapshot, so this snapshot needs a stamp too.
       const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
       // Place holds (as in `zfs hold`) only once all volumes have the snapshot. Replication skips snapshots without a
@@ -211,14 +210,14 @@ function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[])
   }));
 }
 
-/** A snapshot's time in Unix seconds. Uses the stamp of a mirrored one, whose `createdAt` is by the peer's clock. */
+/** A snapshot's time in Unix seconds, by this site's clock. A mirrored snapshot's `createdAt` is by the peer's. */
 function timeOf({ stamp, createdAt }: Snapshot): number {
   return stamp?.sourceDataTime === undefined ? createdAt : Date.parse(stamp.dataTime) / 1000;
 }
 
 /**
- * Whether destroying the snapshot could leave incremental replication without a common base. True for a copy's newest
- * snapshot, and for the oldest snapshot of the guest's disk that is recorded as a base for some target node.
+ * Whether incremental replication may need the snapshot as its only base. On a copy, that is the newest snapshot. On
+ * the guest's disk, it is the oldest of the bases recorded for a target node.
  */
 function isOnlyBase(snapshot: Snapshot, { versions, replicaOf }: VolumeState): boolean {
   if (replicaOf !== undefined) return versions.at(-1) === snapshot;

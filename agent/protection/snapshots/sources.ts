@@ -64,7 +64,7 @@ interface Fill {
   /** The volumes that the guest is cloned from. Recorded so that their open snapshots can be closed after a crash. */
   readonly from: readonly VolumeRef[];
   readonly isDone: boolean;
-  /** The guest is a FailoverTest's clone, whose disks are destroyed with the Guest. */
+  /** Whether to destroy the disks when the Guest is deleted. True for a FailoverTest's clone. */
   readonly isTemporary: boolean;
 }
 
@@ -219,10 +219,9 @@ export class GuestSources {
   }
 
   /**
-   * Lists the volumes whose disk must still be created from `spec.source`. An existing disk is never replaced: it may
-   * hold the guest's writes. A disk that another node created for this Guest on shared storage is reused, if all disks
-   * are certain to come from the same snapshot or backup.
-   * @throws QuorateError `NameTaken` for any other existing disk
+   * Lists the volumes whose disk must still be created from `spec.source`.
+   * @throws QuorateError `NameTaken` if a disk exists, since it may hold the guest's writes. The exception is this
+   * Guest's disk on shared storage, which is reused if all disks are certain to come from one snapshot or backup.
    */
   async #missing({ metadata, spec: { source }, status }: Guest, volumes: readonly VolumeRef[]): Promise<VolumeRef[]> {
     const isFixed =
@@ -293,8 +292,8 @@ export class GuestSources {
   }
 
   /**
-   * Destroys the disks left by an interrupted creation from `spec.source`. Another node may be using disks on shared
-   * storage, so they are kept unless the guest is still bound here and has no disks on record.
+   * Destroys the disks left by an interrupted creation from `spec.source`. Spares shared storage if another node may
+   * have completed the disks there, which is judged from the current Guest.
    */
   async #undoUnfinished(fill: Fill): Promise<void> {
     const { client, namespace, node } = this.#options;

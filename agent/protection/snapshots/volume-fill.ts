@@ -27,7 +27,7 @@ export interface VolumeOrder {
   readonly ref: GuestDefinition["volumes"][number];
   readonly source: VolumeSource;
   readonly signal: AbortSignal;
-  /** Checks the backup's or snapshot's volumes before copying. @throws QuorateError if none fits the new volume */
+  /** Throws a QuorateError unless the backup or snapshot has the requested volume, and its data fit the new one. */
   readonly check: (offered: readonly Offered[], areFileSystems: boolean) => void;
   readonly onProgress: (bytes: number, totalBytes: number) => void;
 }
@@ -147,8 +147,7 @@ async function openPoint(parts: FillParts, name: string): Promise<string> {
 async function copy(parts: FillParts, order: VolumeOrder, image: string): Promise<void> {
   const { guest, ref, source, signal } = order;
   const { isFolder, bytes } = await measure(parts.host, image, signal);
-  // If a container's files do not fit the new volume, the error recommends twice their size, because they may take more
-  // space on another storage.
+  // If a container's files do not fit, have the error ask for twice their size: they may take more on this storage.
   const needed = isFolder && bytes > ref.sizeBytes ? 2 * bytes : bytes;
   order.check([{ name: source.volumeName ?? "", sizeBytes: needed }], isFolder);
   signal.throwIfAborted();

@@ -1,14 +1,13 @@
 /**
- * Detects copies of a recently added volume that a failover has made obsolete. If the guest fails over to data that
- * predates the volume's snapshots, other nodes share a snapshot with it for every volume but that one. Their copy of
- * that volume becomes a recovery point, and the volume is sent in full.
+ * Detects obsolete copies of a recently added volume. After a failover to data older than that volume, its copies on
+ * other nodes have no incremental base. Each such copy becomes a recovery point, and the volume is sent in full.
  */
 import type { VolumeState } from "../../storage/drivers/index.ts";
 import { planVolume } from "./planner.ts";
 
 /**
- * Whether a copy shares no snapshot with the guest's disk only because the volume was added after the incremental base
- * of the guest's other volumes, or was recreated by a failover.
+ * Whether a copy's lack of an incremental base has a known cause: its volume was added after the base of the guest's
+ * other volumes, or a failover recreated the volume.
  */
 export function isAddedAfterBase(
   copy: VolumeState,

@@ -63,13 +63,13 @@ export function forward(
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
-        // Include GuestSnapshots from when this site was the primary: they cannot be sent once a newer snapshot was.
+        // Also send the snapshots of GuestSnapshots: the copy cannot receive them once it has a newer snapshot.
         const isCarried = (snapshot: Snapshot) =>
           snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
         const earlier = disk.versions.filter((snapshot) => isCarried(snapshot) && snapshot.order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
-        // A standby copy that missed a full resend from the peer site has no common snapshot, and may be replaced.
+        // If the peer site resent the volume in full, other nodes' standby copies have no base, and must be replaced.
         const isObsolete = copy.replicaOf === job || isAddedAfterBase(copy, here, there);
         if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
           const kept = await parts.target.setAside(job, ref);
@@ -108,7 +108,7 @@ function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
   return order > 0 && Date.parse(theirs.dataTime) > Date.parse(ours.dataTime);
 }
 
-/** Drops a plan's intermediate snapshots (`via`) unless all precede `newest`, the last snapshot to send. */
+/** Keeps a transfer from going past the snapshot `newest`, by dropping its intermediate snapshots if necessary. */
 function upTo(newest: Snapshot, plan: VolumeRun["plan"]): VolumeRun["plan"] {
   const { resumes: _, via, ...rest } = plan;
   return via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };

@@ -42,8 +42,8 @@ export interface Source {
 }
 
 /**
- * Checks whether the disks still match the copies. It computes the stamp first, so that the check covers all writes up
- * to the stamp's time. Even a stopped guest is checked, because it may have been started outside Quorate.
+ * Checks with a fresh storage query that the guest's disks still match the copies. The query follows the stamp, so it
+ * covers all writes up to the stamp's time. A stopped guest is checked too: it may have been started outside Quorate.
  */
 export async function unchangedByOwnCheck(
   source: Source,
@@ -58,7 +58,7 @@ export async function unchangedByOwnCheck(
   return (await areCurrent(source, current, observed)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
 }
 
-/** Checks whether the disks matched the copies at the time of a storage query that many idle jobs share. */
+/** Checks that the guest's disks match the copies, using a recent storage query that idle jobs share to save work. */
 export async function unchangedBySharedCheck(
   source: Source,
   copies: readonly VolumeState[],
@@ -71,8 +71,8 @@ export async function unchangedBySharedCheck(
   const stamp = await source.stamp(disks, surveyed.wallMs);
   const current = stamp && confirmable(request, disks, copies, stamp);
   if (stamp === undefined || current === undefined) return undefined;
-  // The guest may have written and then stopped after the shared check for disk writes. So that check cannot justify
-  // newly stamping a copy as `final`, which means that it has a stopped guest's last writes.
+  // Do not newly mark a copy as having a stopped guest's last writes (`final`): the guest may have written and stopped
+  // since the shared storage query.
   if (stamp.final && current.some(({ last }) => last.stamp?.final !== true)) return undefined;
   if (current.some(({ last }) => Date.parse(last.stamp?.dataTime ?? "") > surveyed.wallMs)) return undefined;
   return (await areCurrent(source, current, surveyed.disks)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
@@ -124,9 +124,7 @@ const compared = new WeakMap<Host, Map<string, string>>();
 /** How many pairs of snapshots with equal content are cached. The limit evicts the entries of deleted jobs. */
 export const MOST_COMPARED = 4096;
 
-/**
- * Whether the disk, when it was checked for writes, equalled `snapshot`. Later snapshots without changes are allowed.
- */
+/** Whether the observed disk has the same content as `snapshot`, which need not be its newest snapshot. */
 export async function hasContentOf(
   { host, job, storage }: { host: Host; job: string; storage: ReplicationStorage | undefined },
   { state, isUnchanged }: Observed,

@@ -202,7 +202,7 @@ export class VolumeRun {
     if (plan.beyond !== "RollBack") return false;
     this.#log(`taking the target back to ${plan.base.name}`);
     await parts.target.rollBack(request.job, this.ref, plan.base).catch((error: unknown) => {
-      // If a newer snapshot on the target cannot be destroyed (`Locked`), keep it as a recovery point instead.
+      // If the rollback cannot destroy the copy's newer snapshots (`Locked`), keep them in a recovery point instead.
       if (classify(error).reason !== "Locked") throw error;
       return this.#rollBackWithRecoveryPoint(plan.base);
     });
@@ -305,8 +305,8 @@ export class VolumeRun {
   }
 
   /**
-   * Destroys old snapshots, except those on which another job also has a ZFS hold. This job's hold stays on them too,
-   * because the other job detects that it has a hold to release only by a hold count above 1.
+   * Destroys old snapshots. One on which another job has a ZFS hold is left untouched, including this job's hold: the
+   * other job finds the holds that it must release by their count being above 1.
    * @returns the names of the snapshots that remain
    */
   async #discard({ versions }: VolumeState, old: readonly SnapshotRef[]): Promise<string[]> {

@@ -93,8 +93,8 @@ export class Holder {
   }
 
   /**
-   * The volumes in the GuestMirror's status, or else the Guest's. The status lists none if this site's ClusterPeer does
-   * not accept the guest, but a demotion must still turn the guest's disks into copies.
+   * The mirrored guest's volumes. The GuestMirror lists none if the ClusterPeer's `spec.accept` rejects the guest. The
+   * Guest's are used then, since its disks must still become copies when this site becomes the standby.
    */
   #volumesOf(mirror: GuestMirror): GuestVolume[] {
     const [volumes, guest] = [mirroredVolumes(mirror), this.#parts.guestOf(mirror)];
@@ -109,10 +109,9 @@ export class Holder {
     let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };
     try {
       const volumes = this.#volumesOf(mirror);
-      // A GuestMirror lists no volumes if this site's ClusterPeer does not accept it. Leave its `status.nodes` alone.
+      // No volumes are known if the ClusterPeer's `spec.accept` rejects the guest. Keep the GuestMirror's status.
       if (volumes.length === 0) return;
-      // End synchronous replication to this node first. While it is ending, the copies briefly appear as guest disks,
-      // which would mislead the inspection below.
+      // Finish ending synchronous replication to this node, or its copies could be mistaken for the guest's disks.
       if (isReleased(mirror)) await replication.saveClones(vmid);
       let held = await this.#ours(mirror, volumes);
       entry = entryOf(node, held, volumes.length);
@@ -177,7 +176,7 @@ export class Holder {
     return true;
   }
 
-  /** Before a promotion, destroys old disks of unmirrored `ifMissing: CreateEmpty` volumes: their data are outdated. */
+  /** Destroys the stale disks of unmirrored `ifMissing: CreateEmpty` volumes, so a promoted guest gets empty ones. */
   async #removeUnsent(mirror: GuestMirror): Promise<void> {
     const guest = this.#parts.guestOf(mirror);
     const sent = mirroredVolumes(mirror).map(({ volume }) => volume);
@@ -247,7 +246,7 @@ function entryOf(name: string, held: readonly HeldData[], wanted: number): Mirro
   if (used[0] === undefined) return { name };
   const role = used.every(isOwn) ? "Primary" : used.some(isOwn) ? undefined : "Standby";
   const { versions, tookOverAt } = used[0].state;
-  // On the primary, report the snapshot at which the copy became the guest's disk; otherwise the newest complete one.
+  // A primary reports the snapshot that it was promoted from; a standby, the newest one that all its volumes have.
   const snapshotName = role === "Primary" ? versions.find(({ order }) => order === tookOverAt)?.name : set?.name;
   const times = used.flatMap(({ state }) => state.versions.filter((snapshot) => snapshot.name === snapshotName));
   const dataMs = Math.min(

@@ -13,7 +13,7 @@ export interface SyncParts extends NodeContext {
   readonly guests: GuestWatch;
   readonly replication: NodeReplication;
   readonly syncCopies: SyncCopies;
-  /** Writes the DiskInventory. */
+  /** Publishes the state of this node's disks and copies in its DiskInventory object. */
   readonly report: () => Promise<void>;
 }
 
@@ -28,7 +28,7 @@ export interface SyncMechanics {
 
 /**
  * Splits a guest's replicated volumes into `disks`, which replicate synchronously, and `others`, sent only as
- * snapshots: UEFI variables, TPM state, and any volume awaiting hot-plug of which the target already has a copy.
+ * snapshots, such as UEFI and TPM state. A volume awaiting hot-plug is in `others` once the target has a copy of it.
  */
 export function syncVolumes(
   { caches, storages }: SyncParts,

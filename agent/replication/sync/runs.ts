@@ -17,8 +17,8 @@ export function sendRun(parts: SyncParts, guest: Guest, job: ReplicationJob, sig
 }
 
 /**
- * Sends a snapshot to the synchronous target before the guest changes nodes, which invalidates the synchronous copy.
- * Skipped if the guest is stopped and its disks are intact. @throws if the transfer fails
+ * Moving a guest invalidates its synchronous copy, so this first sends the latest writes there as a snapshot. Skipped
+ * if the guest is stopped and its disks are intact. @throws if the transfer fails
  */
 export async function runBeforeMove(parts: SyncParts, name: string, signal: AbortSignal): Promise<void> {
   const { node, caches, guests } = parts;

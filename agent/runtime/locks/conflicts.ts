@@ -131,8 +131,8 @@ export interface Holder {
   /** The node to which the operation sends. Two transfers of a guest to one node never overlap. */
   readonly target?: string | undefined;
   /**
-   * Set for a snapshot or backup restore onto disks that an interrupted restore left half written. It may run during a
-   * planned promotion of the peer site, because that promotion waits for the disks to be repaired.
+   * Set if this restore of a snapshot or backup repairs half-restored disks. A planned promotion of the peer site waits
+   * for that repair, and so must not block it.
    */
   readonly isRepair?: boolean | undefined;
 }

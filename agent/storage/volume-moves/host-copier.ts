@@ -174,12 +174,12 @@ export class HostCopier implements DiskCopier {
   }
 }
 
-/** The job id for a move's snapshots. No ReplicationJob has it. */
+/** Snapshot names contain a ReplicationJob id. A volume move uses this one, which no real job has. */
 function jobOf({ vmid }: GuestVolume): string {
   return `${vmid}-0`;
 }
 
-/** The temporary snapshot's name. It is constant, so that `cleanUp` finds the snapshot after a crash. */
+/** The name of a volume move's temporary snapshot. It is constant, so that `cleanUp` finds it after a crash. */
 function temporaryName(ref: GuestVolume): string {
   return snapshotName(jobOf(ref), 0, new Set());
 }

@@ -89,7 +89,7 @@ export class Draft implements World {
     }
   }
 
-  /** For non-HA guests that users start and stop manually, uses the CRM's `desiredState`: the cached Guest may lag. */
+  /** Sets the requested state of manually run non-HA guests from the CRM's own record, as the cache may lag. */
   applyDesiredStates(ids: readonly string[] = this.guests.ids): void {
     const changed = ids.flatMap((id) => {
       const view = named(this.view.guests, id);
@@ -187,8 +187,8 @@ export class Draft implements World {
   ): GuestCommand {
     this.#commandCount += 1;
     const found = named(this.view.guests, id)?.data;
-    // A guest without HA may start at host boot, whatever its command is. So if the previous command selected an older
-    // copy of its disks, each new command selects the same copy, until the guest has run from it.
+    // If the previous command chose to start a non-HA guest from an older copy, repeat that choice until it has run.
+    // Even a stop command needs it, because such a guest may start at host boot.
     const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
     const data = chosen ?? (keepsChoice ? old.command.data : undefined) ?? { newest: true };
     const namesData = (state === "Started" || (withoutHa && !target)) && data !== "Any" && found !== undefined;

@@ -1,6 +1,6 @@
 /**
- * Fences nodes. A lost node is fenced as soon as the CRM holds its Lease. Only then do its guests go from `Fence` to
- * `Recovery`, all at once.
+ * Fences nodes. A lost node is fenced as soon as the CRM holds its Lease. Its guests wait in the state `Fence` until
+ * then, and all move on together to `Recovery`, in which they get a new node.
  */
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
@@ -11,9 +11,9 @@ import type { World } from "./world.ts";
 
 export interface Fences {
   readonly changes: readonly AnyChange[];
-  /** A fence was completed or cancelled, so all guests must be evaluated again. */
+  /** Whether any node's fencing was completed or cancelled, which requires evaluating all guests again. */
   readonly ended: boolean;
-  /** A fence was cancelled because its node returned. The node can receive guests again. */
+  /** Whether any node's fencing was cancelled because it returned, and so can receive guests again. */
   readonly cancelled: boolean;
 }
 
@@ -97,14 +97,14 @@ function acknowledge(node: string, guests: readonly string[], world: World): Any
 }
 
 /**
- * Whether the node rejoined corosync before the CRM took its Lease, so that its guests keep running. If a pending order
- * to a fence device then powers the host off, the CRM treats that as a new failure, which needs a new fence proof.
+ * Whether to cancel a node's fencing, because it rejoined corosync before the CRM took its Lease. A power-off that was
+ * already ordered may still happen. The CRM then fences the node again from the beginning.
  */
 function cameBack({ member, agentAlive, lease }: NodeView, { policy }: World): boolean {
   return policy.cancelsFences && member && agentAlive && lease === "agent";
 }
 
-/** Cancels the fencing of a node that is back. `guests` is empty if a previous leader set only the node to `Fence`. */
+/** Cancels the fencing of a node that is back. `guests` are its guests in state `Fence`; there may be none. */
 function cancelFence(node: string, guests: readonly string[], world: World): AnyChange[] {
   const cancelled = { events: [haEvent("fence.cancelled", node, {})] };
   const changes: AnyChange[] = guests.map((guest) => resumeInPlace(guest, node, world));

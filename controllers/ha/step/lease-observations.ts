@@ -13,7 +13,7 @@ export interface LeaseSample {
    * it, so that a write by the CRM cannot make a dead node's data appear fresh.
    */
   readonly holder: "agent" | "crm" | "none";
-  /** The Lease has no holder but lists running HA guests, as when its agent waits to reacquire it. */
+  /** Whether the Lease lists running HA guests despite having no holder, as when its agent waits to reacquire it. */
   readonly runsGuests?: boolean;
   /** The corosync membership that the agent wrote into the Lease with its last renewal. */
   readonly report?: MembershipReport;
@@ -26,15 +26,15 @@ export interface MembershipReport {
   readonly quorate: boolean;
   /** The node names of the corosync members, as the reporting host sees them. */
   readonly members: readonly string[];
-  /** Some members could not be mapped to a name. They could be any node, so this report proves no node absent. */
+  /** Whether some corosync member's node name is unknown. The report then cannot prove any node absent. */
   readonly hasUnnamed?: boolean;
   /** How long before writing its Lease the agent's host queried corosync for the membership. Default: 0. */
   readonly ageMilliseconds?: Milliseconds;
   /** The votes that the QDevice gives to the reporting host's corosync partition. */
   readonly qdeviceVotes?: number;
   /**
-   * The host pets its watchdog only if members with enough votes answered pings within this time. Absent if the host
-   * does not enforce that.
+   * How long the host keeps trusting its quorum without corosync ping replies from a majority. Absent if its keeper
+   * does not check pings.
    */
   readonly contactMilliseconds?: Milliseconds;
   /** Other node -> how long this host's corosync had received no packet from it, on any network. */
@@ -51,15 +51,13 @@ interface Observation {
   readonly changedAt: Milliseconds;
   /** When the CRM's uninterrupted observation of the Lease began. */
   readonly begunAt: Milliseconds;
-  /**
-   * The corosync membership in the Lease was sampled no earlier than this. Absent until the Lease is seen to change.
-   */
+  /** The earliest time at which the agent can have sampled the Lease's membership. Absent until the Lease changes. */
   readonly saidAfter?: Milliseconds;
-  /** The host's boot ID and uptime at its last Lease renewal, and that renewal's latest time on the CRM's clock. */
+  /** The last Lease renewal: the host's boot ID and uptime, and an upper bound for its time on the CRM's clock. */
   readonly written?: { readonly beat: LeaseBeat; readonly by: Milliseconds };
-  /** The CRM saw the agent renew the Lease as its holder, so its content is not left over from a dead host. */
+  /** Whether the CRM saw the agent renew the Lease as its holder. If not, it may be left over from a dead host. */
   readonly renewed: boolean;
-  /** The CRM saw the agent update the Lease, whether or not as its holder. */
+  /** Whether the CRM saw the agent update the Lease, even without holding it. */
   readonly spoke: boolean;
   readonly report?: MembershipReport;
   /** Other node -> the interval during which this host was continuously quorate without that node. */
@@ -70,9 +68,9 @@ interface Absence {
   /** When the CRM first saw this agent report a corosync membership without the lost node. */
   readonly since: Milliseconds;
   /**
-   * Until when the lost node was provably absent from this agent's corosync membership. A watch can deliver a Lease
-   * renewal late, so the latest renewal is dated by the arrival of the one before it. The membership's reported age is
-   * subtracted too, so that an agent that repeats a stale membership cannot extend the absence.
+   * Until when the lost node was provably absent from this agent's corosync membership. This is the arrival of the
+   * previous Lease renewal, because a watch may have delayed the latest one. The membership's reported age is
+   * subtracted, so that repeating a stale membership does not extend the absence.
    */
   readonly until: Milliseconds;
 }
@@ -86,14 +84,11 @@ export interface GateParameters {
   readonly leaseDuration: Milliseconds;
   /** If an agent does not renew its Lease for longer than this, its earlier reports do not count for fencing. */
   readonly reportFreshness: Milliseconds;
-  /**
-   * Allows fencing a node from which hosts with a majority of the votes have received no corosync packets. If unset, a
-   * node is fenced only for its absence from their corosync membership.
-   */
+  /** If set, a node may also be fenced for sending no corosync packets, not just for leaving the membership. */
   readonly silence?: {
-    /** How long hosts with a majority of the votes must have had no corosync packet from a node to fence it. */
+    /** A node may be fenced once a majority has received no corosync packet from it for this long. */
     readonly delay: Milliseconds;
-    /** `delay` is safe only for a host that stops trusting its quorum once other hosts' ping replies are this old. */
+    /** The highest `contactMilliseconds` that the lost host may have reported for fencing after `delay` to be safe. */
     readonly contactAge: Milliseconds;
   };
 }
@@ -126,7 +121,7 @@ function observe(
   const report = sample.holder === "agent" ? sample.report : undefined;
   const released = sample.holder === "none" && sample.runsGuests !== true;
   const read = { token, readAt: now, released, ...(report === undefined ? {} : { report }) };
-  // If the CRM has not read the Lease for `reportFreshness`, it may have missed renewals, so discard the history.
+  // After a gap in the CRM's reads of this Lease, restart its history: renewals may have been missed.
   const old = seen !== undefined && now - seen.readAt <= parameters.reportFreshness ? seen : undefined;
   if (!old) return { ...read, changedAt: now, begunAt: now, renewed: false, spoke: false, lacking: {} };
   if (old.token === token) return { ...old, readAt: now, released: read.released };
@@ -178,7 +173,7 @@ export function countedFrom(observations: FenceObservations, node: string, from:
 }
 
 export interface MembershipView {
-  /** At least one agent has recently reported that corosync has quorum. */
+  /** Whether any agent has recently reported that corosync has quorum. */
   readonly quorate: boolean;
   /** The nodes that any quorate agent has recently reported as corosync members. */
   readonly members: ReadonlySet<string>;
@@ -186,7 +181,7 @@ export interface MembershipView {
   readonly alive: ReadonlySet<string>;
   /** Node -> when its agent last updated its Lease, as holder or not. Only recent updates are included. */
   readonly spokeAt: ReadonlyMap<string, Milliseconds>;
-  /** The members named in a Lease that the CRM saw being renewed. Other Leases may be left over from dead hosts. */
+  /** The corosync members according to Leases that the CRM saw renewed, which cannot be left over from dead hosts. */
   readonly confirmed: ReadonlySet<string>;
 }
 

@@ -1,4 +1,4 @@
-/** Executes requests to start, stop or restart a guest, each once: one write stores the request's ID and command. */
+/** Executes requests to start, stop or restart a guest. Storing a request's ID with its command prevents repeats. */
 import { isOnDemand, type RunRequest } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
@@ -23,7 +23,7 @@ function keepsRunning({ record, view }: Case): boolean {
   );
 }
 
-/** Transitional states, in which a restart request waits: the guest may pass through them without being restarted. */
+/** Guest states that defer a restart request. They do not satisfy it, because they may end without a restart. */
 const UNSETTLED = new Set<DecidedState>(["RequestStart", "RequestStartBalance", "Migrate", "Relocate", "Freeze"]);
 
 /** The change that executes a start, stop or restart request, or undefined if the request must wait. */

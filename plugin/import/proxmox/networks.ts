@@ -91,7 +91,7 @@ function problemOf(card: Settings, bridge: string, vlan: string | undefined, add
   return vlan === undefined && card.text("tag") !== undefined ? `its VLAN is not known; ${add}` : undefined;
 }
 
-/** A card's static address and gateway for one IP version. @param modes keywords allowed instead, such as `dhcp` */
+/** Parses a network card's static address and gateway. Empty if the address is one of `modes`, such as `dhcp`. */
 export function addressAt(
   card: Settings,
   ip: string,
@@ -132,7 +132,7 @@ function isCidr(text: string): boolean {
   return isAddress(address) && Number(bits) <= (isIP(address) === 4 ? 32 : 128);
 }
 
-/** The first `most` valid entries of a list setting. Advises the user to put any others in the Guest field `place`. */
+/** Keeps up to `most` valid entries of an imported list. A warning advises moving the rest to the field `place`. */
 export function within(
   settings: Settings,
   key: string,

@@ -89,7 +89,7 @@ async function requireLxc(host: Host, { name, spec: { config } }: Container): Pr
       "ImageMissing",
       `guest "${name}": no ${imageFile(config)} on this node; put it there on every node`,
     );
-  // Only root may be able to edit a custom LXC config, because its hooks run as root on the host.
+  // Refuse a custom LXC config that users other than root can edit, because its hooks run as root on the host.
   if (config !== undefined && (await changeableByOthers(host, [imageFile(config)])) !== undefined)
     throw invalid(
       `guest "${name}": others than root can change ${imageFile(config)}; chown it to root, and chmod it to 644`,

@@ -4,9 +4,9 @@ import type { MachineSpec } from "../machine/index.ts";
 import { guestId } from "../names.ts";
 
 export interface DomainSpec extends MachineSpec {
-  /** A clone shares its original's XML file, but must get its own UUID and MAC addresses. */
+  /** Set for a clone, which uses its original's domain XML file but needs its own UUID and MAC addresses. */
   readonly isClone?: true;
-  /** The guest may use host devices, because `machine.nodeNames` lists its node. */
+  /** Set if the guest may use host devices, which requires that `machine.nodeNames` lists its node. */
   readonly mayUseHost?: true;
   /** What a running domain was started with. A migration's target must match it. */
   readonly started?: { readonly xmlDigest: string; readonly machineType?: string };
@@ -23,7 +23,7 @@ export function domainProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "Libvirt", unit: `${domainName({ namespace, name })}.scope` };
 }
 
-/** Maps a Guest whose `machine.driver` is Libvirt to that driver. */
+/** Derives the libvirt driver's process identity and spec from a Guest with `machine.driver: Libvirt`. */
 export const DOMAIN: GuestShape<DomainSpec> = {
   process: ({ metadata: { name }, spec: { machine } }, namespace) =>
     machine?.driver === "Libvirt" ? domainProcess({ namespace, name }) : undefined,
@@ -38,7 +38,7 @@ function isClone({ metadata: { name }, spec: { source = {} } }: Guest): boolean 
   return (source.snapshotName ?? source.copyOf) !== undefined || (source.backup?.guestName ?? name) !== name;
 }
 
-/** A domain's definition without the fields whose change needs no restart: `nodeNames`, and the driver's own fields. */
+/** Strips the fields that can change without a restart from a libvirt guest's definition. */
 export function ofSpec(guest: DomainGuest): DomainGuest {
   const {
     isClone: _clone,

@@ -3,7 +3,7 @@ import { connectNoFollow, type Host, readEndNoFollow } from "../../../host/index
 import type { ConsoleAccess } from "../console-access.ts";
 import { runtimeFolder } from "../names.ts";
 
-/** The most that is read of a console log. Its tmpfs holds no more, but a sparse file can appear larger. */
+/** The read limit for a console log: the size of its tmpfs. A limit is needed because a sparse file can be larger. */
 const LOG_BYTES = 1024 * 1024;
 
 /** Opens a machine's serial console, VNC and log. Follows no symlink, since a compromised QEMU could plant one. */

@@ -27,7 +27,7 @@ export function losesPages(accelerator: MachineAccelerator, majorVersion: number
   return accelerator === "TCG" && majorVersion < 9 && memoryBytes % (256 * 1024) === 0;
 }
 
-/** The guest's memory size plus 8 KiB, if that is needed to avoid the QEMU migration bug of `losesPages`. */
+/** The memory size plus 8 KiB if QEMU would corrupt the exact size in a migration (`losesPages`); else undefined. */
 export function paddedMemory(guest: Machine, accelerator: MachineAccelerator, version: string): number | undefined {
   const bytes = Math.floor(guest.memoryBytes / MIB) * MIB;
   return losesPages(accelerator, Number.parseInt(version, 10), bytes) ? bytes + 8192 : undefined;

@@ -9,7 +9,7 @@ import { migrationEnd } from "./migration-marks.ts";
 import type { MonitorAccess } from "./monitors.ts";
 import { waitsForHost } from "./process-waits.ts";
 
-/** The timeout of one machine's state query. Far below `FRESH_MS`, so a hung QEMU cannot make all states Unknown. */
+/** The timeout of one QEMU's state query. It is short, or the other guests' states would expire (`FRESH_MS`). */
 const ANSWER_WITHIN_MS = 2_000;
 /** How long QMP queries must keep failing before QEMU counts as unresponsive. They fail briefly at start and exit. */
 const UNRESPONSIVE_AFTER_MS = 5_000;
@@ -34,7 +34,7 @@ interface RunStatesParts {
   readonly whyHeld: (key: GuestKey) => Promise<string | undefined>;
 }
 
-/** Queries the states of machines that have a process. */
+/** Asks each virtual machine's QEMU process whether the machine is running or paused. */
 export class RunStates {
   readonly #parts: RunStatesParts;
   readonly #pending = new Map<string, Promise<GuestStatus>>();

@@ -57,7 +57,7 @@ export class DiskSwitches implements DiskSwitcher {
   async open(key: GuestKey, id: string): Promise<DiskMirrors> {
     const nodes = await this.nodes(key);
     const qmp = await this.#connect(key);
-    // Synchronous replication cannot begin after this check, because it needs the QMP socket that `qmp` occupies.
+    // Refuse to move disks during synchronous replication. It cannot start later, since `qmp` occupies its QMP socket.
     await requireFreeOfSync(this.#parts.host, key).catch((error: unknown) => {
       qmp[Symbol.dispose]();
       throw error;

@@ -6,8 +6,8 @@ import { guestId, runtimeFolder } from "../names.ts";
 /** Each machine's QMP socket for the agent's persistent connection. */
 export const HELD_MONITOR = "agent-qmp.sock";
 /**
- * The QMP socket for short connections, by administrators or by a host shutdown while the agent hangs. Machines of
- * earlier releases have only this one.
+ * The QMP socket for short connections. Administrators use it, and so does a host shutdown if the agent hangs. A
+ * machine started by an earlier release has no other QMP socket.
  */
 export const SHARED_MONITOR = "qmp.sock";
 /** A separate QMP socket for live migrations, whose commands may take long. */
@@ -15,7 +15,7 @@ export const MIGRATION_MONITOR = "migration-qmp.sock";
 
 const MIGRATION_CONNECT_MS = 60_000;
 
-/** The QMP connections to this host's machines: persistent with `onEvent`, otherwise one per operation. */
+/** The QMP connections to this host's machines. They stay open only if the constructor got an `onEvent` listener. */
 export class Monitors extends MonitorAccess<QmpClient> {
   protected async connected<T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>): Promise<T> {
     const held = await this.#hold(key);
@@ -40,7 +40,7 @@ export class Monitors extends MonitorAccess<QmpClient> {
     return GuestAgent.connect(this.host.path(runtimeFolder(key)));
   }
 
-  /** Whether the machine has the agent's own QMP socket, which unlike `qmp.sock` no administrator occupies. */
+  /** Whether QEMU has a QMP socket reserved for the agent. An administrator could be blocking the shared one. */
   isReachable(key: GuestKey): Promise<boolean> {
     return this.#has(key, HELD_MONITOR);
   }

@@ -25,10 +25,10 @@ export function takeEndedWork(world: World): readonly Change[] {
   return changes.length === 0 ? changes : [...changes, { state: { held: backoffs(world) } }];
 }
 
-/** Cap on the backoff of a refused guest start. Below `REFUSAL_MS`, so that Guest.status keeps showing the reason. */
+/** The longest delay before a refused start is retried. After `REFUSAL_MS`, Guest.status would drop the reason. */
 const LONGEST_BACKOFF_MS = 15_000;
 
-/** When to retry mirrored guests that may not start at this site yet. The delay is the wait so far, up to a cap. */
+/** When to retry each guest start that a mirror has blocked. The delay doubles, up to `LONGEST_BACKOFF_MS`. */
 function backoffs({ view, state, now }: World): LrmState["held"] {
   const held = Object.keys(view.guests).flatMap((guest) => {
     const [work, before] = [named(view.work, guest), named(state.held ?? {}, guest)];
@@ -84,7 +84,7 @@ function endMove(work: EndedWork, world: World): Change {
   const { guest: id, mode = "restart", outcome } = work;
   const guest = named(world.view.guests, id);
   if (guest?.command.uid !== work.uid) {
-    // The CRM has replaced the move's command: it already saw the live migration succeed, or the move was cancelled.
+    // The CRM needs no result for a move whose command it has replaced: it has seen the move succeed, or cancelled it.
     const isDone = mode === "live" && outcome === "Ok";
     return {
       events: [isDone ? lrmEvent("move.ok", id, { mode, target: work.target }) : lrmEvent("move.given-up", id, {})],

@@ -23,7 +23,7 @@ export function relinquishGuests(world: World): readonly Change[] {
   const givenUpEvents =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
   const begun = begunWork(world);
-  // Remember cancelled moves: one may have stopped its guest already, whose last writes must still be replicated.
+  // A cancelled migration may have stopped its guest already. Remember the guest, to replicate its last writes too.
   const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world)])];
   const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
   const ends = [...new Set([...runningHere(view), ...unsent])].filter(
@@ -41,7 +41,7 @@ export function relinquishGuests(world: World): readonly Change[] {
   return [begins, { effects: [{ type: "expireWatchdog", why }] }];
 }
 
-/** The HA guests whose move by stop and restart the LRM has just decided to cancel. */
+/** The HA guests whose non-live migration the LRM has just decided to cancel. */
 function cancelledRestarts({ view, effects }: World): string[] {
   return effects
     .flatMap((effect) => (effect.type === "giveUpMove" ? effect.guest : []))
@@ -49,8 +49,8 @@ function cancelledRestarts({ view, effects }: World): string[] {
 }
 
 /**
- * Whether a host without quorum should stop its guests for a failover. Not if they would not restart elsewhere: a
- * running guest's HAResource is in `Freeze` or `Ignored`, HA is disarmed, or no running guest has a copy.
+ * Whether a host without quorum should stop its guests so that they can fail over. False if they would not restart
+ * elsewhere: HA is disarmed, HA is suspended for a running guest (`Freeze`, `Ignored`), or none has a copy.
  */
 function mayGiveUp(world: World): boolean {
   const { view, state } = world;

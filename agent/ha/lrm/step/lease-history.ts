@@ -6,7 +6,7 @@ export interface LeaseHistory {
   readonly epoch: number;
   /** The monotonic timestamp in the last Lease renewal that the API server accepted. */
   readonly beat: Milliseconds;
-  /** Set, with the reason, if the Lease was taken while guests may have run here. Only a reboot clears it. */
+  /** Why this host lost its Lease, if that happened while it may have been running guests. Cleared by a reboot. */
   readonly lost?: string;
 }
 

@@ -35,7 +35,7 @@ export class ZfsKeys {
     return this.#location !== undefined && (own === undefined || own.get("encryptionroot")?.value === dataset);
   }
 
-  /** Loads the key of a dataset that needs it. @throws QuorateError KeyNotLoaded */
+  /** Loads a dataset's encryption key if its properties (`own`) show it unloaded. @throws QuorateError KeyNotLoaded */
   async load(own: Properties | undefined): Promise<void> {
     if (own?.get("keystatus")?.value !== "unavailable") return;
     const root = own.get("encryptionroot")?.value ?? "";

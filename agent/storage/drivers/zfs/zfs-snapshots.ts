@@ -51,14 +51,14 @@ export class ZfsSnapshots implements SnapshotAccess {
   }
 
   /**
-   * Restores by writing only the blocks that differ, which keeps the next incremental stream small. A ZFS rollback
-   * would destroy the newer snapshots.
+   * Restores a volume from a snapshot without `zfs rollback`, which would destroy the newer snapshots. Only the blocks
+   * that differ are written, to keep the next incremental stream small.
    */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host, zfs, formatOf, dataset: parent } = this.#parts;
     const [dataset, kept] = [datasetOf(parent, id), recoveryPointDataset(parent, id, keptAt)];
-    // Snapshot the current content as the origin of a recovery point. The job id `<vmid>-0` belongs to no job, so
-    // replication prunes the snapshot once that recovery point is deleted.
+    // Snapshot the current content for a recovery point. The name has the unused ReplicationJob id `<vmid>-0`, so that
+    // replication prunes the snapshot once the recovery point is deleted.
     const present = snapshotName(`${id.vmid}-0`, keptAt, new Set());
     if ((await zfs.own(`${dataset}@${present}`)) === undefined) await zfs.change("snapshot", `${dataset}@${present}`);
     const own = (await zfs.own(dataset)) ?? new Map();
@@ -67,7 +67,7 @@ export class ZfsSnapshots implements SnapshotAccess {
     await this.#clone(id, present, kept, marks);
     // Userland ZFS mounts every new clone, so unmount it.
     await format.close(kept, (await zfs.own(kept)) ?? new Map());
-    // Close any snapshot that an abandoned restore of this volume left open, or `open` would return that snapshot.
+    // An interrupted restore may have left a different snapshot open. Close it, or `open` below would reuse it.
     await this.close(id, RESTORE);
     // Lift a container volume's quota: while rsync replaces a file, both its old and new content take space.
     const quota = format.isFileSystem ? await liftQuota(zfs, dataset) : 0;
