@@ -8,8 +8,8 @@ export type AssignedStatus = Pick<
 >;
 
 /**
- * Binds a guest to a node or assigns its vmid. The patch requires the Guest's UID and resourceVersion to be unchanged,
- * because a new binding, a start, a lost status or a recreation would invalidate the decision.
+ * Binds a guest to a node or assigns its vmid. The patch fails if the Guest was changed or recreated after it was read,
+ * because it may have been bound or started meanwhile.
  */
 export function bind(guest: Guest, given: AssignedStatus, manager: string): Write {
   const { uid, resourceVersion } = guest.metadata;
@@ -28,5 +28,5 @@ const REASONS = [
 ] as const;
 export type NotPlaced = (typeof REASONS)[number];
 
-/** The reasons of the condition Ready of a guest without a node. */
+/** The reasons that a Guest's Ready condition can have while the guest is not bound to a node. */
 export const NOT_PLACED: ReadonlySet<string> = new Set(REASONS);

@@ -9,15 +9,16 @@ export interface VotesInForce {
   /** An upper bound on the votes of the QDevice (an external vote), including one that the status does not show yet. */
   readonly qdeviceAtMost: number;
   /**
-   * The lowest vote total from which the majority for fencing may be computed. It is the largest total, including the
-   * QDevice's votes, in any corosync.conf that a host may still run.
+   * Fencing needs a majority of at least this many votes: the highest total, including the QDevice's votes, of any
+   * corosync.conf that a host may still run.
    */
   readonly leastTotal: number;
 }
 
 /**
- * The votes for computing a fencing majority. They come from corosync.conf, not the specs, because a node that never
- * joined has none. While votes change, a host may still run the previous file, so the larger total counts.
+ * The corosync votes of which the CRM needs a majority to fence a node. They come from corosync.conf, because
+ * `spec.votes` would also count nodes that never joined. During a rollout, the larger of the old and new totals
+ * applies.
  */
 export function votesInForce(cluster: Cluster, nodes: readonly ClusterNode[]): VotesInForce {
   const { config, qdevice } = cluster.status ?? {};

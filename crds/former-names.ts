@@ -1,7 +1,7 @@
 /**
- * The names that fields and kinds had in the first release. The deprecated fields of the chart's definitions, the
- * admission policies, the reference page and `kubectl quorate upgrade` are made from this table. No type and no
- * controller knows these names.
+ * The names that fields and kinds had in the first release. This table generates the CRDs' deprecated fields, the
+ * admission policies and the reference page, and drives `kubectl quorate upgrade`. Types and controllers use only the
+ * current names.
  */
 export interface FormerName {
   /** The field's dotted path, with its old name. `[]` stands for each entry of a list, and may occur only once. */
@@ -102,7 +102,7 @@ export const FORMER_SHORT_NAMES: Readonly<Record<string, string>> = {
 };
 
 /**
- * The field manager of `kubectl quorate upgrade`. Nobody else may change an object that is stored with former names.
+ * The field manager of `kubectl quorate upgrade`. Only it may update objects that still have deprecated field names.
  */
 export const UPGRADE_MANAGER = "quorate-upgrade";
 

@@ -1,7 +1,8 @@
 /**
- * Simulates each host's corosync membership. A host reports its old membership until corosync's timeouts reveal a lost
- * member, or for a second after a new one appears. After a freeze, it does so for the consensus timeout if its token
- * has expired, and otherwise for as long as it takes to detect a lost member.
+ * Simulates each host's corosync membership. As in reality, a host reports a change only after a delay:
+ * - a lost member: after corosync's timeouts;
+ * - a new member: after one second;
+ * - after the host was frozen: after the consensus timeout if its token has expired, otherwise as for a lost member.
  */
 import { deriveTimings, effectiveToken } from "../controllers/ha/step/index.ts";
 import type { CorosyncConfig } from "../controllers/membership/index.ts";
@@ -205,7 +206,7 @@ export class Corosync {
     return `1.${this.#rings.toString(16)}`;
   }
 
-  /** Whether the QDevice favours this corosync partition, but the partition's membership lacks that vote so far. */
+  /** Whether this corosync partition is due to get the QDevice's vote, but has not received it yet. */
   #awaitsVote({ config }: Loaded, { members, qdeviceVotes }: Membership): boolean {
     return config.qdevice !== undefined && members.length > 0 && qdeviceVotes === 0 && this.#qdeviceFavours(members);
   }
@@ -248,7 +249,7 @@ export class Corosync {
     );
   }
 
-  /** Gives a new ring ID to each membership that a partly connected host tries to join, as a failed join does. */
+  /** Simulates failed joins: a corosync ring gets a new ID if an outside host reaches only some of its members. */
   #disturb(): void {
     this.#isDisturbing = this.#network.isUneven;
     if (!this.#isDisturbing) return;

@@ -7,7 +7,7 @@ import { type FailureModel, failureModel, type Scenario } from "./scenario.ts";
 const NONE: ReadonlyMap<string, number> = new Map();
 
 export class Guests {
-  /** The guests whose last start, or a stop since then, failed because the scenario prescribes it. */
+  /** The guests with an injected start or stop failure since their last successful start. */
   readonly failing = new Set<string>();
   /** By node: the running guests, with their start times in virtual milliseconds. */
   readonly #running = new Map<string, Map<string, number>>();
@@ -206,7 +206,7 @@ export class Guests {
     return this.#models.get(id) ?? failureModel(id, undefined);
   }
 
-  /** Counts a guest's start or move, and returns whether it fails. `limit` attempts fail before each success. */
+  /** Whether to fail this attempt to start or move the guest. `limit` attempts fail, then one succeeds, and so on. */
   #fails(counters: Map<string, number>, id: string, limit: number, model: FailureModel, node: string): boolean {
     if (model.only_on_node !== undefined && model.only_on_node !== node) return false;
     const failed = counters.get(id) ?? 0;

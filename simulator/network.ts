@@ -47,7 +47,7 @@ export class Network {
     this.#lost.clear();
   }
 
-  /** Whether the network is partial: some pair of hosts is disconnected, although each may reach others. */
+  /** Whether packets are dropped between particular pairs of hosts, as opposed to a host losing all its links. */
   get isUneven(): boolean {
     return this.#lost.size > 0;
   }

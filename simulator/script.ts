@@ -2,7 +2,7 @@
 import type { Op, Scenario } from "./scenario.ts";
 import type { Alarm, VirtualTime } from "./virtual-time.ts";
 
-/** When guests are sampled, in seconds before the final check that they run. Being up in any sample passes it. */
+/** A guest passes the final check that it runs if it was up at any of these times, in seconds before that check. */
 const SETTLING = [20, 15, 10, 5];
 /** Seconds from the last fault to the first check of whether the simulation can end. */
 const WELL_AFTER = 25;
@@ -66,9 +66,7 @@ export class Script {
     this.#pending.set(entry, alarm);
   }
 
-  /**
-   * Skips ahead to the next operation if it is marked `early`, and the guests have recovered from the fault it ends.
-   */
+  /** Saves simulated time: ends a fault ahead of schedule once the guests have recovered, if `early` permits that. */
   #poll(): void {
     const { time } = this.#world;
     time.after(POLL_MS, () => this.#poll());

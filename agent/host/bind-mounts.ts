@@ -3,8 +3,8 @@ import type { Host } from "./host.ts";
 
 const TIMEOUT_MS = 30_000;
 /**
- * A shell script that unmounts the bind mounts of file $2, on the file system mounted at $1, in every mount namespace.
- * It rereads each process's mount table, since a shared namespace may have been handled already.
+ * A shell script that unmounts the bind mounts of the file $1/$2 in every mount namespace. $1 is a mount point.
+ * Processes can share a namespace, so it checks before each `umount` that the bind mount still exists.
  */
 const UNBIND = `device=$(findmnt --noheadings --raw --output MAJ:MIN --mountpoint "$1") || exit 0
 for table in $(grep -lsF " $device /$2 " /proc/[0-9]*/mountinfo); do

@@ -41,7 +41,7 @@ export function updateContacts(before: Contacts | undefined, { askedAtMs, answer
     } = peers.get(nodeId) ?? {};
     peers.set(nodeId, {
       reachedAtMs: old !== undefined && answered > old.answered ? Math.max(reachedAtMs, sentAfterMs) : reachedAtMs,
-      // Even a decrease of corosync's received-ping counter counts as a ping: a counter reset may have hidden one.
+      // Treat any change of the received-ping counter as a new ping. A decrease is a reset, which may hide a ping.
       heardAtMs: old?.heard === heard ? heardAtMs : answeredAtMs,
     });
   }
@@ -58,11 +58,11 @@ export function hasQuorumContact(contacts: Contacts | undefined, quorum: QuorumS
     ({ nodeId }) => nodeId === quorum.nodeId || (contacts?.peers.get(nodeId)?.reachedAtMs ?? Number.NaN) >= sinceMs,
   );
   const votes = inContact.reduce((sum, member) => sum + member.votes, quorum.qdeviceVotes ?? 0);
-  // Corosync may be quorate with fewer than `votes.needed`. Ping replies from all its current members then suffice.
+  // Corosync can be quorate although its members have fewer votes than `votes.needed`. Then require all their votes.
   return votes >= Math.min(quorum.votes.needed, quorum.votes.total);
 }
 
-/** Milliseconds from each other host's last corosync ping to the last reading of the counters. */
+/** How long each other host had sent no corosync ping, as of the last reading of the ping counters. */
 export function silences({ askedAtMs, peers }: Contacts): [nodeId: number, milliseconds: number][] {
   return [...peers].map(([nodeId, { heardAtMs }]) => [nodeId, Math.max(0, askedAtMs - heardAtMs)]);
 }

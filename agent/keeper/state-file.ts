@@ -7,7 +7,7 @@ import type { OverrideLimit } from "./protocol.ts";
 export interface StoredState {
   armed: boolean;
   expiring: boolean;
-  /** The keeper has stopped petting, because the host was not reset when its watchdog should have fired. */
+  /** The watchdog should have reset the host during this boot, but did not. The keeper never pets it again. */
   outlived?: true;
   override?: OverrideLimit | undefined;
   /** Wall-clock time of arming, for display only. */
@@ -76,7 +76,7 @@ export interface Proof {
   expiring?: true;
 }
 
-/** Stores when quorum or the Lease last permitted a pet, so that a restarted keeper knows how long it was down. */
+/** Stores when the keeper was last allowed to pet the watchdog, so that after a restart it knows its downtime. */
 export interface ProofRecord {
   load(): Proof | undefined;
   /** Saves the proof of quorum. Ignores errors: without it, a restarted keeper only waits longer to trust corosync. */

@@ -4,8 +4,8 @@ import type { Readable } from "node:stream";
 const BUFFER_BYTES = 1024 * 1024;
 
 /**
- * Reads a socket directly into one reused buffer. This costs less than half as much as `Batches`, but does not work
- * with TLS. Node.js accepts `onread` only when a socket is constructed, so a new socket takes over the handle.
+ * Reads an unencrypted socket into one reused buffer, at less than half the cost of the stream reader `Batches`. It
+ * moves the socket's handle to a new `net.Socket`, because Node.js accepts `onread` only in the constructor.
  */
 export class SocketReader implements Disposable {
   readonly #socket: Socket;

@@ -85,8 +85,8 @@ export function planDrain(view: DrainView, { releaseNamespace, drainImage }: Dra
         : create(PODS, podFor(kubeNode, releaseNamespace, drainImage), MANAGERS.drain);
     if (pod.metadata.deletionTimestamp === undefined)
       return pod.metadata.finalizers?.includes(FINALIZER) === true || isCordoned ? NOTHING : discard(pod);
-    // Remove the evicted placeholder pod's finalizer only once the cached ClusterNode has the condition Drained: after
-    // the pod is gone, that condition is the only record of the drain.
+    // `kubectl drain` waits for this evicted pod. Keep its finalizer until the cached ClusterNode has the condition
+    // Drained, or nothing would show that the host is being drained.
     return !isDraining || (!holds && findCondition(node, DRAINED) !== undefined) ? release(pod) : NOTHING;
   };
   const work = apart(
@@ -134,8 +134,8 @@ function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "m
 }
 
 /**
- * Why corosync would lose quorum if the drained host rebooted, or undefined. Also undefined if quorum needs this host
- * even with all other hosts up, because the drain would then wait forever.
+ * Why a drain must wait to preserve corosync's quorum, or undefined if it need not. A host that quorum can never spare,
+ * as in a two-node cluster without a QDevice, does not wait: its drain would never finish.
  */
 function quorumRisk(
   node: ClusterNode,
@@ -174,7 +174,7 @@ function release({ metadata }: Pod): Work {
   return patch(PODS, metadata, change, MANAGERS.drain);
 }
 
-/** Deletes a host's placeholder pod. The finalizer goes first, or the terminating pod would look like a drain. */
+/** Deletes the pod that makes a host's drain wait. Removes its finalizer first, or this would look like an eviction. */
 function discard(pod: Pod | undefined): Work {
   if (pod === undefined) return NOTHING;
   return inOrder(release(pod), pod.metadata.deletionTimestamp === undefined ? remove(PODS, pod) : NOTHING);

@@ -56,13 +56,13 @@ export function adoptGuest(
   const rememberedUids = new Set(
     records.filter(({ what }) => what.vmid === vmid).flatMap(({ what }) => what.uids ?? []),
   );
-  // Each disk is labelled with a Guest UID. If no agent has recorded that UID for this guest, the disk may belong to
-  // another Guest with the same vmid. If agents have recorded no UIDs at all, a single unknown one is accepted.
+  // Refuse disks that are labelled with an unknown Guest UID: they may belong to another Guest with the same vmid.
+  // Exception: if the agents remember no UID for this guest, one unknown UID is taken to be its former one.
   const strangers = uids.filter((one) => one !== uid && one !== exportedUidOf(guest) && !rememberedUids.has(one));
   if (strangers.length > 0 && (rememberedUids.size > 0 || strangers.length > 1))
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;
   if (isStopped && own.length === 0) {
-    // The disks have no Guest UID any more, as after a move back to the previous hypervisor. Import them afresh.
+    // Treat the guest as new if its disks have no Guest UID, as after a return to Proxmox VE. It is imported again.
     if (allDisks.some((disk) => isForeign(disk) && disk.what.vmid === vmid)) return undefined;
     if (records.length === 0 || (spec.volumes ?? []).length === 0) return undefined;
     return `Guest "${name}" ran on ${records.map(({ node }) => node).join(" and ")} with vmid ${[...remembered].join(" and ") || "?"}, and no disks of vmid ${vmid ?? "?"} were found; a pool may not be imported there, or a storage be missing in the Cluster`;
@@ -80,8 +80,8 @@ export function adoptGuest(
   const doubt = isStopped && chosen !== home.node ? missingStorageOf(guest, missing) : undefined;
   if (doubt !== undefined)
     return `Guest "${name}" is stopped, and ${home.node} has disks of it, but ${doubt}, and may have newer ones; import or mount it, correct its nodeNames in the Cluster, or continue without it: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
-  // Refuse to bind the guest if an earlier import from another hypervisor labelled only some of its disks with a Guest
-  // UID: a start would use the unlabelled disks without the import's checks.
+  // Detect a partial import from another hypervisor, where only some of the guest's disks have a Guest UID. Binding the
+  // guest would let it start with the other disks, which have not passed the import's checks.
   const isOwn = ({ what }: FoundOnNode<FoundDisk>) =>
     own.some((disk) => disk.node === home.node && disk.what.volume === what.volume);
   const isNamed = ({ what }: FoundOnNode<FoundDisk>) =>
@@ -90,7 +90,7 @@ export function adoptGuest(
   if (left !== undefined && isStopped)
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/how-to/back-to-proxmox.md)`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
-  // The UIDs of earlier Guest objects come from the disks or, if no host has listed those yet, from agents' records.
+  // Collect the UIDs that the Guest had before it was recreated: from its disks or, if none is listed, from the agents.
   const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;
   return { guest: name, ...home, vmid, uids: withOlderUids(earlier, records, uid), ...(volumes && { volumes }) };
 }
@@ -106,8 +106,8 @@ function isOfLastRun(
 }
 
 /**
- * Extends the Guest UIDs found on disks (`uids`) with older ones that agents remember, which recovery points and an
- * offline host's disks may still carry. The older UIDs go last, because a mirror uses the first UID as its ID.
+ * Appends the Guest's former UIDs that agents remember to the ones found on its disks (`uids`). Recovery points and an
+ * offline host's disks may still carry them. The order matters: a mirror uses the first UID as its ID.
  */
 function withOlderUids(uids: readonly string[], records: readonly FoundOnNode<FoundGuest>[], own?: string): string[] {
   const found = uids.filter((uid) => uid !== own).sort();
@@ -145,7 +145,7 @@ function vmidOf(
     status,
   } = guest;
   const ofRunning = records.find(({ what }) => what.running)?.what.vmid;
-  // Look up the vmid by the UID on the disks: this Guest's own, or the original's if it was applied from an export.
+  // Take the vmid from a disk that is labelled with this Guest's UID, or with the UID that it had when it was exported.
   const vmidOfUid = (named?: string) => disks.find(({ what }) => named !== undefined && what.uid === named)?.what.vmid;
   const ofDisks = vmidOfUid(uid) ?? vmidOfUid(exportedUidOf(guest));
   const [first, ...others] = new Set(records.flatMap(({ what }) => what.vmid ?? []));

@@ -60,7 +60,7 @@ export interface ClusterCrmOptions {
 }
 
 const ROUND_MS = 1_000;
-/** How often the CRM evaluates an idle, unchanged cluster. Only timeouts of several minutes can expire in one. */
+/** How often the CRM evaluates an idle, unchanged cluster. This suffices, because its pending timeouts last minutes. */
 const QUIET_ROUND_MS = 5_000;
 /** How long a new leader observes Leases before it reports an agent as unresponsive. */
 const SETTLE_MS = 10_000;
@@ -102,7 +102,9 @@ export class ClusterCrm {
   /** Consecutive calls of `round` that threw. */
   #failures = 0;
   #changes = 0;
-  /** `#changes` and the corosync membership when the CRM last had nothing to do. It idles until either changes. */
+  /**
+   * Set while the CRM is idle: the count of object changes, and the corosync membership. A change of either wakes it.
+   */
   #quiet: { readonly changes: number; readonly verdict: string } | undefined;
 
   constructor(options: ClusterCrmOptions) {
@@ -156,8 +158,8 @@ export class ClusterCrm {
   }
 
   /**
-   * Makes and writes the HA decisions, and repeats that as long as they take or release a Lease. After a failed write,
-   * the next call reloads the state from the API server.
+   * Evaluates the cluster, and writes the HA decisions. Evaluates again at once after taking or releasing a node's
+   * Lease. After a failed write, the next call reloads the CRM's state from the API server.
    * @throws QuorateError if a decision could not be written
    */
   async round(leadership: Leadership): Promise<void> {
@@ -241,7 +243,7 @@ export class ClusterCrm {
       this.#state = undefined; // all objects are being read again
       return { leasesChanged: true, quiet: false };
     }
-    // A repeated `crmStep` call (`sameRound`) skips move requests and status updates, so work may still be pending.
+    // The CRM may idle only after a full evaluation. With `sameRound`, move requests and status updates were skipped.
     return { leasesChanged, quiet: !sameRound && isWritten && view.quorate && isIdle(result) };
   }
 
@@ -251,8 +253,8 @@ export class ClusterCrm {
   }
 
   /**
-   * After an etcd restore, removes all stored confirmations that a host is off. Returns freshly read ClusterNodes,
-   * because a status write based on cached ones would bring a removed fence proof back.
+   * Removes all stored confirmations that a host is off, because an etcd restore may have revived outdated ones.
+   * @returns the ClusterNodes after the removal. A status write based on cached ones would undo it
    */
   async #withdrawConfirmations(signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
     const { client, namespace } = this.#options;
@@ -293,7 +295,7 @@ export class ClusterCrm {
   #keep(before: CrmState, { state }: CrmStepResult): void {
     const { left = {}, settledReturns = [], settledAt } = state;
     this.#remembered = { left, settledReturns, ...(settledAt === undefined ? {} : { settledAt }) };
-    // The etcd restore is handled. Drop its evidence now, without waiting for the cached Cluster to show that.
+    // Once the CRM has recovered from an etcd restore, clear the signs of it. The cached Cluster would show this later.
     if (before.storeWentBack !== undefined && state.storeWentBack === undefined) this.#watch.observer.forgetReturns();
     this.#state = state;
   }
@@ -383,8 +385,8 @@ export class ClusterCrm {
     if (this.#state !== undefined && !this.#mustBegin(incarnation)) return this.#state;
     if (this.#incarnation !== incarnation) this.#listensSince = now;
     this.#incarnation = incarnation;
-    // Command numbers restart at 1 here. The random prefix keeps an agent's old result, which can outlive the Cluster
-    // and the election Lease, from matching a new command's UID.
+    // A command's UID is this prefix plus a counter that restarts at 1. The prefix is random so that UIDs never repeat,
+    // or an agent's result for an old command could pass for that of a new one.
     const { randomBytes = systemRandomBytes } = this.#options;
     this.#beginning = `${incarnation}-${randomBytes(6).toString("hex")}`;
     this.#spentResults = spentResults(resourcesOf(objects));

@@ -260,7 +260,7 @@ export class Crm {
     const caches = this.#caches;
     if (!caches.synced || caches.leases.lastSeenAgeMs() > STALE_MS) return undefined;
     const cluster = this.#cluster(namespace);
-    // Decide nothing until the Cluster is Adopted: if it was recreated, its guests may run on unknown nodes.
+    // Wait until the hosts' existing guests are known (condition Adopted). In a recreated Cluster, any may be running.
     if (cluster === undefined || !isAdopted(cluster)) return undefined;
     return {
       cluster,

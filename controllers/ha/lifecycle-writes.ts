@@ -13,8 +13,9 @@ export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string):
 }
 
 /**
- * Removes a Guest's start/stop request annotation once it is processed, and its `status.lifecycle` once it has an
- * HAResource. Otherwise they would take effect again when the HAResource is deleted.
+ * Removes obsolete data from Guests, which would otherwise take effect again when their HAResource is deleted:
+ * - the annotation of a start or stop request that has been processed;
+ * - the `status.lifecycle` of a guest that has an HAResource.
  */
 export function spentLifecycles({ guests, resources }: ClusterObjects): Write[] {
   const underHa = new Map(resources.map((resource) => [resource.metadata.name, resource]));

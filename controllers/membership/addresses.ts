@@ -56,8 +56,8 @@ export function chooseAddress(input: LinkInput): LinkResult {
 }
 
 /**
- * Checks that an address from `ClusterNode.spec.links` is in the link's network. The address in use is exempt, because
- * a user changes a link's network first and its addresses later. `clashOf` detects mixed IP versions.
+ * Checks that an address from `ClusterNode.spec.links` is in the corosync link's network. The node's current address
+ * always passes, so that a user can change the network first, and the nodes' addresses afterwards.
  */
 function chooseGiven({ link, network, current }: LinkInput, address: string, place: string): LinkResult {
   const isApart =

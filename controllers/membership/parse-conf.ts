@@ -26,7 +26,7 @@ function formerNodesOf(text: string): FormerNode[] {
   return [...lines].map(([, nodeId, name = ""]) => ({ name, nodeId: Number(nodeId) }));
 }
 
-/** Validates nothing: `parseCorosync` renders the result again, and rejects the file if the text differs. */
+/** Converts a parsed corosync.conf without checks. The caller validates the result by rendering it and comparing. */
 function configOf(description: ConfDescription): CorosyncConfig {
   const { clusterName = "", crypto, links, nodes, qdevice, quorum } = description;
   return {

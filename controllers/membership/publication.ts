@@ -13,9 +13,10 @@ import { renderCorosync } from "./render.ts";
 import type { Published } from "./rollout-types.ts";
 
 /**
- * Labels of the ConfigMap `quorate-corosync`. Agents read its entries `corosync.conf`, `version`, `admitted` (nodes
- * whose corosync may run), `members` (names and ids), `clusterUid`, `keysNamespace` (of the key Secret) and `key` (a
- * `WantedKey`). Only the controller reads the entry `state`.
+ * Labels of the ConfigMap `quorate-corosync`. Besides `corosync.conf`, `version` and `clusterUid`, its entries are:
+ * - `members`: the nodes' names and ids. `admitted`: the nodes whose corosync may run.
+ * - `key`: which corosync key to use (a `WantedKey`). `keysNamespace`: the namespace of the key's Secret.
+ * - `state`: the controller's own state, which agents do not read.
  */
 const LABELS = { "app.kubernetes.io/managed-by": "quorate" };
 

@@ -16,7 +16,9 @@ const PING_INTERVAL_MS = 300;
  * Corosync ignores ping replies slower than this, so the keeper can take a counted reply as proof of recent contact.
  */
 const PING_TIMEOUT_MS = 1000;
-/** `knet_ping_precision`, which caps corosync's count of ping replies. The keeper needs that count to keep growing. */
+/**
+ * The value of `knet_ping_precision`. Corosync counts ping replies only up to it, and the keeper needs each counted.
+ */
 const UNLIMITED_ANSWERS = 1_000_000_000;
 
 /**

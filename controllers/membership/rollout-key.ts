@@ -54,8 +54,8 @@ export function beginRotation(published: Published, desired: Desired, observed: 
 }
 
 /**
- * Why this node blocks a rotation of the corosync key. A powered-off host gets the new key when it returns. It blocks
- * only if there is a QDevice, which could vote for the returning host while the old key isolates it from the others.
+ * Why this node blocks a rotation of the corosync key. A powered-off host blocks it only in a cluster with a QDevice:
+ * the host would boot with the old key, unable to reach the others, and could still get the QDevice's vote.
  */
 function obstacleOf(
   { name, nodeId }: ConfigNode,

@@ -254,7 +254,7 @@ function checkSync(
 function awaitSync(published: Published, observed: Observed, behind: { node: string; reason: string }): Decision {
   const { before } = published;
   const alive = observed.nodes.get(behind.node)?.alive ?? false;
-  // Do not revert corosync.conf for a node whose agent is down: it would not load the reverted file either.
+  // Revert a corosync.conf that a node has not loaded in time, unless its agent is down: a revert would not help then.
   if (before === undefined || !alive || observed.behindForMs < LOAD_DEADLINE_MS) return { step: "Load", ...behind };
   const { version, config, admitted, formed } = published;
   const names = new Set(before.nodes.map(({ name }) => name));

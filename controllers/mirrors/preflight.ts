@@ -110,7 +110,7 @@ function placed(site: Site, guest: Guest, ha: HAResource["spec"] | undefined, no
 function asPromoted(record: GuestMirror, definition: MirroredDefinition, node: string): Guest {
   const { metadata, spec } = newGuest(record, definition);
   const { volumes, hardware } = definition;
-  // The highest run number makes the promoted copy outrank every other disk at this site.
+  // Give the hypothetical Guest the highest run number, so that placement treats its copy on `node` as the newest.
   const run = { number: Number.MAX_SAFE_INTEGER };
   const status = { nodeName: node, lastNodeName: node, vmid: record.status?.vmid, volumes, hardware, run };
   return { metadata: { ...metadata, uid: volumeUidOf(record) }, spec, status } as unknown as Guest;

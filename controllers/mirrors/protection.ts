@@ -56,7 +56,7 @@ export function jobTargets(
   return [...new Set([...copies, ...begun, ...others])].slice(0, Math.max(copies.length, jobs.length));
 }
 
-/** Creates a promoted guest's ReplicationJobs, with the settings of its jobs at the peer or the mirror's schedule. */
+/** Creates a promoted guest's ReplicationJobs. They copy the peer's job settings, or else use the mirror's schedule. */
 export function jobWrites(
   site: Site,
   record: GuestMirror,

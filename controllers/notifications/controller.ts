@@ -27,14 +27,16 @@ import { afterDeliveries, type Delivery, type State, step } from "./step.ts";
 import { viewOf } from "./view.ts";
 
 const CONDITION = "NotificationsDelivered";
-/** How often to check for problems. Reconciling on each object change would also load clusters without webhooks. */
+/**
+ * How often to check for problems. Reacting to every object change would cost CPU even in clusters without webhooks.
+ */
 const POLL_MS = 2_000;
 /** How often webhook results are collected. Short, because a new leader resends alerts not yet recorded as sent. */
 const COLLECT_MS = 250;
 const LIST_POINTS_MS = 60_000;
 /**
- * The retry delay after listing RecoveryPoints fails. A new leader has no earlier list, and alerts resolve after 10 s
- * of absence, so a longer delay would wrongly resolve the alerts about RecoveryPoints.
+ * The retry delay after listing RecoveryPoints fails. Until a list succeeds, a new leader sees no RecoveryPoints, and
+ * after 10 s it would wrongly report their alerts as resolved.
  */
 const RELIST_POINTS_MS = 5_000;
 
@@ -95,8 +97,8 @@ export function notificationsController(parts: Parts): Controller<State, Facts> 
 }
 
 /**
- * Returns a function that polls a namespace's RecoveryPoints, and keeps the last list on failure. They have no watch
- * cache, because a new leader waits for every cache before it fails guests over.
+ * Returns a function that polls a namespace's RecoveryPoints, and keeps the last list on failure. A watch cache would
+ * delay failovers, because a new leader waits for all caches to sync.
  */
 function pointReader({ client, log, signal }: Parts) {
   const known = new Map<string, { dueMs: number; points: readonly RecoveryPoint[] }>();
@@ -131,7 +133,9 @@ export function notificationAccessController(parts: {
   });
 }
 
-/** A fingerprint of `spec.notifications`. Empty only if there is also no `status.notifications` to clean up. */
+/**
+ * A string that changes with `spec.notifications`. Empty if the Cluster has neither that nor `status.notifications`.
+ */
 function fingerprint(cluster: Cluster | undefined): string {
   const { metadata, spec, status } = cluster ?? {};
   return spec?.notifications || status?.notifications ? JSON.stringify([metadata?.uid, spec?.notifications]) : "";

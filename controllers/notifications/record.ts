@@ -67,7 +67,7 @@ export function track(
     const isOver = rest.every((each) => each.isOver);
     const entry = begin({ ...rest[0], key, name: "(others)", cause, isOver, command: "quorate status" });
     const previous = open.has(key) ? summary : undefined;
-    // An "N more" entry, which stands for many problems of one type, is sent again whenever it gains a problem.
+    // A summary alert covers many problems of one type. Send it again whenever a problem is added to it.
     const isKnown = previous !== undefined && summarizes.length === kept.length;
     record.set(key, { ...(isKnown ? previous : entry), startTime: (previous ?? entry).startTime, summarizes });
   }
@@ -134,9 +134,9 @@ function entryOf(problem: Problem, { metadata }: Cluster, startMs: number): Noti
 }
 
 /**
- * Splits problems of one type into a few with their own alerts (`single`) and the `rest` for one "N more" alert, so
- * that one type cannot fill `Cluster.status.notifications`. A problem never moves out of `rest`, which would announce
- * it twice. `rest` lists new problems first, because the alert's text is truncated.
+ * Limits the alerts for one type of problem, so that it cannot fill `Cluster.status.notifications`.
+ * - `single`: the few problems that get their own alert. One that was already sent in the summary never does.
+ * - `rest`: the problems that share a summary alert. New ones come first, because its text is truncated.
  */
 function split(all: readonly Problem[], summarized: readonly string[], open: ReadonlySet<string>) {
   const others = all

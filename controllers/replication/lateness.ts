@@ -2,13 +2,13 @@
 import { isActiveJob, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { nextRun, parseSchedule } from "../../lib/schedule/index.ts";
 
-/** A replication run may take this long, or three times as long as the last one, before the copy counts as overdue. */
+/** The time allowed for a replication run before its copy is overdue. A slow last run extends it (`RUN_FACTOR`). */
 const RUN_SECONDS = 3_600;
 const RUN_FACTOR = 3;
 
 /**
- * When the job's copy becomes overdue, in seconds since the epoch: when the next run should have finished, or at the
- * latest when the following one is due. Undefined if the job is inactive or its schedule is unusable.
+ * When the job's copy becomes overdue, in Unix seconds: when the next replication run should have finished, but no
+ * later than the start of the run after it. Undefined if the job is inactive or its schedule is unusable.
  */
 export function lateFrom(job: ReplicationJob): number | undefined {
   const { metadata, spec, status } = job;

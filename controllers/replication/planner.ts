@@ -73,7 +73,7 @@ const TRANSIENT = new Set([
   "Locked",
   "Aborted",
 ]);
-/** Replication failures that are retried early, because no event signals that the network, agent or pool is back. */
+/** Replication failures caused by an outage. They are retried early, because only a retry shows that it has ended. */
 const ABSENT = new Set(["NetworkUnreachable", "ConnectionLost", "StorageMissing"]);
 /** The longest retry delay of a synchronous job. Short, because its guest may be paused until replication succeeds. */
 const SYNCHRONOUS_SECONDS = 15;

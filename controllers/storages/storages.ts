@@ -60,8 +60,8 @@ function usersOf(guests: readonly Guest[]): Map<string, string[]> {
 }
 
 /**
- * Reports storages that hold volumes, but were removed from the Cluster's spec or given another path or dataset. The
- * CRD's validation rejects such edits only once the storage is listed in the status.
+ * Reports storages that hold volumes, but were removed from the Cluster's spec or given another path or dataset. Such
+ * an edit passes the CRD's validation if it is made before `Cluster.status.storages` lists the storage.
  */
 function changed(used: readonly StorageInUse[], declared: readonly ClusterStorage[]): Finding | undefined {
   const lost = used.filter(

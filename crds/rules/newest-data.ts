@@ -23,7 +23,9 @@ export interface UsableData {
   readonly time: number;
   /** The version of the node's disks. The CRM puts it in its start command, and the agent refuses older disks. */
   readonly chosen: ChosenData;
-  /** The Guest's status shows that it last ran on this node, but another has newer disks, as after an etcd restore. */
+  /**
+   * Another node has newer disks, although the Guest's status shows that it last ran here, as after an etcd restore.
+   */
   readonly isOutdated?: true;
 }
 
@@ -37,7 +39,7 @@ interface NoData {
 
 export type NodeData = UsableData | NoData;
 
-/** Replaces a copy's timestamp if that is missing or in the future, so that the copy exceeds any age limit. */
+/** The time (in 1970) assumed for a copy with a missing or future timestamp, so that it exceeds any age limit. */
 export const UNKNOWN_TIME = 1;
 
 export const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
@@ -103,7 +105,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
     const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";
     if (isLast && !isSuperseded(disk, unknownRun)) continue;
     isOutdated ||= isLast;
-    // Volumes from different snapshots would combine into a state that never existed.
+    // All volumes must be from the same moment, or the guest would start from inconsistent disks.
     if (disk === undefined || !isUsable(disk) || !isSameMoment(disk, older[0] ?? disk)) return { is: "NoCopy", volume };
     older.push(disk);
   }
@@ -143,14 +145,14 @@ export function rankOf({ run = 0, sequence = 0, final }: ChosenData): number {
   return run * RUN_RANKS + (final === true ? RUN_RANKS - 1 : sequence);
 }
 
-/** Whether a guest can start from the disk: a copy, or its former disk (`Own`) if a run number shows how old it is. */
+/** Whether a guest can start from the disk. A disk that it once ran on (`Own`) needs a run number to show its age. */
 function isUsable({ role, run }: DiskReport): boolean {
   return role === "Copy" || (role === "Own" && run !== undefined);
 }
 
 function isSameMoment(a: DiskReport, b: DiskReport): boolean {
   if (a.final === true || b.final === true) return a.final === b.final && a.run === b.run;
-  // After a failover to a synchronous copy, disks with equal stamps are consistent even if their snapshots differ.
+  // Disks promoted from a synchronous copy have writes beyond their snapshots, so compare only their stamps.
   if (a.role === "Own" && b.role === "Own" && a.sequence !== undefined && rankOf(a) === rankOf(b)) return true;
   return a.run === b.run && a.snapshotName === b.snapshotName;
 }

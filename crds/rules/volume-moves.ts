@@ -10,7 +10,10 @@ export interface VolumeMove {
   readonly targetStorageName: string;
 }
 
-/** The pending storage moves. UEFI and TPM state follow the first volume if no other volume stays on their storage. */
+/**
+ * The guest's pending moves of volumes between storages. UEFI and TPM state move to the storage of the spec's first
+ * volume when no volume of the spec is left on theirs.
+ */
 export function volumeMoves(guest: Guest): VolumeMove[] {
   const { volumes: wanted = [] } = guest.spec;
   const placed = volumesOf(guest);

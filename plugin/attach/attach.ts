@@ -21,9 +21,7 @@ export interface AttachFlags extends WaitFlags, VolumeFlags {
   readonly volume?: string;
 }
 
-/**
- * How long to wait for a new volume's hot-plug before trusting the condition RestartRequired, which may be transient.
- */
+/** How long to wait for a volume's hot-plug despite the Guest's condition RestartRequired, which may be transient. */
 const HOT_PLUG_MS = 15_000;
 const NEXT_START = "it gets the volume at its next start";
 const DUPLICATE_IDS =
@@ -75,7 +73,7 @@ function removal({ metadata, spec }: Guest, { name }: GuestVolume, namespace: st
   return `kubectl patch guest ${metadata.name} -n ${namespace} --type=json -p '${JSON.stringify(patch)}'`;
 }
 
-/** Waits until the agent has restored data into the new volume. Grows it if it is too small; removes it on failure. */
+/** Waits until the agent has filled the new volume. Enlarges the volume if needed, and removes it if filling fails. */
 function awaitFill(at: Connection, name: string, volumeName: string, waiter: Waiter): Promise<true> {
   const subject = `${name}: volume "${volumeName}"`;
   const advice = "The operation continues, unless you remove the volume from spec.volumes";

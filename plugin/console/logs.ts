@@ -7,7 +7,7 @@ import { sanitize, streamSanitizer } from "../shared/sanitize.ts";
 import { openGuest, stayConnected } from "./guest.ts";
 import type { SessionContext } from "./session.ts";
 
-/** A limit above the size of any console log that an agent keeps. */
+/** The most console log bytes to accept from an agent. Agents keep less than this. */
 const MAX_LOG_BYTES = 4 * 1024 * 1024;
 
 /**

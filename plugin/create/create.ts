@@ -60,7 +60,7 @@ export async function createAll(
     await finish?.();
   } catch (error) {
     const failure = classify(error);
-    // Do not roll back after a lost response: the Guest may have been created, and would need the earlier objects.
+    // Do not roll back if the API server is unreachable: the Guest may exist, and need the objects created before it.
     const isUndone = !(error instanceof UnreachableError) && (await deleteAll(client, made));
     const left = isUndone ? "nothing was created" : `some objects may exist; remove them: ${howToDelete(objects)}`;
     throw new QuorateError(failure, `${failure.message}; ${left}`, { cause: error });

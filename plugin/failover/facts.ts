@@ -6,7 +6,9 @@ export interface FailoverFacts {
   /** The node that was lost. */
   readonly node: string;
   readonly namespace: string | undefined;
-  /** When another node last had contact with the lost node or, if none reported that, its last Lease renewal. */
+  /**
+   * When the outage began: another node's last contact with the lost node, or else the lost node's last Lease renewal.
+   */
   readonly beganMs: number;
   readonly wasHeard: boolean;
   /** When the controllers took the lost node's Lease. */
@@ -46,9 +48,9 @@ export interface FailoverObjects {
 }
 
 /**
- * The last failover of a node or of a guest.
- * @param name of a ClusterNode or an HAResource; undefined: the newest failover of all
- * @returns undefined when there is none, or none with a proof
+ * Reconstructs the last failover of a node or a guest.
+ * @param name the name of a ClusterNode or an HAResource; if undefined, the cluster's last failover is used
+ * @returns undefined if no ClusterNode's `status.fence.lastFence` has a proof for such a failover
  */
 export function findFailover(objects: FailoverObjects, name: string | undefined): FailoverFacts | undefined {
   const { nodes, resources } = objects;
@@ -61,7 +63,7 @@ export function findFailover(objects: FailoverObjects, name: string | undefined)
     .filter((node) => decided(node) !== "" && (name === undefined || node.metadata.name === source))
     .sort((a, b) => (decided(a) > decided(b) ? -1 : 1));
   const facts = lost && failoverFacts(lost, name === undefined ? objects : { ...objects, resources: guest });
-  // A node records only its last fence. If it was fenced again after the named guest left, that failover is unknown.
+  // A ClusterNode stores only its last fence, so a guest's failover after an earlier fence cannot be reconstructed.
   return name !== undefined && facts?.guests.length === 0 ? undefined : facts;
 }
 
@@ -100,7 +102,7 @@ function witness(report: ProofReport, fencedMs: number): Witness {
   return { node, deafMs: silent === 0 ? undefined : deafMs, withoutMs: fencedMs - report.missingSinceMilliseconds };
 }
 
-/** The latest times at which the fenced host could have petted its watchdog, and been reset, by the proof's timings. */
+/** Upper bounds for when the fenced host last petted its watchdog, and for when the watchdog reset it. */
 function resetOf({ evidence, timings }: FenceProof, witnesses: readonly Witness[], beganMs: number) {
   if (timings === undefined) return undefined;
   const { quorumProofAgeMilliseconds: f, watchdogMilliseconds: w } = timings;
@@ -135,8 +137,8 @@ function movedGuest(
   const ordered = first("Recovered", fencedMs);
   const orderedMs = ordered ?? fencedMs;
   const recordedMs = startTime === undefined ? undefined : Math.max(orderedMs, Date.parse(startTime));
-  // Ignore a Started Event that is later than the start time in the HAResource's status. The Event's time comes from
-  // the agent's clock, which may be ahead.
+  // Prefer the Started Event's time, unless it is later than the start time in the HAResource's status: the Event is
+  // stamped by the agent's clock, which may be ahead.
   const started = first("Started", orderedMs, recordedMs === undefined ? undefined : recordedMs + 1_000);
   const isExact = ordered !== undefined && (started !== undefined || recordedMs === undefined);
   return { name, target, orderedMs, runsMs: started ?? recordedMs, isExact };

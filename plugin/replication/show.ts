@@ -32,8 +32,8 @@ export function outcomeOf({ metadata, status }: ReplicationJob): string | undefi
 }
 
 /**
- * The lines added to a ReplicationJob's `status.log` between two reads. Old lines drop off its start, so the reads are
- * matched by their overlap. Without one, `after` is from another replication run, and is all new.
+ * The lines added to a ReplicationJob's `status.log` between two reads. The log drops its oldest lines, so the end of
+ * `before` is matched with the start of `after`. If they do not overlap, all of `after` is new.
  */
 export function newLines(before: readonly string[], after: readonly string[]): readonly string[] {
   for (let kept = Math.min(before.length, after.length); kept > 0; kept -= 1) {

@@ -331,8 +331,8 @@ function syncMessage(job: ReplicationJob): string | undefined {
 }
 
 /**
- * The time of the data that a guest left on its former node, which has become the ReplicationJob's target. It stands in
- * for the copy's time until the job has run in its new direction.
+ * How recent the target's data is, for a ReplicationJob that has reversed its direction but has not run since. The
+ * target is then the guest's former node, and its copy is the disks that the guest left there.
  */
 function formerDisksTime({ spec, status }: ReplicationJob, view: ClusterView): string | undefined {
   const target = status?.targetNodeName ?? spec.targetNodeName;

@@ -63,8 +63,8 @@ export class MemorySnapshots implements SnapshotAccess {
     const [volume, point] = [pool.get(id), pool.recoveryPoints.get(basename(source))];
     const { content } = point?.kept ?? readImage(this.#access, source);
     this.#keep(pool, id, wallMs);
-    // Record a snapshot or backup restore only if `source` is an image. A recovery point is passed only to get the
-    // guest's own writes back after a live migration.
+    // Writing an image restores a snapshot or backup, which the simulation must record. Writing a recovery point is not
+    // such a restore: it brings back the guest's own writes after a live migration.
     volume.content = point === undefined ? pool.world.onRestored(pool.node, volume, content) : content;
   }
 

@@ -235,7 +235,7 @@ export class SimulatedNode {
     );
     this.#agent = started;
     agentStarted();
-    // The agent exits after an error or a cancelled host shutdown, and systemd restarts it.
+    // Restart the agent as systemd would when it exits, which it does after an error or a cancelled host shutdown.
     const ended = () => {
       if (this.#agent === started) this.restartAgent();
     };

@@ -37,7 +37,7 @@ export function storageMove(random: Random): Op {
   return { op: "volume.move", storage, ...(random.chance(0.4) && { name: random.pick(["disk1", "disk1", "disk2"]) }) };
 }
 
-/** A random name for a cloned or restored guest. Its number, the vmid, is above those of the initial guests. */
+/** A random name for a cloned or restored guest. The number in it is the vmid, which no initial guest has. */
 function newGuest(random: Random): string {
   return `c${random.int(1000, 999_999)}`;
 }

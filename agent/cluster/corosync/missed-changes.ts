@@ -2,9 +2,9 @@ import { type ConfDescription, describeConf, readConf } from "../../../lib/coros
 import { classifyConf } from "./present-conf.ts";
 
 /**
- * Whether corosync must restart to apply the new corosync.conf, because this host missed the intermediate versions. A
- * reload cannot change a link's address. And with outdated links, voters or encryption, the host may never gain the
- * quorum that the agent requires before a reload.
+ * Whether corosync needs a restart instead of a reload, because this host skipped versions of corosync.conf:
+ * - A link's address has changed, which a reload cannot apply.
+ * - Or outdated links, voters or encryption may keep the host out of quorum, which the agent requires for a reload.
  */
 export function needsRestart(present: string | undefined, published: string, quorate: boolean): boolean {
   const judged = classifyConf(present);

@@ -18,11 +18,11 @@ export interface GuestPollOptions extends Pick<NodeContext, "node" | "namespace"
   /** Called when a guest on this host appears, disappears or changes state. */
   readonly onChange: () => void;
   /**
-   * Live migrations on this host. `has`: the guest is in one, which has already reserved its next run number.
-   * `isUnsettled`: the guest may be running on the other host, whatever the local process does.
+   * `has`: whether the guest is in a live migration to or from this host, which has reserved its next run number.
+   * `isUnsettled`: whether the guest may be running on the migration's other host.
    */
   readonly migrations: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
-  /** Why a hung guest must not be killed. */
+  /** The agent kills a guest that hangs for too long, unless this returns a reason not to. */
   readonly whySpared: (guest: Guest) => string | undefined;
 }
 
@@ -44,7 +44,7 @@ export class GuestPoll {
   #askedAt = Number.NEGATIVE_INFINITY;
   /** Guests that are being started. The first poll after the start attempt's end (`endedAt`) removes an entry. */
   readonly #expected = new Map<string, { since: string; endedAt?: number }>();
-  /** Guests whose run number `recordStart` has already raised, so that their new process is not counted again. */
+  /** Guests whose run number was raised before their start. It must not be raised again when their process appears. */
   protected readonly intended = new Set<string>();
   protected readonly hangs = new Hangs();
   readonly #killing = new Set<string>();
@@ -62,7 +62,7 @@ export class GuestPoll {
     return state !== undefined && state !== "Stopped";
   }
 
-  /** Why the guest failed, or whether it has run for `STABLE_AFTER_MS`. Both are unknown while it is being started. */
+  /** How the guest's last start went: its failure, or `isStable` after `STABLE_AFTER_MS`. Empty during a start. */
   lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
     const reported = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
     if (reported === undefined) return {};
@@ -95,7 +95,7 @@ export class GuestPoll {
     this.#expected.set(guest, { since: rfc3339(this.#options.clock.wallMs()) });
   }
 
-  /** Records that a guest's start attempt has ended. The node's Lease lists it as running until a poll disagrees. */
+  /** Records the end of a guest's start attempt. The guest counts as running until the next poll finds its state. */
   settled(guest: string): void {
     const expected = this.#expected.get(guest);
     if (expected !== undefined) this.#expected.set(guest, { ...expected, endedAt: this.#options.clock.elapsedMs() });
@@ -115,7 +115,7 @@ export class GuestPoll {
     return this.#states.get(name);
   }
 
-  /** The guest's status at the last poll of the drivers. `pause` is set once it is paused beyond `PAUSED_MS`. */
+  /** The guest's last polled status, and a fault (`pause`) if it has been paused for longer than `PAUSED_MS`. */
   protected polled(name: string): { status: DriverStatus | undefined; pause: GuestFault | undefined } {
     const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
     return { status: this.#statuses.get(name), pause: isPaused ? PAUSED : undefined };

@@ -43,7 +43,7 @@ export class Jobs {
   /** Starts an image's import, unless it is running or backing off, or `AT_A_TIME` imports are running. */
   want(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>): Job {
     const { tasks } = this;
-    // Only a failed import of the same URL or file delays a new one. Forget any other finished import of the image.
+    // Reset the image's retry backoff if its last import succeeded, or was from another URL or file.
     const last = tasks.get(key);
     if (last?.isRunning === false && (last.error === undefined || last.fingerprint !== source)) void tasks.cancel(key);
     if (tasks.isDue(key, source) && tasks.running < AT_A_TIME) this.start(key, source, first, work);

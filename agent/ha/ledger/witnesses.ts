@@ -24,15 +24,15 @@ interface WitnessesOptions extends Pick<NodeContext, "node" | "clock"> {
 }
 
 /**
- * Rules out an undetected etcd restore. A host that was off may have missed every change that the restore undid. So
- * after each boot or restore, guest starts wait until hosts with a majority of the votes have compared the objects with
- * what they remember on disk (their ledgers). A QDevice has no ledger, and does not count.
+ * Delays guest starts after a boot or an etcd restore, until the API objects are known not to be outdated.
+ * Each host detects an etcd restore by comparing the objects with its own record on disk (its ledger). A host that was
+ * off has an outdated ledger, so hosts with a majority of the corosync votes must compare. A QDevice does not count.
  */
 export class Witnesses {
   readonly #options: WitnessesOptions;
   /** Each ClusterNode's annotation from `kubectl quorate confirm-off`, when the check for an etcd restore began. */
   #confirmations: ReadonlyMap<string, string | undefined> | undefined;
-  /** By node: the id of the last corosync ring shared with it while an etcd restore was not yet ruled out. */
+  /** By node: the last corosync ring id that it and this host had in common, during the check for an etcd restore. */
   readonly #rings = new Map<string, string>();
 
   constructor(options: WitnessesOptions) {
@@ -43,7 +43,7 @@ export class Witnesses {
     return this.#options.ledger.verification.verifiedBootId === this.#options.bootId;
   }
 
-  /** Records corosync's members every second. @param ringId corosync's ring id; unset without quorum or Lease */
+  /** Records corosync's members. Call it every second. @param ringId undefined if this host lacks quorum or Lease */
   observe(ringId: string | undefined): void {
     const { caches, members } = this.#options;
     if (!this.isVerified)
@@ -53,15 +53,15 @@ export class Witnesses {
     else for (const node of members()) this.#rings.set(node, ringId);
   }
 
-  /** Discards the recorded corosync ring ids after an etcd restore: an old Lease could match one, and seem current. */
+  /** Call after an etcd restore. Clears the recorded corosync ring ids, which could make a restored Lease look new. */
   forget(): void {
     this.#rings.clear();
   }
 
   /**
-   * Requires a new check for an etcd restore after a gap in this node's Lease renewals: a backup taken and restored
-   * within the gap would leave the Lease unchanged. Two-node clusters are exempt, because they could then start no
-   * guest while one agent is down.
+   * Restarts the check for an etcd restore after a gap in this node's Lease renewals. If etcd was backed up and
+   * restored within the gap, this node's Lease would not reveal it.
+   * Two-node clusters skip this: the check would block all guest starts while one agent is down.
    */
   expire(): void {
     const { caches, ledger } = this.#options;
@@ -104,8 +104,8 @@ export class Witnesses {
     if (ringId !== undefined && ringId === this.#rings.get(name)) return true;
     if (Date.parse(caches.cluster()?.spec.quorumOverride?.expirationTime ?? "") > clock.wallMs()) return true;
     const confirmation = offConfirmationOf(node);
-    // Accept a new `kubectl quorate confirm-off` even if it names another holder than the node's Lease has: the
-    // confirmation makes the CRM fence the node, which changes the holder.
+    // `kubectl quorate confirm-off` applies to one holder of the node's Lease, but the resulting fence changes the
+    // holder. So also accept any confirmation that was written after the check for an etcd restore began.
     const isNew = this.#confirmations !== undefined && confirmation !== this.#confirmations.get(name);
     return confirmation === term || (confirmation !== undefined && isNew);
   }

@@ -33,7 +33,7 @@ export interface LrmInputs {
   readonly disarmed: boolean;
   readonly maintenance: boolean;
   readonly hasLeft?: boolean;
-  /** What this host does without quorum. Always `Reset` if its keeper pets the watchdog only with quorum. */
+  /** What this host does when it loses quorum. Always `Reset` if Lease renewals alone cannot keep its watchdog fed. */
   readonly isolation: IsolationPolicy;
   readonly shutdown?: LrmView["shutdown"];
 }
@@ -53,7 +53,7 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
    * @param isNewLoss whether this host had quorum since the last call
    */
   readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
-  /** Kills, in the background, local guests that also run on another node. On failure, `expire` resets the host. */
+  /** Starts killing local guests that also run on another node. If that fails, it calls `expire` to reset the host. */
   readonly endStrays: (strays: readonly string[], expire: (why: string) => Promise<void>) => void;
   readonly keeper: {
     arm(): Promise<unknown>;
@@ -66,11 +66,11 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
   readonly onEvent: (event: LrmEvent, type: EventInput["type"]) => void;
   readonly parameters: () => LrmParameters;
   readonly renewIntervalMs: number;
-  /** How long after sending a Lease renewal the LRM may act on guests. At most the duration that the CRM assumes. */
+  /** How long the LRM may act on guests after sending a Lease renewal. The CRM must not see the Lease expire sooner. */
   readonly leaseMs: () => number;
   /**
-   * The Cluster's `fenceDelay` and `silenceDelay`, if known: how long a lost node must be out of corosync's membership,
-   * or silent on corosync's links, until its watchdog must have reset it.
+   * How long until a lost host's watchdog has certainly reset it, if known. `fenceMs` counts from when the host left
+   * corosync's membership, and `silenceMs` from when it fell silent on corosync's links.
    */
   readonly proofDelays: () => { readonly fenceMs: number | undefined; readonly silenceMs: number | undefined };
   /** By guest: the command result that this agent wrote before it restarted. */

@@ -11,8 +11,8 @@ export const FILE = new StateFile<{ name: string; phase: Phase }[]>(list(record(
 });
 
 /**
- * Distinguishes a guest that shut itself down during a move from one that the move stopped. The former stays off,
- * unless HA or its run strategy keeps it running. The state is stored, because the agent may restart during a move.
+ * Detects guests that shut themselves down during a move, so that the move does not start them again on its target. HA
+ * or the run strategy still may. The state is kept in a file, because the agent may restart during a move.
  */
 export class SelfShutdowns {
   readonly #host: Host;

@@ -6,7 +6,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 
 /** The format number of a virtual machine's backup, which stores each disk as fixed-size files called pieces. */
 export const FORMAT = 1;
-/** The format number of a container's backup. It is not `FORMAT`, so that older releases do not read it as disks. */
+/** The format number of container backups. It differs from that of machine backups, so older releases reject them. */
 export const FILES_FORMAT = 2;
 export const FILES_FOLDER = "files";
 export const INDEX_FILE = "backup.json";
@@ -19,7 +19,7 @@ const MOST_PIECES = 262_144;
 /** The content of `backup.json`, the file in each backup that describes its volumes. */
 export interface BackupIndex {
   readonly format: number;
-  /** A counter above the parent backup's. Changed disk chunks get it as their mtime, so that restic rereads them. */
+  /** Increases with each incremental backup. Used as the mtime of changed disk chunks, so that restic rereads them. */
   readonly generation: number;
   readonly volumes: readonly VolumeIndex[];
   /** The backed-up volumes of a container. `volumes` is then empty. */
@@ -42,8 +42,8 @@ export interface VolumeIndex {
   /** The id of the storage snapshot from which the volume was read. */
   readonly version?: string | undefined;
   /**
-   * A disk is stored as files of `pieceBytes` each. This lists their mtimes (generations), run-length encoded.
-   * Generation 0 means that the piece is all zeros, and has no file.
+   * The mtime (`generation`) of each chunk file of the disk, run-length encoded. A chunk covers `pieceBytes`.
+   * Generation 0 marks a chunk of zeros, which has no file.
    */
   readonly pieces: readonly (readonly [count: number, generation: number])[];
 }
@@ -55,7 +55,7 @@ export interface Label {
   readonly namespace: string;
   /** The Cluster's original uid, which survives a recovery from an export. Older releases did not record it. */
   readonly cluster?: string | undefined;
-  /** The Cluster's `metadata.uid`. It distinguishes clusters recovered from one export, which share `cluster`. */
+  /** The Cluster's current `metadata.uid`. Unlike `cluster`, it differs between clusters recovered from one export. */
   readonly instance?: string | undefined;
   readonly guest: string;
   /** The Guest's original uid, which survives a recovery from an export. It distinguishes guests of the same name. */
@@ -192,8 +192,8 @@ export function tagsOf(label: Label, counts: Counts | { files: number }, diskByt
 }
 
 /**
- * Whether restic read and reused the expected numbers of files. Unchanged parts of a disk are staged as placeholder
- * files without data, so the backup is corrupt if restic read or skipped one instead of reusing the earlier content.
+ * Whether restic read and reused the expected numbers of files. If not, the backup is corrupt: unchanged disk chunks
+ * are given to restic as files without data, so it must take their content from the previous backup.
  */
 export function isAsPlanned({ read, reused }: Counts, summary: Summary = {}): boolean {
   return (summary.files_new ?? 0) + (summary.files_changed ?? 0) === read && (summary.files_unmodified ?? 0) === reused;

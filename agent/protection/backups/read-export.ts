@@ -32,7 +32,7 @@ export async function main(args: string[]): Promise<void> {
     return;
   }
   const host = podHost();
-  // Copy restic to a temporary folder on the host: it is installed only on hosts that have joined a cluster.
+  // Copy restic from this pod to the host, which has no restic of its own until it joins a cluster.
   const folder = `${STATE}/restic-${randomUUID()}`;
   try {
     const request = JSON.parse(await text(process.stdin)) as ExportRequest;

@@ -8,7 +8,7 @@ import { requireNoRestore } from "./restore-journal.ts";
 
 export interface SetOrder {
   readonly host: Host;
-  /** Who the snapshots belong to: a replication job, or a pseudo job id for users, backups or mirrors. */
+  /** The id of the replication job that owns the snapshots. User, backup and mirror snapshots have reserved ids. */
   readonly owner: JobId;
   /** The name that the snapshot gets on every volume. */
   readonly name: string;
@@ -18,7 +18,7 @@ export interface SetOrder {
   readonly inspect: () => Promise<VolumeState[]>;
   readonly quiesce: (level: "Freeze" | "Pause") => Promise<ReleaseHold>;
   readonly stamp?: Stamp | undefined;
-  /** The node whose incremental base the snapshot will be. A storage driver may record it while snapshotting. */
+  /** The node that the snapshot will be replicated to. A storage driver may mark it as that node's base right away. */
   readonly newestOn?: string | undefined;
   /** If true, the guest's file systems are not frozen when all its volumes can be snapshotted atomically. */
   readonly skipsFreeze?: boolean | undefined;
@@ -65,7 +65,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
   return taken;
 }
 
-/** Destroys the snapshots just taken, when the guest may have written between them, so they are not consistent. */
+/** Destroys the snapshots just taken. Used if they may be inconsistent, because the guest could write between them. */
 async function discard({ owner, name, volumes, inspect }: SetOrder): Promise<void> {
   const now = await inspect();
   for (const [i, { storage, ref }] of volumes.entries())

@@ -26,8 +26,8 @@ export async function updateStatus(
   const found = findings.map((finding) => conditionOf(finding, before, generation, rfc3339(clock.wallMs())));
   const conditions = [...new Map([...before, ...found].map((one) => [one.type, one])).values()];
   const status = { ...own, ...fields, observedGeneration: generation, conditions };
-  // Require an unchanged resourceVersion to write `Ready=True` or a Failed `status.restore`. If the guest has failed
-  // over meanwhile, either could be wrong on its new node.
+  // `Ready=True` and a failed snapshot restore describe this node's disks, and may be wrong after a failover. So write
+  // them only if the GuestSnapshot's resourceVersion is unchanged.
   const isReady = found.some((each) => each.type === "Ready" && each.status === "True");
   const mayBeStale = isReady || fields.restore?.state === "Failed";
   const { resourceVersion } = object.metadata;
@@ -36,7 +36,7 @@ export async function updateStatus(
   return writeStatus({ client, node }, GUEST_SNAPSHOTS, object, status, { current, resourceVersion });
 }
 
-/** A GuestSnapshot's volumes, each with the storage that has its snapshot now, or else the last recorded one. */
+/** Updates the storage names in a GuestSnapshot's volume list to where the volumes' snapshots are found. */
 export function placedAs(set: ConsistentSet, volumes: readonly SnapshotVolume[]): SnapshotVolume[] {
   return volumes.map(({ name, storageName }) => ({
     name,
@@ -58,8 +58,8 @@ export function reachOf(
   const known = new Set(sets.map(({ name }) => name));
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const skipped = copies.flatMap((copy) => (copy.missingSnapshotNames?.includes(set.name) ? copy.nodeName : []));
-  // A copy has the snapshot `set` if the copy's newest snapshot is `set` or a later one. Compare by this node's
-  // snapshot order, or by creation time if the copy's newest snapshot was pruned here.
+  // Find the nodes whose copy has been replicated up to this snapshot or beyond. If a copy's newest snapshot was pruned
+  // on this node, its position in the order is unknown, so compare creation times.
   const has = copies
     .filter(({ nodeName }) => !skipped.includes(nodeName))
     .filter(({ snapshotName = "", creationTime }) =>

@@ -22,9 +22,9 @@ export interface Retention {
 }
 
 /**
- * Lists the snapshots that this job's failed replication runs left on the source. They must be removed, or they would
- * fill the pool. Empty if the target's volume has no common snapshot. Snapshots within the source's retention are
- * spared: if the target's copy is gone, they may be from successful runs.
+ * Lists the snapshots that this job's failed replication runs left on the source, where they would fill the pool.
+ * As many as `retention.source` allows are kept: if the target's copy is gone, they may be from successful runs.
+ * Lists none if the target has the volume, but no snapshot in common with the source.
  */
 export function leftovers(
   job: JobId,
@@ -52,10 +52,10 @@ function isTakenOver({ order }: Snapshot, { tookOverAt }: VolumeState): boolean 
 }
 
 /**
- * Lists the snapshots to prune after a successful replication run. Always kept: the newest common snapshot, everything
- * newer, users' snapshots, other nodes' incremental bases, and on the source the snapshots of other existing jobs. The
- * target loses another job's snapshot once the source lacks it. Snapshots that the source received while it was the
- * target stay until the new target has as many as its retention requires.
+ * Lists the snapshots to prune after a successful replication run. These are kept regardless of the retention:
+ * - the newest common snapshot and all newer ones, users' snapshots, and other nodes' incremental bases;
+ * - other jobs' snapshots: on the source while that job exists, and on the target while the source has them;
+ * - after the job reverses its direction, the new source's old snapshots, until the new target has enough of its own.
  * @param jobs the guest's jobs; if unknown, no snapshot of another job is removed
  * @param deleted the snapshot names of deleted GuestSnapshots, which a target that was unreachable may still have
  */
@@ -82,7 +82,7 @@ export function planCleanup(
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);
-  // Keep other nodes' incremental bases on the target too. Identify them on the source, whose record is current.
+  // Both ends keep the snapshots that third nodes need as incremental bases. Only the source has an up-to-date list.
   const bases = new Set(neededBy(source, others).map(({ id }) => id));
   const removed = (volume: VolumeState, ...old: readonly Snapshot[][]) =>
     old
@@ -90,8 +90,8 @@ export function planCleanup(
       .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
       .map(ref);
   const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
-  // How many snapshots the source keeps on the target's behalf, counting the incremental base. After a job reverses its
-  // direction, the new target has fewer than `retention.target`, and the old target still has the older ones.
+  // After a job reverses its direction, the new target has fewer snapshots than `retention.target`. The source makes up
+  // for that by keeping this many of the ones that it received earlier, counting the incremental base.
   const stillNeeded = retention.target - olderOnTarget.filter(own).length;
   const onlyHere = takenOver.filter(({ id }) => !target.versions.some((there) => there.id === id));
   const recoveryPoints = new Set(onlyHere.slice(beyond(onlyHere, stillNeeded).length));
@@ -132,9 +132,9 @@ export function planMirrorCleanup(
 }
 
 /**
- * The snapshots that retention grids such as `7x1d` (7 daily) keep on source and target. Each grid is also applied to
- * both nodes' snapshots together: after a job reverses its direction, the old snapshots that a grid needs are on the
- * other node, and cannot be sent after newer ones.
+ * The snapshots that retention grids such as `7x1d` (7 daily) keep on source and target.
+ * A node's grid can also keep snapshots on the other node. After a job reverses its direction, old snapshots exist only
+ * on the former target, and cannot be sent to a node that has newer ones.
  */
 function keptByGrids(
   job: JobId,

@@ -24,10 +24,10 @@ import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 import { mirroredVolumes } from "./volumes.ts";
 
-/** Retries of TargetNotReady that are not reported as failures. A standby needs time to accept a guest or epoch. */
+/** How often a mirror run silently retries TargetNotReady: the standby needs time to accept a new guest or epoch. */
 const QUIET_RETRIES = 4;
 
-/** Replaces the remedy in replication errors, which names a ReplicationJob field, with the one for a Mirror. */
+/** Text to find and replace in replication errors, so that their advice fits a Mirror instead of a ReplicationJob. */
 const REMEDY = ["name the target in spec.setAsideOnNodeName", "set spec.setAside of the Mirror"] as const;
 
 const runs = counter("quorate_mirror_runs_total", "Runs that send a guest from this node to a peer.", [
@@ -44,7 +44,7 @@ const sentBytes = counter(
 
 export interface SenderOptions {
   readonly target: (mirror: GuestMirror) => ReplicationTarget;
-  /** When the returned value (such as the number of peer connections) changes, a failed mirror run retries at once. */
+  /** Returns the number of connections to the mirror's peer. When it changes, a failed mirror run retries at once. */
   readonly news: (mirror: GuestMirror) => unknown;
   readonly onEnd: () => void;
   readonly onSent: (vmid: number) => void;
@@ -91,7 +91,7 @@ export class Sender {
     for (const { mirror, guest, name } of ours.sort((a, b) => since(a) - since(b) || 0)) {
       const why = this.#why(mirror);
       const { phase, sent, peer } = mirror.status ?? {};
-      // Exceed the limit on parallel transfers for a planned promotion (the guest is down) or a host shutdown.
+      // The last mirror run before a planned promotion or a host shutdown ignores the limit on parallel transfers.
       const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
       const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
       const peerState = [
@@ -129,7 +129,9 @@ export class Sender {
     if (phase === "Active" && settings?.suspend === false) this.#last.set(guest, this.#parts.clock.elapsedMs());
   }
 
-  /** Whether a stopped guest's last writes are unsent, and worth waiting for: a copy exists, and sending works. */
+  /**
+   * Whether to wait for a stopped guest's final mirror run. False if the mirror is failing, or never completed a run.
+   */
   awaitsFinalSync(guest: string): boolean {
     const { sent, transfer } = this.#parts.mirror(guest)?.status ?? {};
     return this.#last.has(guest) && sent !== undefined && transfer?.state !== "Failed";
@@ -229,7 +231,7 @@ export class Sender {
     const { vmid = 0, epoch = 0, settings } = mirror.status ?? {};
     const target = `peer "${mirror.spec.peerName}"`;
     const { bandwidth, intervalSeconds = Infinity, setAside } = settings ?? {};
-    // Send only volumes that have a disk. One that was just added to the spec may get it only at the next start.
+    // Skip volumes without a disk. A newly added volume may not get its disk until the guest's next start.
     const hasDisk = (volume: string) => guest.status?.volumes?.some(({ name }) => name === volume) === true;
     return {
       job: ownerId(vmid, "mirror"),
@@ -285,7 +287,7 @@ type RunTrigger = "Handover" | "Asked" | "Schedule" | "Interval";
 /** Clears the fields of `GuestMirror.status.transfer` explicitly, because a merge patch keeps omitted ones. */
 const NO_TRANSFER = { bytes: null, total: null, reason: null, message: null };
 
-/** A key whose change cancels a mirror run in progress, as when the peer names another node to receive it. */
+/** Serializes the GuestMirror fields that a mirror run depends on. If they change, the run is cancelled. */
 function runKeyOf({ metadata, status }: GuestMirror): string {
   return JSON.stringify([
     metadata.uid,

@@ -45,7 +45,7 @@ export function isReleased({ status }: GuestMirror): boolean {
   return status?.role === "Standby" && status.phase !== "Demoting";
 }
 
-/** The error for something that `ClusterPeer.spec.accept` does not allow. Its message makes sense at both sites. */
+/** The error for a violation of `ClusterPeer.spec.accept`. It names the standby site, because both sites show it. */
 export function notAccepted(peer: string, what: string, field: string): QuorateError {
   const message = `the standby site does not accept ${what}; there, see spec.accept.${field} of ClusterPeer "${peer}"`;
   return new QuorateError("NotAccepted", message);

@@ -94,8 +94,8 @@ export function copyAcross(
   const onOutput = (text: string) => {
     for (const [, bytes] of text.matchAll(/\r +(\d+) +\d+%/g)) onProgress(Number(bytes));
   };
-  // Copy nested subvolumes as plain folders. Exclude the xattrs btrfs.*, which only btrfs accepts, and system.*, which
-  // rsync skips by default only if no xattr filter is given.
+  // Copy nested subvolumes as plain folders. Skip btrfs.* xattrs, which other file systems reject. That filter turns
+  // off rsync's default exclusion of system.* xattrs, so exclude those explicitly.
   const flags = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
   return rsync(host, source, folder, [...flags, "--info=progress2", "--no-human-readable"], { signal, onOutput });
 }

@@ -11,7 +11,9 @@ export interface Stamp {
   readonly sequence: number;
   /** The data includes every write of the guest run `run`, because the guest had stopped. */
   readonly final?: true;
-  /** The data includes all guest writes up to this time. With sequence 0, this is when the guest run began. */
+  /**
+   * The data includes all guest writes up to this time. On a disk in use (sequence 0), it is the guest's start time.
+   */
   readonly dataTime: string;
   /** For a mirror's snapshot: the time of its data by the sending site's clock, if that differs from `dataTime`. */
   readonly sourceDataTime?: string;
@@ -19,7 +21,7 @@ export interface Stamp {
   readonly continues?: number;
   /** For a mirror's snapshot: `GuestMirror.status.epoch` at the site that took it. */
   readonly epoch?: number;
-  /** For a mirror's snapshot: the number of volumes that have it once the mirror run is complete. */
+  /** For a mirror's snapshot: how many volumes the mirror run sends. If fewer have the snapshot, it is incomplete. */
   readonly volumes?: number;
 }
 
@@ -33,8 +35,8 @@ export function stampOfRun(run: number, wallMs: number, continues?: number): Sta
 }
 
 /**
- * The stamp for a disk with writes beyond its last snapshot, left by a failed live migration or by synchronous
- * replication. It ranks above the snapshots taken up to `secondsSince` after that one, as `sequence` counts seconds.
+ * The stamp for a copy that got writes after its last snapshot, by synchronous replication or a failed live migration.
+ * @param secondsSince for how long it got them. `sequence` counts seconds, so the copy outranks that period's snapshots
  */
 export function stampOfSalvaged({ run, sequence }: Stamp, dataTime: string, secondsSince = 0): Stamp {
   return { run, sequence: Math.min(sequence + secondsSince + 1, MAX_SEQUENCE), dataTime };
@@ -55,12 +57,12 @@ export function nextStamp(
   const own = disks[0]?.stamp;
   if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
     return undefined;
-  // A nonzero sequence marks a former copy on which the guest has not run yet. Its data are unchanged, as is its stamp.
+  // If the guest has not run on these disks since they were replicated (sequence > 0), the snapshot gets their stamp.
   if (own.sequence > 0) return own;
   const { run } = own;
   const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
-  // Make the sequence at least the guest run's age in seconds, so that it also exceeds that of snapshots which are gone
-  // here. A deleted ReplicationJob's snapshots may survive only on its target node.
+  // The sequence must also exceed that of snapshots which survive only on other nodes, such as a deleted job's target.
+  // Those are unknown here, so use at least the seconds since the guest's start.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
   const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
   return { run, sequence, ...(atRest && { final: true }), dataTime: rfc3339(wallMs) };

@@ -18,8 +18,8 @@ export function isDone({ processed, command }: Pick<GuestRecord, "processed" | "
 }
 
 /**
- * Whether a command's result proves that the guest's host has an armed watchdog, so that a timeout can fence it. The
- * result must have `armed: true`, because agents may move and stop guests without arming the watchdog.
+ * Whether a command's result proves that the guest's host has an armed watchdog, and so resets itself if it is lost.
+ * Success alone does not prove that, because agents may move and stop guests without arming the watchdog.
  */
 export function guards({ outcome, armed }: CommandResult): boolean {
   return armed === true && (outcome === "Ok" || outcome === "Failed");
@@ -28,7 +28,7 @@ export function guards({ outcome, armed }: CommandResult): boolean {
 /** Maps a command's outcome to a change of the guest, or to undefined for no change. */
 type Consequence = (outcome: CommandResult["outcome"], guest: Case, world: World) => Change | undefined;
 
-/** Builds a state machine rule that handles the agent's result for the current command; a final result only once. */
+/** Builds a rule that applies `consequence` to the result of a guest's current command. Final results apply once. */
 export function onAnswer(consequence: Consequence): Rule {
   return (guest, world) => {
     const { record, view } = guest;

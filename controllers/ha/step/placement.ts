@@ -65,8 +65,8 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
   const { node: current, home, triedNodes } = record;
   const mayStay = purpose === "stay" && world.placeable.includes(current);
-  // A guest stays on its node if it has no affinity rule and no node to return to after maintenance. It also stays if
-  // it is about to start from an older copy there, because a move would not transfer that copy.
+  // Without an affinity rule or a node to return to after maintenance, the guest has no reason to move.
+  // A guest that is about to start from an older copy must stay too, because a move would not transfer that copy.
   if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
   const { newest, preferred } = shortlist(id, record, purpose, world);
   const [best] = newest;
@@ -162,7 +162,7 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   return data.time >= oldestData || node === forcedTo ? undefined : "DataTooOld";
 }
 
-/** Whether a move would transfer the guest's newest data from its current node. A recovery never does. */
+/** Whether the guest's current node would send the newest data to a new node. False in a failover. */
 function isSent(id: string, { node }: Placed, purpose: Purpose, world: World): boolean {
   return purpose !== "recover" && hasNewest(id, node, world);
 }

@@ -54,8 +54,8 @@ export function takeMove(request: MoveRequest, world: World): readonly GuestChan
 }
 
 /**
- * Cancels a move, and restarts the guest on the source if necessary. This is safe until the CRM has processed the
- * agent's result, because the guest is still bound to the source. If a live migration completes anyway,
+ * Cancels a move, and restarts the guest on the source node if necessary. That is safe because the guest stays bound to
+ * the source until the CRM has processed the move's result. If a live migration completes despite the cancellation,
  * `followArrivals` binds the guest to the target.
  */
 function cancelMove({ guest, id }: Extract<GuestRequest, { op: "cancel" }>, world: World): readonly GuestChange[] {
@@ -121,7 +121,7 @@ export function applyRequest(guest: Case, world: World): Change | undefined {
 function applyMove(guest: Case, request: MoveRequest, world: World): Change {
   const { id, record } = guest;
   const { id: asked, target } = request;
-  // Only a Migration of this guest can override `migrationPolicy: LiveOnly`, not a move for affinity or rebalancing.
+  // A guest with `migrationPolicy: LiveOnly` is restarted for a move only if its own Migration asks for a restart.
   const keepsRunning = mustNotRestart(guest) && (asked === undefined || request.mode === "live");
   const mode = keepsRunning ? "live" : request.mode;
   if (target === record.node || !world.placeable.includes(target)) {
@@ -135,7 +135,7 @@ function applyMove(guest: Case, request: MoveRequest, world: World): Change {
     const refused = refusal(request, "not-live", because);
     return { events: [rejected], refused, record: { queued: undefined }, continues: true };
   }
-  // A requested move cancels the return to the original node after maintenance.
+  // With `moveClearsHome`, a guest that is moved on request does not return to the node that it left for maintenance.
   const home = world.policy.moveClearsHome ? { home: undefined } : {};
   const onlyWhatRuns = world.policy.movesLiveOnlyWhatRuns;
   if (record.state === "Stopped") {

@@ -40,7 +40,7 @@ export interface GuestCommand {
  */
 export type Outcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning" | "WrongData";
 
-/** An agent's result for the command with this uid. `answerOf` checks that it is current. */
+/** An agent's result for the CRM command `uid`, which may be older than the guest's current command. */
 export interface CommandResult {
   readonly uid: string;
   readonly outcome: Outcome;
@@ -97,11 +97,12 @@ export interface GuestRecord {
   /** Why a `LiveOnly` guest that should move cannot migrate live. */
   readonly moveBlockedBy?: string;
   /**
-   * The guest runs only under an armed watchdog, so a timeout can prove it stopped. Not true for a guest that is new to
-   * HA or has left `Error` or `Freeze`, until its agent reports a command result with the watchdog armed.
+   * If true, the guest runs only under an armed watchdog, so it has certainly stopped once its host is lost long
+   * enough. Set by a command result with `armed: true`. A guest that is new to HA, or leaves the state `Error` or
+   * `Freeze`, needs a new such result.
    */
   readonly guarded?: boolean;
-  /** Whether a guest without HA should run. If users start and stop it manually, this overrides the cached Guest. */
+  /** Whether a guest without HA should run. With manual starts and stops, the cached Guest may lag behind this. */
   readonly desiredState?: "Started" | "Stopped";
   /** The ID of the last start, stop or restart request that was processed. */
   readonly requestId?: string;
@@ -212,7 +213,7 @@ export interface FenceVerdict {
 export interface NodeView {
   /** Whether any quorate agent has recently reported the node as a corosync member. */
   readonly member: boolean;
-  /** Only Leases that the CRM has not yet seen renewed, perhaps of dead hosts, list the node as a corosync member. */
+  /** The node's corosync membership may be stale: the CRM has not seen a renewal of any Lease that reports it. */
   readonly memberInDoubt?: boolean;
   /** The node's agent renews its Lease, or released it cleanly. A dead agent alone causes no failover. */
   readonly agentAlive: boolean;
@@ -228,16 +229,17 @@ export interface NodeView {
   readonly fence: FenceVerdict;
   /** The guests with a process on the node, according to its Lease. Absent if the agent does not report them. */
   readonly guests?: ReadonlySet<string>;
-  /** The running guests in the Lease of an unresponsive agent that still holds it. No other node starts them. */
-  readonly lastGuests?: ReadonlySet<string>;
   /**
-   * Set if the host rebooted minutes ago and its agent has not started: the guests that the reboot is known to have
-   * stopped.
+   * The guests that an unresponsive agent last listed as running, while it holds its Lease. No other node starts them.
    */
+  readonly lastGuests?: ReadonlySet<string>;
+  /** The guests that a reboot of the host stopped. Set only if its agent has still not started minutes later. */
   readonly abandoned?: readonly string[];
-  /** When this leader last saw the agent renew the Lease, whether or not as its holder. */
+  /**
+   * When the node's agent last updated its Lease, which it can do without holding it. Absent unless that was recent.
+   */
   readonly spokeAt?: Milliseconds;
-  /** The node's fence devices may power it off: it is not a corosync member, and its agent is unresponsive. */
+  /** Whether the CRM may use fence devices on the node, which must be out of corosync, with an unresponsive agent. */
   readonly hardwareFencing: boolean;
   /** The node's guests do not fail over automatically, because of `spec.fencing.afterSuccess: None`. */
   readonly guestsWait?: boolean;
@@ -246,8 +248,8 @@ export interface NodeView {
   /** The node's agent is too old for live migration. */
   readonly withoutLiveMoves?: true;
   /**
-   * Guests that the node's Lease lists only because the node was the source or target of their live migration. They
-   * cannot be running there once the node is fenced, so the fence lets them start elsewhere.
+   * Guests that the node's Lease lists only because of a live migration to or from the node. Once the node is fenced,
+   * these entries do not keep the guests from starting elsewhere.
    */
   readonly leftByMoves?: readonly string[];
   /** Why the node's watchdog cannot be armed, as its agent reports. While this is set, the agent starts no guests. */
@@ -391,7 +393,7 @@ export interface CrmView {
   readonly quorate: boolean;
   /** `crmStep` already ran a moment ago, so this call skips move requests, load balancing and periodic counters. */
   readonly sameRound: boolean;
-  /** Messages that describe how etcd restores were detected. They differ for each restore, and so identify it. */
+  /** One message for each sign that etcd was restored from a backup. A new message indicates another restore. */
   readonly storeWentBack?: readonly string[];
   /** Corosync members that have no ClusterNode. */
   readonly strangers?: readonly string[];
@@ -439,7 +441,7 @@ export type CrmEffect =
       readonly from: string;
       /** The guest has no HA, and should start on the new node. */
       readonly starts?: true;
-      /** A forced Migration of a guest without HA. The write fails if the old node's Lease has changed meanwhile. */
+      /** Set for a Migration with `spec.force` of a guest without HA. Binding fails if the Lease of `from` changed. */
       readonly forced?: true;
     }
   /** Bind the guest to the target of its live migration, and record its new run number. */
@@ -475,7 +477,7 @@ export interface CrmParameters {
   readonly roundLength: Milliseconds;
   /** The CRM reports itself idle after this many periods of `roundLength` without any HA guest. */
   readonly idleRounds: number;
-  /** How long `rebalanceOnStart` waits for agents that are not up yet, so that a guest can start on their nodes too. */
+  /** How long `rebalanceOnStart` delays a start for missing agents, so that guests do not crowd the first nodes up. */
   readonly startGrace: Milliseconds;
   /**
    * How long guests stay on a node that is being removed. Deleting a namespace deletes its ClusterNodes one by one, and

@@ -19,7 +19,7 @@ export function fingerprintOf(key: Uint8Array): string {
 }
 
 /**
- * Encrypts the corosync key of the cluster in `namespace` to the controllers.
+ * Encrypts a cluster's corosync key, so that only the controllers can read it.
  * @param recipient the public key from `Cluster.status.keyRecipient`
  * @returns base64, for `ClusterNode.status.corosync.sealedKey`
  */

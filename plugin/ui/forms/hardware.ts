@@ -234,7 +234,7 @@ function planOf(guest: Guest, fields: Fields): Plan {
   };
 }
 
-/** Updates the values in a part of `spec.template.overrides` from the edited Guest spec (`actual`). Adds no fields. */
+/** Sets each field of a template override to its value in the edited Guest spec (`actual`), recursively. */
 function following(override: unknown, actual: unknown): unknown {
   if (typeof override !== "object" || override === null || typeof actual !== "object" || actual === null) return actual;
   if (!Array.isArray(override))

@@ -121,7 +121,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
         const id = to.status?.nodeId ?? 0;
         if (to === from) return "self";
         if (report?.unreachedNodeIds?.includes(id)) return "down";
-        // Nodes never list a host that has not joined as unreachable, so its link state is unknown, not up.
+        // `unreachedNodeIds` covers only hosts that have joined corosync, so the link to any other host is unknown.
         if (report?.unreachedNodeIds === undefined || to.status?.state === undefined) return "unknown";
         return report.slowPeers?.some(({ nodeId }) => nodeId === id) ? "slow" : "up";
       });

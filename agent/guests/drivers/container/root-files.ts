@@ -93,7 +93,7 @@ function networkdFile({ spec }: Container, network: GuestContainerNetwork): stri
     ...all("DNS", spec.nameservers),
     ...all("Domains", spec.searchDomains),
     ...all("Gateway", [network.gateway, network.ipv6Gateway]).flatMap((line) => ["[Route]", line, "GatewayOnLink=yes"]),
-    // The default DHCP identifier derives from the machine id, which a clone shares with its source.
+    // Identify the DHCP client by its MAC address. The default uses /etc/machine-id, which cloned containers share.
     ...["[DHCPv4]", "ClientIdentifier=mac"],
   ]);
 }

@@ -36,8 +36,8 @@ export async function removeRecord(host: Host, key: GuestKey): Promise<void> {
 }
 
 /**
- * The guests for which the agent saved a libvirt domain's settings or, unless `only` is set, for which libvirt has a
- * pid file. Their QEMU may have exited.
+ * Lists the guests that may have a running libvirt domain, from the agent's settings files and libvirt's pid files.
+ * @param only if set, the pid files are ignored
  */
 export async function tracedGuests({ folders }: Host, only?: "Records"): Promise<GuestKey[]> {
   const files = (await Promise.all([folders.list(PATHS.libvirt), only ? [] : folders.list(PID_FILES)])).flat();

@@ -12,7 +12,7 @@ export interface Needs {
   readonly writes: readonly string[];
   /** Files that the unit reads, and that its mount namespace might otherwise hide. */
   readonly reads?: readonly string[];
-  /** Maps a host device's path to a device file that the guest's uid owns, which is bind-mounted over that path. */
+  /** Gives the guest's uid access to host devices: device path -> a device node of that uid to bind-mount over it. */
   readonly nodes?: ReadonlyMap<string, string>;
   /** Whether the unit's process stays root. If false, it gets only the capabilities to switch to another user. */
   readonly root: boolean;

@@ -43,7 +43,7 @@ export class Reconciler {
   readonly #parts: ReconcileParts;
   /** The last poll of each guest agent. `addresses` is absent if it did not respond. */
   readonly #answers = new Map<string, { readonly at: number; readonly addresses?: string[] }>();
-  /** The volume sizes, as JSON, to which each machine's disks were grown. Saves QMP queries until the spec changes. */
+  /** By machine: the volume sizes already applied, as JSON. QEMU is not queried again while the spec matches them. */
   readonly #reached = new Map<string, string>();
 
   constructor(parts: ReconcileParts) {

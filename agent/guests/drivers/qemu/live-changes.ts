@@ -188,7 +188,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
   }
 }
 
-/** Whether the machine was started with hot-plug. Quorate releases without `followsSpec` ignored `spec.hotPlug`. */
+/** Whether the machine was started with hot-plug. If `followsSpec` is unset, an older agent started it without. */
 function hasHotPlug({ followsSpec, spec }: Machine): boolean {
   return followsSpec === true && spec.hotPlug === "Enabled";
 }
@@ -234,7 +234,7 @@ async function changeCd(machine: Running, { name, image }: GuestCDDrive, path: s
   await unlessRefused(qmp("blockdev-del", { "node-name": PROBE_NODE }));
   await qmp("blockdev-add", imageNode(PROBE_NODE, path));
   await qmp("blockdev-del", { "node-name": PROBE_NODE });
-  // Save an empty image name first. It matches no spec, so an interrupted CD change is repeated.
+  // Record the drive's image as "" during the CD change. After a crash, that differs from the spec and causes a retry.
   await save("");
   await qmp("blockdev-open-tray", { id, force: true });
   await qmp("blockdev-remove-medium", { id });

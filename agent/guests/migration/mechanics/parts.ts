@@ -36,13 +36,13 @@ export interface LiveParts extends Pick<NodeContext, "node" | "namespace" | "hos
 /** What a live migration's target needs to start a QEMU that matches the source's. */
 export interface Setup {
   readonly machine: RunningMachine;
-  /** By volume, the snapshot already replicated to the target. QEMU sends later writes, and unlisted disks in full. */
+  /** By volume: the snapshot that the target has. QEMU sends only later writes, or the whole disk if there is none. */
   readonly versions: Readonly<Record<string, string>>;
   /** The content of the guest's cloud-init seed disk, gzipped and base64-encoded. */
   readonly seed?: string | undefined;
 }
 
-/** Splits the unshared volumes into replicated ones and those that QEMU sends in full. @throws LiveUnavailable */
+/** Groups local volumes by how they migrate: by replication, or copied in full by QEMU. @throws LiveUnavailable */
 export function localVolumesOf({ storages }: LiveParts, guest: Guest, { definition }: RunningMachine): LocalVolumes {
   const local = definition.volumes.filter(({ storage }) => storages.of(storage)?.shared !== true);
   const whole = local.filter((ref) => beginsEmpty(guest, ref));

@@ -14,7 +14,7 @@ import {
 } from "../../../peer/index.ts";
 import { withinStall } from "./child.ts";
 
-/** The chunks of a stream. Iteration throws a QuorateError if they stop before the sender has announced the end. */
+/** The chunks of an incoming replication stream. Iteration throws a QuorateError if the stream is cut short. */
 export type Incoming = (stopped: AbortSignal) => AsyncIterable<Buffer>;
 
 /** How far a sender may be ahead of a rate-limited receiver. With a round trip of 1 ms, this allows 500 MB/s. */
@@ -47,7 +47,7 @@ export function framed(
   };
 }
 
-/** Reads a stream from an unencrypted socket. EOF may be a sender's failure, so an `End` frame over TLS is required. */
+/** Reads a replication stream from an unencrypted socket. Only an `End` frame over TLS, not EOF, proves it complete. */
 export function bare(connection: Connection, socket: SocketReader): Incoming {
   return async function* (stopped) {
     let failure: unknown;
@@ -59,8 +59,8 @@ export function bare(connection: Connection, socket: SocketReader): Incoming {
     let [isAnnounced, waitsSinceMs] = [false, Number.POSITIVE_INFINITY];
     const end = connection.reader.next(SILENCE_MS).then(requireEnd);
     end.then(() => (isAnnounced = true), fail);
-    // The sender's `End` frame travels over TLS, and may overtake the last data on the unencrypted socket. No heartbeat
-    // is read after that frame, so only a timeout can detect that the socket has broken.
+    // Time out if the unencrypted socket stalls after the sender's `End` frame, which can overtake the last data.
+    // Heartbeats on the TLS connection cannot detect this, because none is read after `End`.
     using _watch = setInterval(() => {
       if (isAnnounced && stopwatch.elapsedMs() - waitsSinceMs > SILENCE_MS)
         fail(connectionLost("the last data did not come"));

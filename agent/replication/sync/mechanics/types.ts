@@ -1,7 +1,7 @@
 /**
- * The host operations for synchronous replication. Only the caller decides whether a guest continues without its target
- * node. All state is on the host, so each method works after an agent restart, and all but `join` and `prepare` can be
- * repeated. A host has at most one sending and one receiving end for each guest.
+ * The host operations for synchronous replication. They never decide whether a guest may run without its target node.
+ * Their state survives an agent restart, and all methods except `join` and `prepare` are idempotent.
+ * For each guest, a host has at most one outgoing and one incoming session.
  */
 import type { Stamp, VolumeRef, VolumeState } from "../../../storage/drivers/index.ts";
 
@@ -60,8 +60,8 @@ export interface SyncSource {
   /** The state of all synchronous replication from this host. Never waits for QEMU or a target. Call twice a second. */
   observe(): Promise<SourceStatus[]>;
   /**
-   * Detaches the guest from its synchronous target, which may be unreachable, and aborts a running `join`. Affects only
-   * this `session.id`. With `hold`, the guest stays paused until `release`, even across replication runs and `join`.
+   * Ends this session of synchronous replication, even if it is still starting or its target is unreachable.
+   * @param options with `hold`, the guest stays paused until `release` is called, even if a new session starts
    */
   leave(session: Session, options?: { readonly hold?: boolean }): Promise<void>;
   /**
@@ -86,7 +86,7 @@ export interface SyncSource {
 }
 
 export interface PrepareOptions {
-  /** The disks that receive synchronous writes, taken from the target's own read of the Guest. */
+  /** The disks that receive synchronous writes. The target reads them from the Guest, not from the source's request. */
   readonly disks: readonly VolumeRef[];
   /** Volumes replicated only by snapshots, such as TPM state. A failover activates them together with `disks`. */
   readonly others: readonly VolumeRef[];
@@ -108,19 +108,21 @@ export interface TargetStatus extends Session {
 
 export interface SyncTarget {
   /**
-   * Clones each copy's newest snapshot, and exports the clones for synchronous writes. Call `discard` after a failure.
-   * @throws QuorateError Locked while the guest has earlier clones here; NotSupported
+   * Prepares this host to receive synchronous writes: clones the newest snapshot of each of the guest's copies, and
+   * exports the clones over NBD. Call `discard` after a failure.
+   * @throws QuorateError Locked if an earlier session's clones still exist; NotSupported
    */
   prepare(session: Session, options: PrepareOptions): Promise<SyncExport>;
   /** The state of all synchronous copies on this host. */
   observe(): Promise<TargetStatus[]>;
   /**
-   * Stops accepting synchronous writes, applies them to the copies, and makes those the guest's disks, keeping all
-   * snapshots. No replication run may arrive meanwhile. On ZFS, the time grows with the writes since `prepare`.
+   * Turns the synchronous copy into the guest's disks, for a failover. Closes the NBD export, and applies the received
+   * writes to the replicated volumes, which keep their snapshots. On ZFS, the time grows with the amount written.
+   * The caller must block incoming replication runs meanwhile.
    * @param stampOf returns the stamp for the disk that a copy becomes
-   * @throws QuorateError DataMissing if this host lacks the synchronous copy; StaleData if a volume is no copy
+   * @throws QuorateError DataMissing if this host lacks the synchronous copy; StaleData if a volume is not a copy
    */
   promote(session: Session, stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void>;
-  /** Removes the synchronous copy with this id, if any, and its export. First completes an interrupted `promote`. */
+  /** Removes the session's disk clones and NBD export, if any. First completes an interrupted `promote`. */
   discard(session: Session): Promise<void>;
 }

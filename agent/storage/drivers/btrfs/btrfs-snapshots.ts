@@ -38,7 +38,7 @@ export class BtrfsSnapshots implements SnapshotAccess {
     }
   }
 
-  /** Restores a volume to a snapshot. A disk file is patched in place, as replication would resend a new file. */
+  /** Restores a volume to a snapshot. Patches a disk file in place, because a new file would be replicated in full. */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host } = this.#btrfs;
     const volume = this.#volume(id);
@@ -57,8 +57,8 @@ export class BtrfsSnapshots implements SnapshotAccess {
   }
 
   /**
-   * Creates a writable snapshot at `to`. A read-only one would keep the original's received UUID, and `btrfs receive`
-   * could mistake it for its base.
+   * Clones a snapshot to the path `to`. The clone is writable, because a read-only one would keep the snapshot's
+   * received UUID, and `btrfs receive` could then pick the clone as the parent of an incremental stream.
    */
   async #clone(id: VolumeId, snapshot: string, to: string): Promise<void> {
     const { folders } = this.#btrfs.host;

@@ -10,9 +10,9 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { stateOf } from "./zfs-state.ts";
 
 /**
- * Manages the ZFS clones that synchronous replication writes to, one for each copy. In a failover, `stage` writes the
- * clone's differing ranges back to the copy. Replacing the copy with its clone would lose the snapshots received since
- * cloning, which users and other nodes need.
+ * Manages the ZFS clones that receive synchronous writes, one for each replicated dataset.
+ * A failover copies the clone's changes back to the dataset (`stage`). It cannot use the clone in place of the dataset,
+ * because the clone lacks the snapshots that were replicated after it was created.
  */
 export class ZfsClones implements SyncClones {
   readonly #parts: ZfsParts;

@@ -57,7 +57,7 @@ import { localOf, snapshotsOf, stateOf } from "./zfs-state.ts";
 import { requireMountpointOfThisHost, requirePlainCopy, requireType } from "./zfs-stream.ts";
 import { zfsTrialArea } from "./zfs-trial.ts";
 
-/** The driver for kernel and userland ZFS. A copy stays read-only and closed until `activate` gives it to its guest. */
+/** The storage driver for kernel and userland ZFS. A copy is read-only until `activate` makes it the guest's disk. */
 export class ZfsStorage implements StorageDriver {
   readonly type = "ZFS";
   readonly shared = false;
@@ -195,7 +195,9 @@ export class ZfsStorage implements StorageDriver {
     return this.#activate(id, guest, false, fileSystem);
   }
 
-  /** @param keepsIncoming keep a live migration's writes to the copy, instead of moving them to a recovery point */
+  /**
+   * @param keepsIncoming if true, data from a live migration stay on the disk; otherwise they go to a recovery point
+   */
   async #activate(
     id: VolumeId,
     guest: string | undefined,
@@ -222,7 +224,7 @@ export class ZfsStorage implements StorageDriver {
     if (fileSystem !== undefined) {
       requireType(dataset, properties, "filesystem");
       requireNoDisk(dataset, properties);
-      // Set FILE_SYSTEM_PROPERTY before the Guest uid: after a crash, a dataset with only the uid counts as a disk.
+      // Mark the dataset as a container volume first. With only a Guest uid, it would pass for a machine's disk.
       await this.#zfs.set(dataset, properties, { [FILE_SYSTEM_PROPERTY]: "yes" });
     }
     if (whose === undefined) await this.#writeOwner(dataset, guest);
@@ -231,7 +233,7 @@ export class ZfsStorage implements StorageDriver {
     if (!holdsDiskFile(format)) await this.#parts.staging.discard(id);
     await dropPartial(this.#zfs, dataset, properties);
     const path = await this.#open(dataset, properties, format);
-    // Turn a copy into the guest's disk. REPLICA_PROPERTY is removed last, so after a crash it is still a copy.
+    // Turn a copy into the guest's disk. Remove REPLICA_PROPERTY last, so that these steps are repeated after a crash.
     if (replicaOf(properties) !== undefined) {
       const snapshots = snapshotsOf(id, dataset, known);
       const newest = snapshots.at(-1);
