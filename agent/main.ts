@@ -36,7 +36,7 @@ const HOST_ENDS_WITHIN_MS = 80_000;
 /** How often an unassigned host checks whether it has been assigned to a cluster. */
 const ASSIGNED_WITHIN_MS = 2_000;
 const STILL_ASSIGNED_EVERY_MS = 1_000;
-/** The lock that allows one agent per host. A second could be a force-deleted pod that still runs, or a service. */
+/** The lock file that excludes a second agent on this host, such as a force-deleted pod that is still running. */
 const LOCK_PATH = PATHS.agentLock;
 const LOCK_EVERY_MS = 1_000;
 const SIGN_IN_EVERY_MS = 5_000;
@@ -230,7 +230,7 @@ class AgentProcess {
       this.#log.warn(`guests keep their default priority: ${classify(error).message}`),
     );
     const watch = setInterval(() => {
-      // The host has left the cluster if its ClusterNode is gone. A recreated ClusterNode also needs a new agent.
+      // Stop the NodeAgent if its ClusterNode was deleted, or recreated with a new uid.
       if (mine.synced && mine.get(`${namespace}/${node}`)?.metadata.uid !== self.metadata.uid) ended.abort();
       else void assignment.tell(namespace);
     }, STILL_ASSIGNED_EVERY_MS);

@@ -108,7 +108,7 @@ export interface Scenario {
   readonly cluster: {
     readonly tokenMilliseconds: number;
     readonly watchdogTimeoutSeconds: number;
-    /** The hosts have Intel's watchdog, on boards where it takes twice its timeout. */
+    /** Whether the hosts' watchdogs fire only after twice their timeout, as Intel's iTCO does on some boards. */
     readonly lateWatchdogs: boolean;
     readonly qdevice: boolean;
     /** The longest delay in each direction of a request to a healthy API server. */
@@ -155,8 +155,8 @@ export interface InitialState {
 }
 
 /**
- * Expects `count` events with the fields of `match`, by default at least one. They must occur between `after` and
- * `before` seconds. With `within`, the window's length is instead the failover time that the Cluster promises.
+ * A scenario's assertion: `count` events (default: at least one) match `match` between the seconds `after` and
+ * `before`. `within` sets the length of that window to the failover time that the Cluster promises.
  */
 export interface Check {
   readonly match: Readonly<Record<string, unknown>>;
@@ -324,8 +324,10 @@ function parseRebalance(rebalance: Json): {
 }
 
 /**
- * A guest's failure model. Unless given, it is encoded in the digits of a name `fa:abcdef`: b start failures, c move
- * failures, d nonzero if it cannot stop, and f the number of the only node on which b and c apply.
+ * The failures to simulate for a guest. Unless `given`, they are read from the digits of a name like `fa:abcdef`:
+ * - b, c: how many starts and how many moves fail.
+ * - d: nonzero if the guest cannot stop.
+ * - f: the number of the only node on which starts and moves fail.
  */
 export function failureModel(id: string, given: FailureModel | undefined): FailureModel {
   if (given) return given;

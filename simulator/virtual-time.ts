@@ -43,7 +43,7 @@ export class VirtualTime {
     }
   }
 
-  /** Ends `runUntil` without running later alarms. */
+  /** Stops the simulation: `runUntil` returns without running the remaining scheduled callbacks. */
   stop(): void {
     this.#isStopped = true;
   }

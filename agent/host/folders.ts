@@ -3,7 +3,7 @@ import { cp, mkdir, readdir, readlink, rename, rm, stat, symlink } from "node:fs
 import { basename, dirname, join } from "node:path";
 import type { Folders } from "./host.ts";
 
-/** Frequently polled folders. Most are missing or on a tmpfs, so they are read without Node's costlier thread pool. */
+/** Frequently polled folders. To save CPU, listing one skips Node's thread pool if it is missing or in /run. */
 const POLLED = /^\/(run\/libvirt|run\/quorate|var\/lib\/quorate)\/[^/]+$/;
 
 /** Implements `Folders` on a real file system. @param path translates host paths, like `Host.path` */

@@ -89,7 +89,7 @@ export class KeeperClient {
   }
 
   /**
-   * Tells the keeper when `spec.quorumOverride`, which grants a minority quorum, expires. Undefined clears it.
+   * Sets or clears the keeper's expiry time for `spec.quorumOverride`, which lets a minority of hosts run guests.
    * @throws QuorateError, also if the keeper is too old to support this request
    */
   async override(override: OverrideLimit | undefined): Promise<KeeperStatus> {

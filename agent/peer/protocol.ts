@@ -44,7 +44,7 @@ const stamp = record({
 
 const operation = record({ op: text });
 
-/** The schemas of replication requests between agents. A connection carries one at a time, and ends on a failure. */
+/** The schemas of replication requests between agents. Requests are sequential; a failed one ends the connection. */
 const REQUESTS = {
   /**
    * Asks for the volumes' snapshots and state. `recent` allows a cached answer after a receive; old agents ignore it.
@@ -71,7 +71,7 @@ const REQUESTS = {
     /** The sender supports flow control: it pauses at the byte count that the receiver reports in `upTo`. */
     paced: optional(only(true)),
   }),
-  /** Refreshes the stamp of a copy's newest snapshot when the guest has written nothing. Older agents lack it. */
+  /** Marks a copy as still current, because the guest has written nothing. Older agents lack this request. */
   confirm: record({ job: text, volume, snapshot: snapshotRef, stamp }),
   discard: record({ job: text, volume, versions: list(snapshotRef) }),
   "roll-back": record({ job: text, volume, to: snapshotRef }),

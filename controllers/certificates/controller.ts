@@ -177,7 +177,7 @@ function setCondition(
   message: string,
   { wallMs }: Moment,
 ): Work {
-  // The CSR already has the condition if a controller stopped between approving it and issuing its certificate.
+  // The CSR may already be Approved, if a controller stopped between approving it and issuing its certificate.
   if (status?.conditions?.some((one) => one.type === type)) return NOTHING;
   const condition = { type, status: "True", reason, message, lastUpdateTime: rfc3339(wallMs) };
   const change = { metadata: { resourceVersion: metadata.resourceVersion }, status: { conditions: [condition] } };

@@ -77,7 +77,7 @@ export function planGuests(
   { present }: Partial<GuestsFacts>,
 ): Plan<never, GuestsFacts> {
   const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
-  // Place no guest until the Cluster is Adopted: a recreated Cluster first binds the guests that it finds on its hosts.
+  // Place no guest until the Cluster has adopted its hosts. If it was recreated, guests may already exist on them.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const now = { ...snapshot, ...present, cluster, wallMs, alive: new Set(alive) };
@@ -103,7 +103,7 @@ interface PlanContext extends CacheSnapshot {
 }
 
 /**
- * Assigns nodes and vmids to Guests. Each vmid is first reserved in the Cluster, so a failed Guest write can reuse it.
+ * Assigns nodes and vmids to Guests. Reserves each vmid in the Cluster first, so that a retry assigns the same one.
  * @throws QuorateError UsedVmidsUnreadable
  */
 function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: string): Work {
@@ -113,7 +113,7 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
   );
   const after = guests.map((guest) => withGiven(guest, placed.get(guest.metadata.name) ?? {}));
   const before = reservedBefore(now);
-  // Skip vmids that another hypervisor's disks use (they have no Guest UID), since the volume names would collide.
+  // Disks without a Guest uid belong to another hypervisor. Skip their vmids, or the volume names would collide.
   const ofOthers = now.inventories.flatMap(({ status }) =>
     (status?.disks ?? []).flatMap(({ vmid, uid, role }) => (uid === undefined && role === "Own" ? vmid : [])),
   );

@@ -18,17 +18,14 @@ export interface ConfirmedOff {
   readonly renewTime: string;
 }
 
-/**
- * Whether a power-off confirmation is still valid. A changed Lease or a new membership shows that the host may have
- * booted again.
- */
+/** Whether a host that a fence device powered off is still off: its Lease is unchanged, and it is not in corosync. */
 export function isStillOff({ boot, renewTime }: ConfirmedOff, lease: Lease | undefined, isMember: boolean): boolean {
   return !isMember && lease !== undefined && leaseTerm(lease) === boot && lease.spec?.renewTime === renewTime;
 }
 
 /**
- * The node's effective `spec.fencing.mode`. With `afterFailure: None`, the watchdog is no fallback once all fence
- * devices have failed, so `Both` becomes `Hardware`.
+ * The node's effective `spec.fencing.mode`. `Both` (fence devices or watchdog) becomes `Hardware` (devices only) once
+ * the devices have failed, if `afterFailure: None` forbids falling back to the watchdog.
  */
 export function fencingInForce({ spec: { fencing }, status }: ClusterNode, lease: Lease | undefined): FencingMode {
   const order = status?.fence?.order;

@@ -89,7 +89,7 @@ function bindingWrite(
       `Guest "${name}" is bound to ${owner ?? "no node"}, not to ${from}; its move to ${node} is decided again`,
     );
   }
-  // Find the Migration for `Guest.status.migrationUid`, which older agents need in order to start the moved guest.
+  // Agents of older releases start a moved guest only if `Guest.status.migrationUid` names its Migration.
   const migration = migrations.find(
     ({ spec, status }) => spec.guestName === name && spec.targetNodeName === node && !status?.completionTime,
   );

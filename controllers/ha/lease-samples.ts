@@ -18,7 +18,7 @@ import type { LeaseSample, MembershipReport } from "./step/index.ts";
 
 export interface SampleInput {
   readonly nodes: readonly ClusterNode[];
-  /** Identifies the HA guests among the guests that a Lease lists. Only HA guests matter for fencing. */
+  /** The cluster's HAResources. Fencing ignores any guest that a node's Lease lists but that has no HAResource. */
   readonly resources: readonly HAResource[];
   readonly leases: readonly Lease[];
 }
@@ -88,8 +88,8 @@ function sample(
 const UNKNOWN_AGE_MS = 3_000;
 
 /**
- * Converts a membership report to node names. Prefers the names from the reporter's corosync, because a recreated
- * ClusterNode can have a different ID than its host. Sets `hasUnnamed` if a member cannot be identified.
+ * Converts the corosync node ids that an agent reports as members to node names. Prefers the names in the report,
+ * because a recreated ClusterNode can have a different id than its host's corosync.
  */
 function named(report: NodeMembership, names: ReadonlyMap<number, string>): MembershipReport {
   const { ageMilliseconds = UNKNOWN_AGE_MS, ringId, quorate, qdeviceVotes, contactMilliseconds, silences } = report;

@@ -144,7 +144,7 @@ const OWNED = [
   "downtimeMilliseconds",
 ] as const;
 
-/** The source agent's report of the guest's live migration: the running one if `isMoving`, else the completed one. */
+/** Finds the migration's report in the source node's Lease. @param isMoving whether it is still in progress */
 function sourceReport({ sourceNodeName }: MigrationStatus, { spec }: Migration, facts: ForceFacts, isMoving: boolean) {
   const record = named(facts.state.guests, spec.guestName);
   return reportsIn(facts.objects.leases)

@@ -54,7 +54,7 @@ export function quorumTransition(
   return { told: { uid, standing: after }, ...(news === undefined ? {} : { news }) };
 }
 
-/** The next quorum state. A cluster that never had quorum cannot lose it; Lost stays Lost while no agent reports. */
+/** The quorum state to report. Nothing is reported before the first quorum, and agents going silent ends no loss. */
 function next(before: QuorumState | undefined, now: QuorumState | undefined): QuorumState | undefined {
   if (now === undefined || (before === undefined && now !== "Quorate")) return before;
   return before === "Lost" && now === "Silent" ? before : now;

@@ -13,7 +13,7 @@ export interface Published {
   readonly admitted: readonly string[];
   /** The cluster has been quorate at least once. Until then, changes need no stepwise rollout. */
   readonly formed: boolean;
-  /** The previous configuration. The rollout goes back to it when a member does not load the change. */
+  /** The previous corosync.conf, which is published again if a member fails to load the new one. */
   readonly before?: CorosyncConfig;
   /** The links that this version of corosync.conf added. The rollout waits until they are up on all members. */
   readonly addedLinks?: readonly number[];
@@ -29,7 +29,7 @@ export interface PublishedKey extends WantedKey {
   readonly generation: number;
   /** During a rotation of the corosync key, the `spec.crypto.keyGeneration` of the new key. */
   readonly rotatesTo?: number;
-  /** A key rotation that was rolled back. It is retried when `keyGeneration` changes, or after `REFUSED_FOR_MS`. */
+  /** A corosync key rotation that was rolled back. Retried after `REFUSED_FOR_MS`, or when a user requests another. */
   readonly refused?: { readonly generation: number; readonly node: string; readonly reason: string };
 }
 
@@ -41,7 +41,7 @@ export interface Desired {
   readonly tokenMilliseconds: number;
   readonly tokenCoefficientMilliseconds: number;
   readonly realtime: boolean;
-  /** Remove the custom settings that were imported from the hosts' own corosync.conf. */
+  /** If set, corosync.conf drops the custom settings that Quorate inherited from a pre-existing corosync cluster. */
   readonly dropsTuning?: true;
   readonly links: readonly DesiredLink[];
   /** The nodes, in the order in which they should join. */

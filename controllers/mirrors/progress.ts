@@ -6,13 +6,13 @@ import type { PromotionRequest } from "./record.ts";
 import type { Site } from "./site.ts";
 
 /**
- * A Promotion that cannot begin within this time fails, so that it does not run when nobody expects it. This is also
- * the longest that a Promotion's guests wait for each other.
+ * How long a Promotion may wait to begin. It then fails, rather than switch sites at an unexpected later time. Also
+ * limits how long one guest's promotion waits for the other guests.
  */
 export const PATIENCE_MS = 600_000;
 
 export interface Turn {
-  /** What the peer must wait for before it stops this guest, as text such as `"web" to stop`. Undefined: nothing. */
+  /** What a Promotion awaits before it stops this guest at the old primary site, such as `"web" to stop`. */
   readonly stopsAfter: string | undefined;
   readonly mayStart: boolean;
 }

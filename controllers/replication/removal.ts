@@ -11,12 +11,15 @@ export const FINALIZER = "quorate.dev/replication";
 export const COPIES_REMOVED = "CopiesRemoved";
 
 /**
- * The condition with which the controllers allow agents to remove the copies of a deleted job. Without it no agent
- * removes any. So the copies stay when a job is deleted with its namespace, its Cluster or its Guest.
+ * The condition that agents require before they remove a deleted ReplicationJob's copies. The controllers omit it if
+ * the job's namespace, Cluster or Guest is deleted too, so that the data survive.
  */
 export const COPIES_UNWANTED = "CopiesUnwanted";
 
-/** The wait before removing a deleted job's copies. They must stay if its Guest or Cluster is deleted right after. */
+/**
+ * How long after a ReplicationJob's deletion its copies are removed. The delay reveals whether its Guest or Cluster is
+ * being deleted too, in which case the copies are kept.
+ */
 export const ALONE_AFTER_MS = 5_000;
 
 /** If no agent begins to remove a deleted job's copies in this time, the finalizer is dropped and the copies remain. */

@@ -3,8 +3,8 @@ import type { Guest } from "../types.ts";
 import { MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "./mirrors.ts";
 
 /**
- * Annotations (`key`) that let a formerly mirrored Guest start. When the guest is mirrored again, their values move to
- * the annotation `spentKey`, so that even hosts that were off at the time stop accepting these values.
+ * The annotations (`key`) that permit a formerly mirrored Guest to start. Mirroring it again revokes the permission, by
+ * moving the value to the annotation `spentKey`. Hosts that were off at the time learn of the revocation from there.
  */
 export const RELEASE_ANNOTATIONS = [
   { key: MIRROR_ENDED_ANNOTATION, spentKey: "quorate.dev/spent-mirror-ended" },

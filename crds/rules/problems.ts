@@ -54,7 +54,7 @@ const BAD_WHEN_TRUE = new Set([
 ]);
 /** Condition types for which neither value indicates a problem. */
 const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
-/** Reasons of a Guest's condition RestartRequired that mean that applying a change to the running guest failed. */
+/** A Guest's condition RestartRequired has one of these reasons if a spec change failed on the running guest. */
 const FAILED_CHANGES = new Set(["DeviceNotChanged", "DeviceNotReleased", "LimitNotApplied", "VolumeNotGrown"]);
 const SAFEGUARDS = new Set(["BackupStore", "BackupPolicy", "SnapshotPolicy", "FailoverTest"]);
 /** `<kind> <condition reason>` -> problem type, for problems identified by a reason instead of a condition type. */
@@ -104,7 +104,7 @@ export function findIncidents(
   const fences = nodes.flatMap(({ metadata: { name }, status = {} }) => {
     const { fenceTime, reason = "it was lost", by = "unknown" } = status.fence?.lastFence ?? {};
     if (fenceTime === undefined) return [];
-    // A fence is over once the node has returned, as any change of `status.state` over a minute later also proves.
+    // The incident ends when the fenced node returns. A state change over a minute after the fence implies a return.
     const isAway = status.state === "Fence" || status.state === "Unknown";
     const isOver = !isAway || Date.parse(status.lastTransitionTime ?? "") > Date.parse(fenceTime) + 60_000;
     return incident("ClusterNode Fenced", name, fenceTime, `${reason} (at ${fenceTime}, proof: ${by})`, isOver);
@@ -168,7 +168,7 @@ function isNormal(kind: string, { type, status, reason }: Condition): boolean {
   // Being suspended, or not having run yet, is normal for backups, snapshot policies and FailoverTests.
   if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
   if (kind === "RecoveryPoint") return type !== "Expiring";
-  // Report only stale copies on the policy. Its ReplicationJobs report all other problems themselves.
+  // For a ReplicationPolicy, only Fresh=False is a problem. Its other failures are reported on its ReplicationJobs.
   if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
   // Report ToleratesHostLoss only for a lack of memory. The conditions TopologySound and Fresh cover its other causes.
   if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
@@ -207,11 +207,11 @@ function typeOf(kind: string, { type, reason }: Finding): string {
   return `${kind} ${aspect}` in ADVICE || !(kind in ADVICE) ? `${kind} ${aspect}` : kind;
 }
 
-/** The object's unhealthy conditions. Omits Ready if a more specific one, above severity Info, shows the cause. */
+/** The object's unhealthy conditions. Omits a summary such as Ready=False if another condition shows its cause. */
 function badConditions(object: Subject, nowMs: number): Finding[] {
   const { kind, status } = object;
   const bad: Finding[] = (status?.conditions ?? []).filter((one) => isBad(one) && !isNormal(kind, one));
-  // The general condition, hidden if another shows the cause. For a GuestMirror it is Fresh, since Ready has the cause.
+  // Ready usually summarizes the other conditions. On a GuestMirror, Ready has the cause and Fresh is the symptom.
   const summary = kind === "GuestMirror" ? "Fresh" : "Ready";
   const causes = bad.filter((one) => one.type !== summary || typeOf(kind, one) === "HAResource Recovery");
   const shown = causes.some((one) => ADVICE[typeOf(kind, one)]?.[0] !== "Info") ? causes : bad;

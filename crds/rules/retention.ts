@@ -1,6 +1,6 @@
 /** Selects the snapshots or backups to keep under retention rules such as `daily: 7`. Pure. */
 
-/** How many hourly, daily and other snapshots or backups to keep, 0 by default. One matching rule is enough. */
+/** How many snapshots or backups to keep for each period, 0 by default. An item stays if any rule keeps it. */
 export interface KeepRules {
   readonly last?: number;
   readonly hourly?: number;

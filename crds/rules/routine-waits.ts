@@ -1,6 +1,6 @@
 import type { KubeObject } from "../../lib/kube/index.ts";
 
-/** Normal waits before a guest starts, such as for placement, show in a status only after this long, to save writes. */
+/** To save API writes, a status reports a normal wait, such as for a guest's placement, only after this long. */
 export const ROUTINE_WAIT_MS = 10_000;
 
 /** Whether the object was created within `ROUTINE_WAIT_MS` of now. A timestamp far in the future gives false. */

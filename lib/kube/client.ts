@@ -326,8 +326,8 @@ export class KubeClient {
   }
 
   /**
-   * A WebSocket to a pod of a Service, through the API server. It is paused, so that no message is lost before the
-   * caller listens.
+   * Opens a WebSocket to a Service through the API server's proxy. The socket is returned paused, so that no message is
+   * lost before the caller adds its listeners.
    * @param service its name is `NAME:PORT`
    */
   async webSocket(service: Required<ObjectKey>, path: string, options: CallOptions = {}): Promise<WebSocket> {

@@ -18,7 +18,7 @@ export function leaseEpoch(lease: Lease): number {
   return lease.spec?.leaseTransitions ?? 0;
 }
 
-/** Identifies one tenure of a Lease, as `holder@leaseTransitions`. For a node's Lease, that is one boot of the host. */
+/** Identifies one acquisition of a Lease, as `holder@leaseTransitions`. A node's holder name includes its boot id. */
 export function leaseTerm(lease: Lease): string {
   return `${leaseHolder(lease)}@${leaseEpoch(lease)}`;
 }
@@ -166,8 +166,8 @@ export class HeldLease {
   }
 
   /**
-   * When the last successful renewal of the Lease was sent, in `Clock.elapsedMs` time. Other processes see the renewal
-   * later, so an expiry counted from this time never comes after theirs.
+   * When the last successful renewal of the Lease was sent, in `Clock.elapsedMs` time. By counting from the send time,
+   * the holder considers the Lease expired before any other process does.
    */
   get renewedMs(): number | undefined {
     return this.#renewedMs;

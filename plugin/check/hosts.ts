@@ -1,4 +1,4 @@
-/** Runs `quorate check` in the agents' pods, because an agent without a cluster reports no status. */
+/** Checks hosts by running `quorate check` in their agents' pods, which works before they have a ClusterNode. */
 import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
 import type { Cluster } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";

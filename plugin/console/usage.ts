@@ -59,8 +59,7 @@ export class UsageSession {
       const { reason, message } = classify(error);
       const older = (what: string) =>
         new QuorateError("NotSupported", `${what} of an older release, which reports no usage; upgrade Quorate`);
-      // An agent too old for usage statistics mistakes this session for the console of a guest that it does not have,
-      // and refuses it with WrongNode.
+      // An older agent treats a ConsoleSession of type Usage as one for an unknown guest, and answers WrongNode.
       if (reason === "WrongNode") throw older(`the agent of node "${this.#node}" is`);
       if (message.includes('Unsupported value: "Usage"')) throw older("the CRDs are");
       throw error;

@@ -8,14 +8,14 @@ import type { Health } from "./health.ts";
 
 /** The deadline for a DiskInventory update. Routine replication progress is reported only once a minute. */
 const REPORTED_WITHIN_MS = 75_000;
-/** The deadline for reporting disks that vanish from a working pool, which only its next listing detects. */
+/** How soon a DiskInventory must show that a disk has vanished. The agent notices only when it next lists the pool. */
 const MISSED_WITHIN_MS = 145_000;
 
 /** Checks that each node's DiskInventory matches the disks in its simulated pools. */
 export class TrueReports {
   readonly #world: Stage;
   readonly #health: Health;
-  /** By guest and node: what the pool holds, what the DiskInventory reports, and since when neither has changed. */
+  /** By guest and node: the actual and the reported disks, and when either last changed. */
   readonly #seen = new Map<string, { readonly holds: string; readonly reports: string; readonly since: number }>();
 
   constructor(world: Stage, health: Health) {
@@ -43,7 +43,7 @@ export class TrueReports {
     const vmid = volumes[0]?.vmid;
     if (vmid === undefined || found.length === 0) return "";
     const data = pool.startable(volumes);
-    // If the other site was promoted and has removed a volume, this site's copies may still depend on that volume.
+    // A volume that the promoted peer site has removed may still determine which snapshot is complete at this site.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const dependsOn = (volume: string) => pool.startable([...volumes, { vmid, volume }])?.name !== data?.name;
     if (isLeftBehind && [...removed].some(dependsOn)) return "a part";

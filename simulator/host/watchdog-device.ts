@@ -55,7 +55,7 @@ export class KernelWatchdog implements WatchdogDevice {
     return { identity, magicClose: true, nowayout: false, active: this.#isActive };
   }
 
-  /** The keeper's software reset of the host. It fails if the watchdog is broken, to test the remaining safeguards. */
+  /** Simulates the keeper rebooting the host. An injected watchdog fault disables this too, so as not to be masked. */
   resetHost(): void {
     if (!this.brokeInThisBoot && this.#defects.watchdogSlowness === undefined) this.#fires();
   }

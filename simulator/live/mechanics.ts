@@ -51,10 +51,7 @@ export class MemoryMechanics implements Mechanics {
   readonly #runsEnded = new Map<string, Promise<void>>();
   readonly #receives = new Set<string>();
   readonly #awaited = new Set<string>();
-  /**
-   * Guests migrating away for which no replication run back to this node was prepared. The disks that they leave here
-   * are only marked as copies.
-   */
+  /** Guests that are migrating away, and whose disks here become copies without being updated from the new node. */
   readonly #unwanted = new Set<string>();
   readonly #sent = new Map<string, { readonly guest: Guest; readonly versions: Record<string, string> }>();
 
@@ -200,7 +197,7 @@ export class MemoryMechanics implements Mechanics {
 
   async complete(move: Move): Promise<void> {
     await this.#step("flush", move);
-    // Wait while the migration's source is dead or unreachable: to the target, the last memory pages just seem late.
+    // A real target cannot distinguish a dead or unreachable migration source from a slow one, so keep waiting.
     const isReachable = () =>
       this.#world.disks.transfers.reaches(move.source, move.target) &&
       this.#world.disks.migrations.peers.get(move.source)?.agent.runs;

@@ -116,8 +116,8 @@ export class BoundedLoss {
         isRenumbered,
       });
     }
-    // A promoted site with several copies of the guest must replicate it between its own hosts, at least as often as
-    // the slowest ReplicationJob of the original site.
+    // After a promotion, also check the lag between the new primary site's hosts, if it keeps several copies. The limit
+    // is the longest interval of the guest's ReplicationJobs at the original site.
     const intervalSeconds = Math.max(...Object.values(jobs).map(({ interval = Infinity }) => interval));
     if (cluster !== home && Number.isFinite(intervalSeconds) && sites.scenario.cluster.standbyCopies > 1) {
       const nodes = cluster.names.filter((node) => node !== source);

@@ -81,7 +81,7 @@ export class SyncRules {
     this.#judge.check("sync.write-missing", name, has !== newest && shown);
   }
 
-  /** The content of the node's synchronous copy, if it was in sync at the guest's last start and is still served. */
+  /** The content of the node's synchronous copy, if it was in sync at the guest's last start and is still exported. */
   clonedOn({ name }: Writer, node: string): Content {
     const { sync } = this.#world.disks;
     const clones = sync.clones.get(`${name}@${node}`);

@@ -8,10 +8,10 @@ const DROP_IN = "quorate";
 const STATE_FOLDER = "/var/lib/corosync";
 
 /**
- * Unit settings that bring a crashed corosync back before the other hosts declare this one lost. There is no start
- * limit, because five crashes in ten seconds would otherwise keep it down. Until corosync gives itself real-time
- * priority, it competes with other processes while the watchdog runs. So the unit gets the highest ordinary priority,
- * and the OOM killer spares it.
+ * A systemd drop-in that restarts a crashed corosync before the other hosts declare this host lost.
+ * - No start limit: five crashes in ten seconds would otherwise keep corosync down.
+ * - The highest ordinary priority: a starting corosync competes for the CPU until it makes itself real-time.
+ * - Exemption from the OOM killer.
  */
 const DROP_IN_TEXT = `[Unit]
 StartLimitIntervalSec=0

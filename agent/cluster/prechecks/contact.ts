@@ -11,7 +11,7 @@ export interface Probe {
   readonly wallMs: number;
   /** The probe is padded to the MTU of the sender's interface, to detect a smaller MTU on the path. */
   readonly isFull: boolean;
-  /** Acknowledges the probes that this probe's sender recently got from the other host. Absent if it got none. */
+  /** Acknowledges the probes recently received in the opposite direction. Absent if none arrived. */
   readonly heard?: {
     /** Echoes the send time of the newest probe received, so that its sender can compute the round trip. */
     readonly sentAt: number;

@@ -60,7 +60,7 @@ export class NodeReport {
     this.#hardware = options.hardware ?? { addresses: hostAddresses, capacity: hostCapacity };
   }
 
-  /** Sets the source of the status's fence device and precheck results, which is constructed after this object. */
+  /** Adds fence device and precheck results to ClusterNode.status. Their provider is constructed after this object. */
   include(answers: Answers): void {
     this.#answers = answers;
   }
@@ -108,7 +108,7 @@ export class NodeReport {
     try {
       return { sought: await found.searchFor(await found.prepareChosen(guests, node)) };
     } catch (error) {
-      // If the search for unbound Guests' disks fails, omit only `status.sought`. The Guests then stay unbound.
+      // Still write the ClusterNode's status, but without `sought`, the result of the search for unbound Guests' disks.
       log.warn(
         { reason: classify(error).reason },
         `cannot search for guests without a node: ${classify(error).message}`,

@@ -81,8 +81,8 @@ export class ConsoleSessions {
       () => end.abort(),
       () => {},
     );
-    // A ConsoleSession with a status was accepted before the agent restarted. The private key for its tunnel was only
-    // in memory, so the session cannot be served, and is deleted.
+    // Serve only new ConsoleSessions. A session that has a status was accepted by an earlier agent process, and the
+    // private key for its tunnel was lost with that process.
     if (session.status === undefined)
       await this.#serve(session, log, end.signal).catch((error: unknown) => end.signal.aborted || warn(error));
     end.abort();

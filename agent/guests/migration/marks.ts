@@ -11,7 +11,7 @@ export interface MigrationMark {
   readonly phase: "Sending" | "HandedOver" | "Incoming" | "Complete" | "Resumed";
   /** The target's addresses, so that the migration can finish without the API server. Earlier releases omit them. */
   readonly addresses?: readonly string[];
-  /** Set from phase `Complete` on: the target's disks contain all writes up to this time. */
+  /** The migration target's disks have all guest writes up to this time. Set once the transfer is complete. */
   readonly dataTime?: string;
   /** The time from the migration's last snapshot until the guest was paused. */
   readonly seconds?: number | undefined;
@@ -45,8 +45,8 @@ export class MigrationMarks {
   /** Guests for which writing the migration's state file failed. The write may have reached the disk regardless. */
   readonly #failedWrites = new Set<string>();
   /**
-   * Incoming migrations whose QEMU has exited, but whose disks a storage error keeps from being finalized or rolled
-   * back. They must not block the guest's start on another node.
+   * Incoming migrations whose QEMU has exited, and whose cleanup fails with a storage error. They are tracked so that
+   * they do not block the guest's start on another node.
    */
   readonly stuck = new WeakSet<MigrationMark>();
 
@@ -65,7 +65,7 @@ export class MigrationMarks {
     return this.#marks.has(guest);
   }
 
-  /** Whether the guest is migrating here or was `HandedOver`. A local QEMU then does not prove that it runs here. */
+  /** Whether a live migration leaves open where the guest runs: it is arriving here, or was handed to the target. */
   isUnsettled(guest: string): boolean {
     const mark = this.#marks.get(guest);
     return mark !== undefined && mark.phase !== "Sending" && !this.stuck.has(mark);
@@ -92,7 +92,7 @@ export class MigrationMarks {
     this.#keep(mark);
   }
 
-  /** Saves the migration's state again if the last write failed, since that write may still have reached the disk. */
+  /** Ensures that the migration's state file contains `mark`. A write that reported failure may have changed it. */
   async confirm(mark: MigrationMark): Promise<void> {
     if (this.#failedWrites.has(mark.move.guest)) await this.set(mark);
   }

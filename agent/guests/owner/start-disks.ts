@@ -43,7 +43,7 @@ export async function prepareDisks(
   const guest = await withoutUnusedGaps(await withCopies(requested, options), options);
   const fresh = new Set(newVolumes(guest));
   let isFromCopies = false;
-  // Check the volumes that should already have a disk first, so that a start that lacks one creates no new disks.
+  // Check the existing volumes first, so that no new disks are created if the start fails on a missing disk.
   if (fresh.size < volumesOf(guest).length) {
     await requireOwn(guest, options);
     isFromCopies = await takeOver(guest, options, chosen !== undefined);
@@ -105,14 +105,14 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   const { node, host, namespace, clock, log, storages } = options;
   let replicas = await fromElsewhere(guest, options);
   if (replicas.length === 0) return false;
-  // An earlier, failed start of the guest may have already rolled its copies back to a common snapshot.
+  // Nothing is left to do if an earlier attempt to start the guest has already rolled the copies back.
   const { name } = guest.metadata;
   if (isTakenOver(await readTakeOver(host, namespace, name), guest, replicas)) return true;
   const refOf = ({ id }: VolumeState) => storages.localVolumes(guest).filter(({ volume }) => volume === id.volume);
   if (isChosen && replicas.some(({ replicaOf }) => replicaOf === undefined)) {
     const own = replicas.filter(({ replicaOf }) => replicaOf === undefined);
-    // If some volumes are stale disks from an earlier guest run and others are copies, make the copies writable too.
-    // `turnIntoCopy` can then take one snapshot of all volumes.
+    // `turnIntoCopy` takes one snapshot of all volumes, and expects writable disks. So if this node has a mix of the
+    // guest's old disks and copies, first make the copies writable.
     if (own.length < replicas.length) await activateAll(replicas.flatMap(refOf), guest, options);
     const disks = (await fromElsewhere(guest, options)).flatMap((state) =>
       refOf(state).map((ref) => [ref, state] as const),
@@ -164,7 +164,7 @@ export async function activateAll(
   }
 }
 
-/** Inspects this node's disks of the volumes whose newest data are elsewhere. @throws StorageMissing, DataMissing */
+/** The local state of each volume that the guest last wrote on another node. @throws StorageMissing, DataMissing */
 async function fromElsewhere(guest: Guest, options: StartDisksOptions): Promise<VolumeState[]> {
   const { node } = options;
   return (await volumesHere(guest, options)).filter(({ id }) => !isNewestOn(node, guest, id.volume));

@@ -29,7 +29,7 @@ export class FenceAgent {
     return this.#device.name;
   }
 
-  /** The fence device's timeout. Periodic checks use it too, so they reveal a device that is too slow to fence. */
+  /** The timeout of fence device commands. Health checks share it, to detect a slow device before a fence needs it. */
   get timeoutMs(): number {
     return (this.#device.timeoutSeconds ?? TIMEOUT_SECONDS) * 1000;
   }

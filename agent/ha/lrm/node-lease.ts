@@ -33,8 +33,8 @@ export interface Beat {
   /** Builds the Lease's annotations. Called right before the write, because they contain ages in milliseconds. */
   readonly annotations: () => Record<string, string>;
   /**
-   * If set, the Lease is renewed only while it has no holder. A host without quorum, such as one that has not joined
-   * yet, can thus publish its state without keeping the CRM from fencing it.
+   * If set, the Lease is renewed only while it has no holder. A host without quorum uses this to publish its state,
+   * because renewing a held Lease would keep the CRM from fencing the host.
    */
   readonly onlyIfFree?: boolean;
   /** Guests that were stopped for a host shutdown and cannot start here without the agent, so they may fail over. */
@@ -47,8 +47,8 @@ export interface NodeLeaseOptions extends Pick<NodeContext, "node" | "namespace"
   readonly bootId: string;
   readonly leaseSeconds: number;
   /**
-   * For this long after a renewal, the agent recreates a deleted Lease as still held, with the same `leaseTransitions`.
-   * The CRM cannot have taken the Lease meanwhile: it first waits until an armed watchdog must have reset the host.
+   * How long after a renewal the CRM cannot have taken the Lease, because it must first wait for a watchdog reset. If
+   * the Lease is deleted within this time, the agent recreates it as still held.
    */
   readonly renewalGoodMs: () => number;
   /** Saves the Lease's renewal count on disk. A Lease with a lower count reveals an etcd restore. */
@@ -132,15 +132,15 @@ export class NodeLease {
     return this.#readAt === undefined || parseVacated(this.#lease?.metadata.annotations) !== undefined;
   }
 
-  /** This agent's last write to the Lease. A read that shows a lower `epoch` or `beat` reveals an etcd restore. */
+  /** What this agent last wrote to its Lease. If the API server returns older values, etcd was restored. */
   get own(): { holder: string; epoch: number; bootId: string; beat: number } {
     const { epoch = 0, beat = 0 } = this.#past ?? {};
     return { holder: this.#holder, epoch, bootId: this.#options.bootId, beat };
   }
 
   /**
-   * Renews the Lease without changing its holder. A missing Lease is recreated: as held if this agent held and renewed
-   * it recently, otherwise as free. A Lease that the CRM has taken is only read, until the CRM frees it.
+   * Sends a heartbeat: renews the node's Lease without changing its holder. Writes nothing while the CRM holds it.
+   * A deleted Lease is recreated without a holder, unless this host held and renewed it within `renewalGoodMs`.
    */
   beat(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {
@@ -159,16 +159,16 @@ export class NodeLease {
           `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
         );
       }
-      // After a reboot, keep the `vacated` annotation (guests that cannot start here) until the host has quorum. The
-      // CRM can then still fail these guests over if this agent dies before that.
+      // The `vacated` annotation lets the CRM fail over the guests that a host shutdown stopped. Keep it until the
+      // rebooted host has quorum, in case this agent dies before then.
       const stays = beat.onlyIfFree === true ? parseVacated(lease.metadata.annotations) : undefined;
       return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat, stays) }, call);
     }, signal);
   }
 
   /**
-   * Takes the Lease if it is free, or this host held it before a reboot. Refuses if the host counts as fenced, after an
-   * unresolved etcd restore, or if the Lease was taken from it while guests may still run here.
+   * Acquires the node's Lease if it is free, or this host held it before a reboot. Does nothing while an etcd restore
+   * is unresolved, or if the host was fenced: another holder took the Lease while guests may have run here.
    * @returns whether the Lease is held
    */
   async acquire(beat: Beat & { readonly guestsMayRun: boolean }, signal?: AbortSignal): Promise<boolean> {
@@ -320,7 +320,7 @@ export class NodeLease {
     const beat = Math.max(last, this.#facts(after).beat ?? 0);
     if (this.#past === undefined && !isOurs) return;
     const past = { epoch, beat, ...(lost === undefined ? {} : { lost }) };
-    // Update `#past` for a Lease renewal even if writing the `LeaseFile` fails. An acquisition counts only once saved.
+    // A Lease renewal takes effect even if saving it on the host's disk fails. An acquisition must be saved first.
     if (epoch === known && this.#past !== undefined) this.#past = past;
     await this.#keep(past);
   }

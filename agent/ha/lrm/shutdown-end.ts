@@ -6,7 +6,7 @@ type FinalAction = "disarmWatchdog" | "releaseLease" | "vacate";
 /** Prevents anything but the agent from starting the given guests, even after a reboot. */
 export interface StartBarring {
   set(guests: readonly string[]): Promise<void>;
-  /** Lets systemd start these guests again, until the host reboots. */
+  /** Suspends the block that `set` put on starting these guests. The block applies again after a reboot. */
   lift(guests: readonly string[]): Promise<void>;
 }
 
@@ -16,11 +16,11 @@ export interface ShutdownEndOptions {
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
 }
 
-/** A shutdown's last steps. `disarm` (watchdog) and `release` (Lease) repeat until they call `ShutdownEnd.done`. */
+/** The LRM's last steps at a shutdown. Each is retried until its success is reported to `ShutdownEnd.done`. */
 interface ShutdownActions {
   readonly disarm: () => Promise<unknown>;
   readonly release: () => Promise<unknown>;
-  /** Renews the node's released Lease, to publish the guests that are blocked from starting here (`vacated`). */
+  /** Writes a heartbeat to the node's Lease, which publishes the guests that the shutdown bars from starting here. */
   readonly beat: () => Promise<void>;
   readonly guestsUnderHa: readonly string[];
 }

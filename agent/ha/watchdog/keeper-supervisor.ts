@@ -53,7 +53,7 @@ export class KeeperSupervisor {
   #leaves = false;
   /** The watchdog timeout in keeper.json, in seconds, as last read. */
   #configured: number | undefined;
-  /** A new watchdog timeout in seconds, from just before the ClusterNode's status shows it until the keeper has it. */
+  /** The watchdog timeout that is about to be applied, in seconds. The ClusterNode's status must show it first. */
   #intended: number | undefined;
   #queue: Promise<unknown> = Promise.resolve();
   /** Incremented before and after arming the watchdog, to discard a keeper status that was read concurrently. */
@@ -77,8 +77,8 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Whether the keeper is armed and has the watchdog device open. After a failed disarm, `status.armed` stays true, but
-   * the watchdog stops as soon as systemd closes its duplicate of the file descriptor.
+   * Whether the watchdog can be relied on to reset the host. `status.armed` is not enough: it stays true after a failed
+   * disarm, although the keeper has closed the device and the watchdog may stop.
    */
   get isGuarding(): boolean {
     return this.#status?.armed === true && this.#status.timeoutSeconds !== undefined;
@@ -166,9 +166,9 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Sends the keeper the expiry time of the Cluster's `spec.quorumOverride`, which lets a minority of hosts run guests.
-   * The keeper enforces that expiry even without the API server. Clears the expiry time in the keeper once the override
-   * has ended and corosync has loaded a newer configuration.
+   * Keeps the keeper's copy of `spec.quorumOverride.expirationTime` current. The override lets a minority of hosts run
+   * guests, so the keeper must enforce its expiry even without the API server. The time is cleared only after the
+   * override has ended and corosync has loaded a newer configuration.
    */
   async #syncOverride(): Promise<void> {
     const { caches, clock, corosync } = this.#options;

@@ -145,7 +145,7 @@ export class NodeBackups {
     });
   }
 
-  /** Takes a Backup's snapshot, then queues the removal of unneeded ones, in case the Backup was deleted meanwhile. */
+  /** Takes a Backup's snapshot. Then queues a snapshot cleanup, because the Backup may have been deleted meanwhile. */
   #snapshot(backup: Backup, signal: AbortSignal): Promise<object> {
     return takeSnapshot(this.#parts, backup, signal).finally(() => {
       const guest = this.#parts.caches.guest(backup.spec.guestName);

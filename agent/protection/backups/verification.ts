@@ -25,7 +25,7 @@ export async function verifyIfDue(parts: BackupParts, store: BackupStore, reposi
   const { nextVerificationTime: next = "", lastVerificationAttemptTime: last = "" } = store.status ?? {};
   if (!isUnverified(store) && !(Date.parse(next) <= parts.clock.wallMs() && last < next)) return;
   const subset = subsetOf(store);
-  // Before reading all backup data, run the quick `restic check` of the structure, which usually finds known damage.
+  // Reading all backup data is slow, so first run a structure-only `restic check`, which often finds the damage.
   const damage = (subset === "all" ? await repository.check("none") : undefined) ?? (await repository.check(subset));
   if (damage !== undefined) return reportDamage(parts, store, damage);
   const data = typeof subset === "string" ? subset : `part ${subset.part} of ${subset.of}`;
@@ -59,8 +59,8 @@ export async function reportDamage(parts: BackupParts, store: BackupStore, { rea
 }
 
 /**
- * Sets the `Verified` condition of a BackupStore that was recovered from an export, if the export recorded damage or a
- * failed prune. No backup then expires until a verification passes.
+ * Keeps backups from expiring in a possibly damaged BackupStore after disaster recovery. If the cluster's export
+ * recorded damage or a failed prune, this copies that finding into the store's `Verified` condition.
  */
 export async function inheritPause(parts: BackupParts, store: BackupStore): Promise<void> {
   const reason = inheritedPauseOf(store);
@@ -78,8 +78,8 @@ export async function inheritPause(parts: BackupParts, store: BackupStore): Prom
 }
 
 /**
- * Repairs a damaged store's index, because restic never uploads data that the index lists, even if it is lost. The
- * store counts as damaged until a verification passes.
+ * Repairs the restic index of a damaged BackupStore. Otherwise new backups would be damaged too, because restic skips
+ * data that the index lists, even if the data are lost.
  */
 export async function repairIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   const { metadata, spec, status } = store;

@@ -6,7 +6,7 @@ import { VolumeSources, type VolumeSourcesOptions } from "./volume-sources.ts";
 
 type Options = SnapshotParts & GuestSourcesOptions & VolumeSourcesOptions;
 
-/** Creates a node's reconcilers for GuestSnapshots, and for guests and volumes that have a `source`. */
+/** Creates a node's reconcilers that take GuestSnapshots, and fill new guests and volumes from their `source`. */
 export function nodeSnapshots(context: ContextOf<Options>, collaborators: Collaborators<Options>) {
   const options = { ...context, ...collaborators };
   const sources = new GuestSources(options);

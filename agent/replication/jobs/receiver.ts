@@ -8,15 +8,15 @@ import type { ReverseReplication } from "./reverse-replication.ts";
 import { Admission, type TransferServer, type Verdict } from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
 
-/** The hooks through which replication within the cluster handles guests that are mirrored to or from a peer. */
+/** What replication between this cluster's nodes needs from the code that mirrors guests between sites. */
 export interface MirroredGuests {
   /** Sends the last writes of a stopped or restored guest to the peer site. Never throws. */
   finalSync(guest: string, signal: AbortSignal): Promise<void>;
-  /** The local vmid of the mirrored guest whose volumes have this uid. A standby copy may have no Guest object. */
+  /** Maps a mirrored guest's uid to its vmid at this site, where a standby may have no Guest object to look up. */
   vmidOf(uid: string): number | undefined;
-  /** Whether node `from` of this site may replicate a mirror's standby copy here. Undefined for other vmids. */
+  /** Whether node `from` of this site may send a mirror's standby copy here. Undefined if `vmid` is no standby. */
   mayForward(vmid: number, from: string): Verdict | undefined;
-  /** Whether this vmid is the standby copy of a container, whose volumes are file systems rather than disks. */
+  /** Whether `vmid` belongs to a container that is mirrored to this site. Its volumes are file systems, not disks. */
   hasFileSystems(vmid: number): boolean;
   /** Called after a request of another node that may have changed this vmid's volumes. */
   onReceived(vmid: number): void;
@@ -36,7 +36,7 @@ interface ReplicationReceiverOptions
 /** How often the server checks whether its certificate needs renewal or the CA has changed. */
 const IDENTITY_EVERY_MS = 30_000;
 
-/** Synchronous replication writes to a clone of a copy. These hooks protect that clone before the copy is changed. */
+/** Hooks that run before a copy is changed, to preserve synchronously replicated writes, which are in its clone. */
 export interface CloneGuard {
   /** Cleans up clones left by synchronous replication. Called before an incoming replication run lists the copies. */
   beforeRun(vmid: number): Promise<void>;
@@ -52,7 +52,7 @@ export interface CloneGuard {
 /** The receiving side of replication: runs the node's transfer server and connects it to the admission checks. */
 export class ReplicationReceiver {
   mirrored: MirroredGuests | undefined;
-  /** Handles live migration connections. `isAwaited` admits a node without checking that it has a ClusterNode. */
+  /** Handles live migration connections. `isAwaited`: whether a guest is migrating here from the node `peer`. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
   /** Handlers of other agents' connections by purpose, such as "synchronous". Live migrations use `channels`. */
   readonly named = new Map<string, ChannelHandler>();
@@ -91,8 +91,8 @@ export class ReplicationReceiver {
   }
 
   /**
-   * Starts the transfer server without the API server, using the last certificate. Until the API server is reachable,
-   * only the source node of an incoming live migration may connect, and it cannot access volumes.
+   * Starts the transfer server while the API server is unreachable, so that an incoming live migration can finish. Only
+   * the migration's source node may connect, and it cannot access volumes. Uses the node's last certificate.
    */
   async serveAt(addresses: readonly string[]): Promise<void> {
     await this.#starts.run("server", async () => {

@@ -138,8 +138,8 @@ class Run {
     const disks = await this.#inspect();
     const reasons = maySetAside ? conflictsToSetAside(this.#request, disks, copies) : [];
     if (reasons.some((reason) => reason !== undefined)) {
-      // Dry-run the transfer plan without the copies that are about to become recovery points. If another conflict
-      // would fail the replication run anyway, this throws before any copy is changed.
+      // Conflicting copies are about to be turned into recovery points and resent. First plan as if they were gone, so
+      // that any other conflict fails the replication run before a copy is changed.
       this.#plan(
         disks,
         copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
@@ -234,8 +234,8 @@ class Run {
         throw new QuorateError("TargetNotReady", `${volumeName(ref)} is a copy here, and is not sent`);
       const intermediates = mirror === undefined ? undefined : [];
       const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots, intermediates);
-      // Postpone a mirror's full send during a live migration. The guest's new node would lack the snapshot, and have
-      // no incremental base in common with the peer.
+      // Postpone a full send to the peer site while the guest migrates live. The guest's new node would lack the sent
+      // snapshot, so it could not continue the mirror incrementally.
       if (plan.kind === "full" && mirror !== undefined && this.#parts.isMigrating?.())
         throw new QuorateError("Locked", `the first copy of ${volumeName(ref)} waits for the end of a live migration`);
       if (plan.kind === "conflict") conflicts.push(plan);
@@ -283,8 +283,8 @@ class Run {
       inspect,
       quiesce,
       stamp,
-      // Mark the snapshot as the target's base at creation only if there is a single volume. Other jobs also send
-      // marked snapshots, and must not send one that an interruption left on only some of the volumes.
+      // `newestOn` makes the guest's other jobs send this snapshot too. With several volumes, do not set it yet: an
+      // interruption could leave the snapshot on only some of them.
       newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
       skipsFreeze,
       signal: this.#signal,

@@ -40,7 +40,7 @@ export interface ReplicationTarget {
   describe(volumes: readonly GuestVolume[], how?: "Recent"): Promise<VolumeState[]>;
   /** Receives one stream. Resolves with the number of bytes once the snapshot is durably stored. */
   receive(stream: VolumeStream): Promise<number>;
-  /** Advances the time in the stamp of a copy's newest snapshot, because the guest has written nothing since. */
+  /** Marks a copy as still current when the guest has written nothing, by updating its newest snapshot's stamp. */
   confirm(job: JobId, volume: GuestVolume, snapshot: SnapshotRef, stamp: Stamp): Promise<void>;
   /** Destroys snapshots of the copy. @returns the names of any that a ZFS hold or a recovery point still needs */
   discard(job: JobId, volume: GuestVolume, snapshots: readonly SnapshotRef[]): Promise<{ kept: readonly string[] }>;

@@ -12,8 +12,8 @@ import { driverOf } from "./volumes.ts";
 const GRACE_MS = 30_000;
 
 /**
- * Removes an ended mirror's snapshots from local disks, where they would retain old data forever. Acts only on guests
- * that this node has seen mirrored: a missing GuestMirror alone could also mean that Kubernetes lost it.
+ * Frees the space of a mirror's local snapshots after its GuestMirror is deleted. Acts only on guests that this node
+ * has seen mirrored, because a GuestMirror can also be missing after Kubernetes has lost its objects.
  */
 export class Endings {
   readonly #parts: MirrorParts;
@@ -60,8 +60,8 @@ export class Endings {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
         const current = this.#parts.ledger.withoutSpentReleases(guest);
-        // An etcd restore can make a mirror seem ended, by removing the Guest's mirror annotation. Keep the mirror's
-        // snapshots then: only they show that the guest is mirrored, and so may be running at the peer site.
+        // Keep the mirror's snapshots if the Guest has lost its mirror annotation, as in an etcd restore. They are then
+        // the only evidence that the guest may be running at the peer site.
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(held.map(({ state }) => state)));
         if (hold !== undefined) throw new QuorateError("Locked", hold.message);
         for (const { volume, state } of held.filter(isOwn)) {

@@ -5,7 +5,7 @@ import { driverOf, notAccepted, type SizedVolume } from "./volumes.ts";
 
 /** Allowed ratio of stream length to volume size. With 4 KiB blocks, a stream is 8 % longer than its data. */
 const OVERHEAD = 1.25;
-/** Allowed ratio of stream length to size for container volumes. Files may be compressed, and each adds metadata. */
+/** A container volume's stream may be this many times its size, due to on-disk compression and per-file metadata. */
 const FILES_OVERHEAD = 16;
 const SLACK_BYTES = 4 * 1024 * 1024;
 
@@ -64,7 +64,7 @@ export class Quota {
       discard: async () => {
         this.#streams.delete(counted);
         await receiving.discard();
-        // `discard` keeps a resumable stream's data. If it exceeded the quota, drop them by opening a fresh receive.
+        // Free the partial data of an over-quota stream. `discard` keeps them for resuming, but a new receive does not.
         const { resumes: _, ...fromScratch } = stream;
         if (isRefused) await (await replication.receive(volume, fromScratch)).discard();
       },

@@ -5,7 +5,7 @@ import { jobVmid } from "../../storage/drivers/index.ts";
 import { newestCompleteSet } from "../jobs/index.ts";
 import type { DriverWithRecoveryPoints } from "./point.ts";
 
-/** How long INSPECT_ANNOTATION on a ReplicationJob is valid. An old one must not recreate a deleted recovery point. */
+/** A user's request to inspect a copy expires after this long, so that it cannot recreate a deleted recovery point. */
 const VALID_MS = 300_000;
 
 interface Inspection {

@@ -1,10 +1,10 @@
-/** Errors for a target that cannot save its synchronously received writes, as its pool is full or a copy is missing. */
+/** Errors for when a node cannot merge synchronously replicated writes into a copy: no space, or a missing copy. */
 import { DISCARD_SYNC_COPY_ANNOTATION } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { SyncCopy } from "./copies.ts";
 import type { SyncParts } from "./parts.ts";
 
-/** The backoff after applying synchronous writes to the copies ran out of space. Each retry may fill the pool again. */
+/** The retry delay if the pool fills up while synchronous writes are merged into a copy. A retry may fill it again. */
 export const AFTER_NO_SPACE_MS = 60_000;
 
 export function noSpace(parts: SyncParts, copy: SyncCopy, cause?: unknown): QuorateError {
@@ -20,7 +20,7 @@ function explain({ node, namespace }: SyncParts, { guest, id }: SyncCopy, lackin
   return `${node} lacks ${lacking} to save the synchronous copy of Guest "${guest}", whose last writes may exist nowhere else. ${remedy}, or discard those writes: ${command}`;
 }
 
-/** Whether the ClusterNode's `quorate.dev/discard-sync-copy` annotation names this unsaved synchronous copy. */
+/** Whether a user has allowed discarding this synchronous copy's writes, with `quorate.dev/discard-sync-copy`. */
 export function isGivenUp({ caches }: SyncParts, { id, use, isPromoted }: SyncCopy): boolean {
   return use !== undefined && !isPromoted && caches.self()?.metadata.annotations?.[DISCARD_SYNC_COPY_ANNOTATION] === id;
 }

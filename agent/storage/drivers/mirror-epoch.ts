@@ -1,7 +1,7 @@
 import type { VolumeState } from "./driver.ts";
 import { ownerId } from "./names.ts";
 
-/** The highest mirror epoch in the volumes' snapshots, or 0. For a cloned guest, the original's do not count. */
+/** The highest mirror epoch in the volumes' snapshots, or 0. Ignores snapshots that a cloned guest has inherited. */
 export function mirrorEpochOn(volumes: readonly Pick<VolumeState, "id" | "versions">[]): number {
   return volumes
     .flatMap(({ id, versions }) => versions.filter(({ job }) => job === ownerId(id.vmid, "mirror")))

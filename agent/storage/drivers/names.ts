@@ -12,10 +12,7 @@ export interface VolumeRef extends VolumeId {
   readonly storage: string;
 }
 
-/**
- * A volume with the uid of its Guest. Agents identify a volume to each other by that uid and the volume's name. Each
- * looks up the vmid, which the on-disk name contains, from the uid.
- */
+/** A volume as agents identify it to each other: by its name and its Guest's uid, which each maps to a vmid. */
 export interface GuestVolume extends VolumeRef {
   /** The uid of the Guest that owns the volume. */
   readonly guest?: string;
@@ -125,7 +122,7 @@ export function checkedPath(storage: string, path: string): string {
 /** The features that own snapshots, other than replication jobs. */
 export type SnapshotOwner = "user" | "backup" | "mirror";
 
-/** The id that stands in for a replication job's id in the names of a guest's user, backup or mirror snapshots. */
+/** A pseudo job id, such as `100-backup`, for naming the snapshots that no ReplicationJob owns. */
 export function ownerId(vmid: number, owner: SnapshotOwner): JobId {
   return `${vmid}-${owner}`;
 }
@@ -135,7 +132,7 @@ export function isRetainedId(job: JobId | undefined): boolean {
   return job !== undefined && /[a-z]$/.test(job);
 }
 
-/** Whether the job id stands for GuestSnapshots. No node destroys such a snapshot until its object is deleted. */
+/** Whether `job` is `<vmid>-user`, the id in snapshots that must stay until their GuestSnapshot object is deleted. */
 export function isUserId(job: JobId | undefined): boolean {
   return job?.endsWith("-user") === true;
 }

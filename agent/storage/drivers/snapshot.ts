@@ -30,7 +30,7 @@ export interface Snapshot {
 /** Identifies a snapshot or ZFS bookmark. Both the id and the name must match. */
 export type SnapshotRef = Pick<Snapshot, "id" | "name" | "isCursor">;
 
-/** Wildcard in a snapshot's `newestOn` list: any node may need the snapshot. Never a valid node name. */
+/** Used in place of a node name in `Snapshot.newestOn`, when any node's copy may need the snapshot as its base. */
 export const ANY_NODE = "*";
 
 /** Records snapshot `id` as the newest on `node`, so that it is not pruned. Omit `id` to clear the node's records. */
@@ -38,8 +38,8 @@ export interface CopyMark {
   readonly node: string;
   readonly id?: string;
   /**
-   * Also keeps the snapshots already protected for `node`, for when it is unknown which of them is that node's newest.
-   * Implied for `ANY_NODE`.
+   * If set, earlier snapshots recorded for `node` stay protected from pruning too. Used when it is unknown which
+   * snapshot that node's copy ends with. Implied for `ANY_NODE`.
    */
   readonly also?: true;
 }

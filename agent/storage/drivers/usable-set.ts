@@ -9,15 +9,15 @@ interface WholeSet {
 }
 
 /**
- * The newest complete snapshot that the guest can start from, with its volumes. Complete means that all volumes of its
- * replication run have it, so a newly added volume counts only after a run has completed with it.
+ * The newest snapshot that the guest can start from, with the volumes that have it. A snapshot is unusable if its
+ * replication run delivered it for only some of the run's volumes.
  * @param wanted the guest's current number of volumes, which may be lower than in an earlier run
  */
 export function usableSet(states: readonly VolumeState[], wanted: number): WholeSet | undefined {
   return wholeSets(states, wanted).sort((a, b) => b.volumes.length - a.volumes.length)[0];
 }
 
-/** The newest snapshot that all volumes of its replication run have. Unlike `usableSet`, it needs no volume count. */
+/** The newest snapshot that arrived for every volume sent with it. For callers that lack the guest's volume count. */
 export function latestSet(states: readonly VolumeState[]): WholeSet | undefined {
   const sets = wholeSets(states, states.length);
   // Clocks can step back, so compare snapshots by their order on a common volume. Creation times are the fallback.
@@ -30,7 +30,7 @@ export function latestSet(states: readonly VolumeState[]): WholeSet | undefined 
     .sort((a, b) => b.createdAt - a.createdAt || b.volumes.length - a.volumes.length)[0];
 }
 
-/** For each volume, its newest snapshot that all volumes of the same replication run have. */
+/** Each volume's newest complete snapshot. A snapshot is complete if it arrived for every volume sent with it. */
 function wholeSets(states: readonly VolumeState[], wanted: number): WholeSet[] {
   const having = Map.groupBy(
     states.flatMap((state) => state.versions.map(({ name }) => ({ name, state }))),

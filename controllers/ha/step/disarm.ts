@@ -23,8 +23,8 @@ export function followDisarm(world: World): readonly AnyChange[] | undefined {
 
 function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   const isDisarming = disarm.phase === "Disarming";
-  // Once agents are allowed to close their watchdogs (`agreed`), they execute no new commands. A guest's pending start
-  // or move would never finish, so `spec.ha.disarm` must not wait for it.
+  // Let guest starts and moves finish before suspending HA. Do not wait once the agents have been asked to disarm
+  // (`agreed`): they then execute no new commands, so the wait would never end.
   const waits = isDisarming && !(world.policy.disarmSuspendsAll && disarm.agreed);
   const busy = waits ? world.guests.ids.find((id) => isUnderWay(id, world)) : undefined;
   if (busy !== undefined) {
@@ -51,7 +51,7 @@ function isUnderWay(id: string, world: World): boolean {
   return world.policy.disarmHeedsAgents && isStarting && world.placeable.includes(record.node);
 }
 
-/** Whether the guest's current command has a result. Its agent then keeps the watchdog armed until the next command. */
+/** Whether the guest's agent has reported a result for the CRM's current command. */
 function isAnswered(id: string, { command }: GuestRecord, world: World): boolean {
   return named(world.view.guests, id)?.result?.uid === command.uid;
 }
@@ -72,15 +72,15 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
   if (mode === "Freeze" && mayFreeze(record, world))
     return [{ guest: id, to: "Freeze", record: { guarded: false }, shown: { cause: "disarm" } }];
   const suspended = mode === "Ignore" && !agreed ? [haEvent("guest.suspended", id, { cause: "disarm" })] : [];
-  // Mark the guest as not covered by a watchdog. Reissue its command too, because the agent does not close its watchdog
-  // until the command that it last completed has been replaced.
+  // Record that the CRM has stopped relying on a watchdog for this guest. A new command signals this to the agent,
+  // which keeps its watchdog armed until then.
   const counts = record.guarded !== false || isAnswered(id, record, world);
   if (world.policy.disarmHeedsAgents && counts && isReporting(record.node, world))
     return [{ guest: id, events: suspended, record: { guarded: false }, reissuesCommand: true }];
   return suspended.length === 0 ? [] : [{ guest: id, events: suspended }];
 }
 
-/** Whether `spec.ha.disarm` may put the guest into `Freeze`. A lost node's guest is exempt, to fail over later. */
+/** Whether `spec.ha.disarm` may suspend the guest's HA (state `Freeze`). A lost node's guest must still fail over. */
 function mayFreeze({ state, node }: GuestRecord, world: World): boolean {
   if (state === "Freeze" || state === "Error" || UNDER_WAY.has(state)) return false;
   return !world.policy.disarmHeedsAgents || isReporting(node, world);
@@ -108,8 +108,8 @@ function arm(disarm: DisarmRecord, world: World): readonly AnyChange[] {
 }
 
 /**
- * Accepts a manual move made while HA was disarmed. The new binding is trusted only if that node's agent reports the
- * guest running, because a recreated Guest may name any node. Otherwise the guest enters Error on its old node.
+ * Records the new node of a guest that a user moved while HA was suspended. That node's agent must report the guest as
+ * running. `Guest.status.nodeName` alone is not trusted, because a recreated Guest may name any node.
  */
 function adoptOutsideMove(id: string, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);

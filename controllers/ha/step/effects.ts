@@ -14,9 +14,9 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
     ...bindings(draft),
     ...draft.effects.filter(({ type }) => type === "removeLock"),
     ...records(before, draft),
-    // `setDisarm` makes agents close their watchdogs, so first store that no watchdog covers the guests.
+    // Agents disarm their watchdogs on `setDisarm`, so the guests' statuses must already show them as unguarded.
     ...(disarm === before.disarm ? [] : [{ type: "setDisarm", disarm } as const]),
-    // Agents resume starting guests once StoreWentBack (an etcd restore) is cleared, so correct the guests first.
+    // Ending the pause after an etcd restore lets agents start guests, so the corrected guest statuses go first.
     ...(storeWentBack === before.storeWentBack ? [] : [{ type: "setStoreWentBack", record: storeWentBack } as const]),
     ...draft.effects.filter(({ type }) => type !== "removeLock"),
   ];

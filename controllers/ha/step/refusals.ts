@@ -1,4 +1,4 @@
-/** Maps each reason for refusing a user's request to its API value. */
+/** Why the CRM refuses a user's request, such as a guest's move: internal name -> the reason shown in the API. */
 export const REFUSALS = {
   "not-under-ha": "NotUnderHa",
   "target-not-online": "TargetNotOnline",

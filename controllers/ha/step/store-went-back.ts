@@ -19,8 +19,8 @@ const REPORT_GRACE = 10_000;
 export function handleStoreWentBack(world: World): readonly AnyChange[] | undefined {
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
-  // An agent that still reports an etcd restore that the CRM has handled has missed the change of the condition
-  // StoreWentBack, and refuses to start guests. Handle the restore again to unblock that agent.
+  // After an etcd restore, an agent starts no guests until it sees the CRM handle that restore. If an agent missed this
+  // and keeps reporting the restore, handle it again.
   const isRepeatDue = now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isRepeatDue || !settledReturns.includes(each));
   if (known === undefined) {
@@ -80,9 +80,9 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
       ? `the agent of node ${name} does not report which guests run there; update it, or power the host off`
       : undefined;
   }
-  // The host was confirmed off after the etcd restore. During `spec.quorumOverride`, that is the only possible proof.
+  // A host that is confirmed powered off runs no guests. During `spec.quorumOverride`, no other proof counts.
   if (node.fence.confirmedOff === true) return undefined;
-  // A Lease restored from the etcd backup proves nothing, so the node must be absent for `fenceTime` after the restore.
+  // The restored Lease is outdated, so restart the wait for the host's watchdog reset (`fenceTime`) at the restore.
   const { overriddenAt = since } = world.view;
   const away = world.now - Math.max(since, overriddenAt, world.nodes.get(name)?.lastOnline ?? since);
   const { fenceTime } = node;
@@ -102,8 +102,8 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
 }
 
 /**
- * Finds a guest without HA that could start twice after an etcd restore: its bound node is online, but no agent reports
- * it running, so it may have moved to an absent node.
+ * Finds a non-HA guest that may have moved to a currently absent node since the etcd backup: its recorded node is
+ * online, but no agent reports the guest as running. Starting it could make it run twice.
  */
 function unaccountedWithoutHa({ view }: World): string | undefined {
   return Object.keys(view.guests)
@@ -144,8 +144,8 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   const view = named(world.view.guests, guest);
   const [node, ...others] = view?.runsOn ?? [];
   if (record !== undefined && view !== undefined && isOnDemand(view.withoutHa)) {
-    // If users start and stop this non-HA guest manually, record its observed state. Its stored command is from the
-    // etcd backup, and must not be executed.
+    // This guest is started and stopped manually, so accept its current state. The start or stop command that the etcd
+    // restore brought back is outdated, and must not be executed.
     const on = others.length > 0 ? view.owner : (node ?? nodeOfStopped(guest, view, world));
     const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
     return {
@@ -161,7 +161,7 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   if (node === undefined) {
     const data = dataOn(guest, record.node, world);
     const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
-    // If the guest has since run on another node, go through `RequestStart`, which avoids starting from old disks.
+    // If the guest ran elsewhere after the etcd backup, its recorded node has stale disks. `RequestStart` avoids them.
     const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
     return hasRunElsewhere && wouldStart ? { ...asked, to: "RequestStart" } : asked;
   }

@@ -36,7 +36,7 @@ export interface World {
   readonly leavingSince: Readonly<Record<string, Milliseconds>>;
   /** The load of the nodes that accept guests, including placements that are decided but not yet written. */
   readonly loads: NodeLoads;
-  /** Nodes whose watchdog is known to be armed, from the command result of a guest running there. */
+  /** Nodes whose agent reported an armed watchdog in its reply to a CRM command for a running guest. */
   readonly armed: ReadonlySet<string>;
   /** Guests that this `crmStep` call has already tried to move off a node in maintenance. */
   readonly leftMaintenance: ReadonlySet<string>;
@@ -44,7 +44,7 @@ export interface World {
   owner(id: string): string | undefined;
 }
 
-/** The part of the CRM's state that belongs to no single guest or node. */
+/** The CRM's cluster-wide state, as opposed to its records of each guest and node. */
 export interface ClusterRecords {
   readonly disarm: DisarmRecord | undefined;
   readonly storeWentBack: StoreWentBackRecord | undefined;
@@ -77,8 +77,8 @@ export function isLost(world: World, node: string): boolean {
 }
 
 /**
- * Whether guests must move off a node that is being removed. False during `leaveDelay`, and undefined if the node is
- * not being removed.
+ * Whether a node's removal was requested at least `leaveDelay` ago, so that its guests must move away. Undefined if the
+ * node is not being removed.
  */
 export function isDraining({ leavingSince, now, parameters }: World, node: string): boolean | undefined {
   const since = named(leavingSince, node);

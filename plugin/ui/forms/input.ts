@@ -26,7 +26,7 @@ export class Input {
     return this.#texts.get(name) || undefined;
   }
 
-  /** The text of a required form field; "" if it has no value. */
+  /** The text of a form field, or "" if it is empty or hidden. */
   given(name: string): string {
     return this.#texts.get(name) ?? "";
   }

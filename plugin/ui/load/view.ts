@@ -26,7 +26,7 @@ export interface Answers {
   readonly problem?: string | undefined;
 }
 
-/** The nodes to query for usage history: the host itself, or the nodes where the guest runs, ran or has disks. */
+/** The nodes to query for a host's or guest's usage graphs. For a guest: where it runs, has run or has disks. */
 export function nodesOf({ guests, migrations, inventories, nodes }: ClusterView, { section, name }: Subject): string[] {
   if (section === "hosts") return [name];
   const { nodeName, lastNodeName, vmid } = guests.find(({ metadata }) => metadata.name === name)?.status ?? {};

@@ -109,8 +109,8 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
   }
 
   /**
-   * Whether the domain is neither starting (it has a permit file) nor running (it has a pid). In the reverse order, a
-   * start that completes between the two checks would be missed.
+   * Whether the libvirt domain is neither starting nor running. Check the permit file, which exists during a start,
+   * before the pid. Otherwise a start that completes between the two checks would be missed.
    */
   protected async isGone(key: GuestKey): Promise<boolean> {
     return (await this.host.readFile(permitFileOf(key))) === undefined && (await this.pidOf(key)) === undefined;
@@ -161,7 +161,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     const started = await readRecord(host, key);
     if (await this.isGone(key)) {
       this.runStates.forget(key);
-      // Throw instead of reporting Stopped while libvirtd is down: it has yet to release the exited domain's devices.
+      // Throw if libvirtd is down. The guest is not Stopped until libvirtd has released the exited domain's devices.
       if (started !== undefined) (await Domain.connect(host, key))[Symbol.dispose]();
       const fault = await this.faults.last(key);
       return { state: "Stopped", ...(fault && { fault }) };

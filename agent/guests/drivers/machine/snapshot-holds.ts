@@ -63,8 +63,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
-      // A stopped machine needs no mutex during its snapshots. A paused one does: if a write error paused it, the agent
-      // could otherwise resume it between the snapshots of two volumes.
+      // Keep the mutex of an already paused machine until its snapshots are taken. Otherwise the agent's recovery from
+      // a write error could resume the machine between the snapshots of two volumes.
       if (hold.atRest === "Stopped") unlock();
       return async (): Promise<QuiesceResult> => {
         const after = await this.#pauses
@@ -81,12 +81,12 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
     const heldMs = () => this.#clock.elapsedMs() - sinceMs;
-    // Extend the snapshots' time limit by the time that freezing the guest's file systems took, but by no more than
-    // `freezeTimeoutSeconds` minus LIMIT_MS.
+    // A slow file system freeze must not use up the time allowed for the snapshots. So add the freeze's duration to the
+    // limit, as far as `freezeTimeoutSeconds` permits.
     const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
     const done = new AbortController();
-    // Resume the guest when `limitMs` expires, even if the snapshots are not done. They get at least half of `limitMs`,
-    // however long it took to freeze the guest.
+    // Resume the guest at the time limit, even if its snapshots are unfinished. After a slow file system freeze, still
+    // allow half of `limitMs` for the snapshots.
     const ended = this.#clock
       .sleep(Math.max(limitMs + grantedMs - heldMs(), limitMs / 2), done.signal)
       .catch(() => {})
@@ -165,8 +165,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   }
 
   /**
-   * Runs `work` while no snapshot of the machine is in progress. Undoes a pause that an earlier snapshot left behind.
-   * Does not thaw file systems, which would hang while synchronous replication blocks the guest's writes.
+   * Runs `work` between snapshots of the machine, after resuming the machine if a snapshot left it paused. Unlike
+   * `afterHolds`, it thaws no file systems: a thaw hangs while synchronous replication blocks the guest's writes.
    */
   betweenHolds<T>(key: GuestKey, work: () => Promise<T>): Promise<T> {
     return this.#mutex.run(guestId(key), async () => {
@@ -175,7 +175,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** Runs work that uses the guest agent or resumes the machine. Skips it during a snapshot or a migration. */
+  /** Runs `work`, such as a QEMU guest agent call, unless the machine is being snapshotted, thawed or migrated. */
   async whenFree(key: GuestKey, work: () => Promise<void>): Promise<void> {
     if (this.#mutex.isTaken(guestId(key)) || this.#freezes.isThawing(key)) return;
     await this.#mutex.run(guestId(key), async () => {
@@ -205,11 +205,11 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         hold.notes.push(`not frozen: ${classify(error).message}`);
       }
     }
-    // Do not pause at level `Freeze`: the caller takes one atomic snapshot, which is crash-consistent anyway, and a
-    // pause makes the guest's clock lag.
+    // Callers request the level `Freeze` when one atomic snapshot covers all volumes. That is crash-consistent without
+    // a pause, which would make the guest's clock lag.
     if (level === "Freeze") return;
-    // A frozen guest still writes to disks without a mounted file system. Only a pause makes several snapshots mutually
-    // consistent.
+    // Pause the machine, so that its volumes' snapshots show the same moment. A file system freeze is not enough,
+    // because it does not stop writes to raw disks.
     begins();
     // Set before pausing: a pause command that times out may still take effect, and must then be undone.
     hold.paused = true;

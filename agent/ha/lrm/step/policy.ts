@@ -3,11 +3,11 @@
  * always uses `QUORATE_LRM_POLICY`, where all are true.
  */
 export interface LrmPolicy {
-  /** If true, even an idle agent holds its Lease, and releases it only on exit with no HA guest running. */
+  /** If true, the agent holds its Lease even without HA guests. It releases it at exit, unless an HA guest runs. */
   readonly leaseIsHeartbeat: boolean;
   /** If true, an idle LRM keeps the watchdog armed while an HA guest may still run on this host. */
   readonly guardsWhatMayRun: boolean;
-  /** If true, the watchdog stays armed while the CRM relies on it to end this host's guests (see `crmKnows`). */
+  /** If true, the LRM disarms the watchdog only once the CRM has stopped relying on it to fence this host. */
   readonly closesWhenCrmKnows: boolean;
   /** If true, guest starts and command results wait up to `watchdogPatience` for the watchdog to be armed. */
   readonly waitsForWatchdog: boolean;
@@ -17,7 +17,7 @@ export interface LrmPolicy {
   readonly waitsForBinding: boolean;
   /** If true, a guest is not started, stopped or moved while it is locked, as by a backup. */
   readonly heedsLocks: boolean;
-  /** If true, a host shutdown stops the host's guests and starts no others. */
+  /** If true, the LRM stops its guests when the host shuts down, and starts none during the shutdown. */
   readonly guestsEndWithHost: boolean;
 }
 

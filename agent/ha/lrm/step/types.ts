@@ -24,9 +24,9 @@ export interface LrmGuestView {
     readonly stopTimeoutSeconds?: number;
     readonly data?: ChosenData;
   };
-  /** The run strategy of a guest without HA, which needs no watchdog and never causes a reset. Absent under HA. */
+  /** The guest's `spec.runStrategy`, set only if it is not under HA. Such a guest needs no watchdog. */
   readonly withoutHa?: WithoutHa;
-  /** Set for a guest without HA if the CRM's command for it requests nothing, or already has a result. */
+  /** Set if the guest is not under HA and has no pending CRM command: the action is `None`, or has a result. */
   readonly isSettled?: true;
   /** No eligible failover node has a copy of the guest's data. */
   readonly hasNoCopy?: true;
@@ -37,7 +37,7 @@ export interface LrmGuestView {
   readonly owner: string;
   /** Whether the driver reports the guest as running here. "unknown" counts as running wherever that is safer. */
   readonly running: boolean | "unknown";
-  /** Why the guest's last run failed. If set while it runs, the guest is in a crash loop and must be stopped. */
+  /** Why the guest last failed. A running guest has this only in a crash loop, and must then be stopped. */
   readonly failure?: string;
   /** The guest has run long enough to reset its crash count. */
   readonly isStable?: boolean;
@@ -54,7 +54,7 @@ export interface BootGuest {
   readonly order?: number;
   /** How long the next guests in the host's boot order wait after this one has started. */
   readonly delay: Milliseconds;
-  /** The guest starts once when its host boots (`spec.onBoot`). Neither HA nor its run strategy keeps it running. */
+  /** Whether to start the guest once at host boot (`spec.onBoot`). False if HA or a run strategy controls it. */
   readonly onBoot: boolean;
   readonly running: LrmGuestView["running"];
 }
@@ -63,7 +63,7 @@ export interface BootGuest {
 export interface BootOrder {
   /** Groups of guests that start together, beginning with the current group. */
   readonly turns: readonly (readonly string[])[];
-  /** When the current group of guests in the boot order may start, or last made progress. */
+  /** When the current group of guests may start. Its timeout counts from this time, which progress resets. */
   readonly since: Milliseconds;
   /** The earliest time at which the next group of guests in the boot order may start. */
   readonly delayUntil: Milliseconds;
@@ -80,7 +80,7 @@ export interface LrmWork {
   readonly message?: string;
   /** The start was refused for a harmless reason, such as an image that is still downloading. No warning is emitted. */
   readonly isRoutine?: boolean;
-  /** The guest's mirror blocks the start until the peer site or an administrator acts, which may take days. */
+  /** Whether the start was refused because the mirrored guest may not run at this site yet. That can last days. */
   readonly isHeld?: boolean;
 }
 
@@ -129,7 +129,7 @@ export interface LrmView {
     /** Why the last attempt to arm the watchdog failed, such as a missing or busy device. */
     readonly problem?: string;
   };
-  /** The watch caches may be stale: they were not reloaded since the Lease was acquired. No operation starts. */
+  /** Whether the watch caches still need a relist after acquiring the Lease. Guest operations wait for it. */
   readonly unlisted?: boolean;
   /** The guests that belong to this node or are moving to it, by name. */
   readonly guests: Readonly<Record<string, LrmGuestView>>;
@@ -147,14 +147,16 @@ export interface LrmView {
   readonly disarmed: boolean;
   /** An administrator has requested maintenance for this node. */
   readonly maintenance: boolean;
-  /** The host has left its cluster, and runs no guest of it. Absent: false. */
+  /** Whether the host has left its cluster and runs none of the cluster's guests. */
   readonly hasLeft?: boolean;
   /** Set if the other hosts have quorum without this one, and `spec.ha.isolation` requires stopping its guests. */
   readonly replaced?: boolean;
   /** This agent, or its host, is asked to stop. */
   readonly shutdown?: { readonly kind: ShutdownKind; readonly policy: ShutdownPolicy };
   readonly reportedMode?: ReportedMode;
-  /** True on repeated `lrmStep` calls within one tick of the LRM's loop. They count no round, and retry no command. */
+  /**
+   * Whether `lrmStep` already ran in this tick of the LRM's loop. If so, it retries nothing and counts no idle time.
+   */
   readonly sameRound: boolean;
 }
 
@@ -176,16 +178,18 @@ export interface LrmState {
   readonly lastRoundAt: Milliseconds;
   /** Since when the agent tries to arm the watchdog. Absent while it is armed. */
   readonly unarmedSince?: Milliseconds;
-  /** The remaining boot order, once determined. Stored until a reboot, so that a restarted agent does not repeat it. */
+  /**
+   * The guests still to be started after the host's boot. Saved, so that an agent restart does not start them again.
+   */
   readonly boot?: BootOrder;
   /** Guests whose command was attempted in this tick of the LRM's loop. They are not retried before the next. */
   readonly begun: readonly string[];
   readonly shutdownPlan?: ShutdownPlan;
   readonly shutdownSince?: Milliseconds;
   readonly shutdownHeardAt?: Milliseconds;
-  /** A host shutdown has timed out waiting for the CRM to move the guests or pause their HA, and stops them. */
+  /** Set when a host shutdown has waited too long for the CRM to handle the guests. The LRM then stops them itself. */
   readonly shutdownGivenUp?: true;
-  /** When a host shutdown's last guest stop ended, if a guest was still reported as running then. */
+  /** Since when a host shutdown has been waiting for the guests that it stopped to be reported as stopped. */
   readonly shutdownStoppedAt?: Milliseconds;
   /** Set while this isolated host stops its guests for a failover: since when, and which it has tried to stop. */
   readonly isolation?: {
@@ -194,18 +198,18 @@ export interface LrmState {
     /** Guests whose move was cancelled because this host lost quorum. Their last writes must still be replicated. */
     readonly cancelled?: readonly string[];
   };
-  /** Guests that the shutdown has stopped, or tried to. */
+  /** Guests that the LRM has stopped, or tried to stop, because the host is shutting down. */
   readonly shutdownStops: readonly string[];
   readonly exited: boolean;
 }
 
 export type LrmEffect =
-  /** Acquire the Lease if it is free, or this host held it before a reboot. A later input shows the result. */
+  /** Acquire the node's Lease. A later `lrmStep` call sees the result in `LrmView.lease`. */
   | { readonly type: "acquireLease" }
   | { readonly type: "renewLease" }
   | { readonly type: "releaseLease"; readonly cause: "disarm" | "idle" | "shutdown" | "leave" | "isolation" }
   | { readonly type: "armWatchdog" }
-  /** Disarm the watchdog. Requested only if no HA guest runs here, or under `Freeze` or `spec.ha.disarm`. */
+  /** Disarm the watchdog. Requested only if no HA guest runs here, or HA is suspended for the running ones. */
   | { readonly type: "disarmWatchdog"; readonly cause: "disarm" | "idle" | "shutdown" }
   /** Stop petting the watchdog so that the host resets, as when its Lease was taken while guests run. */
   | { readonly type: "expireWatchdog"; readonly why: string }
@@ -226,7 +230,7 @@ export type LrmEffect =
       readonly target: string;
       readonly mode: "live" | "restart";
     }
-  /** End the running move of this guest as soon as possible. The guest may be stopped by then. */
+  /** Cancel the guest's move to another node. The move may already have stopped the guest. */
   | { readonly type: "giveUpMove"; readonly guest: string }
   | {
       readonly type: "report";
@@ -259,11 +263,11 @@ export interface LrmParameters {
   readonly policy: LrmPolicy;
   readonly maxWorkers: number;
   readonly maxMoves: number;
-  /** The length of the rounds that `idleRounds` counts before the watchdog is disarmed. 0: one tick of the loop. */
+  /** The unit of `idleRounds`, the idle time before the watchdog is disarmed. 0 means one tick of the LRM's loop. */
   readonly roundLength: Milliseconds;
   /** How many intervals of `roundLength` must pass without active HA guests before the watchdog is disarmed. */
   readonly idleRounds: number;
-  /** How long command results wait for the watchdog to be armed. */
+  /** How long the LRM delays guest starts and its replies to CRM commands while it tries to arm the watchdog. */
   readonly watchdogPatience: Milliseconds;
 }
 

@@ -108,7 +108,7 @@ async function copy(
       receiving.check(head);
       [piece, head] = [head, undefined];
     } else receiving.checkMore?.(piece);
-    // Await the write to the receive command, or the next read could overwrite the chunk with unvalidated bytes.
+    // The next read may reuse this chunk's buffer. Await the write, or unvalidated bytes could reach the storage.
     await withinStall("taking the stream", written(sink, piece));
   }
   if (head !== undefined) {

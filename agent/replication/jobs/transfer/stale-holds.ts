@@ -1,8 +1,8 @@
 import { isRetainedId, type StorageDriver, type VolumeId } from "../../../storage/drivers/index.ts";
 
 /**
- * On a copy, releases the holds (as in `zfs hold`) that replication jobs left on other jobs' snapshots. A job holds its
- * incremental base until it next sends from this node, which it does not do once the guest has moved away.
+ * Releases `zfs hold`s left on a copy from when the guest ran on this node. A replication job may hold another job's
+ * snapshot as its base until its next send, which never comes once the guest has moved away.
  * @param names if given, only these snapshots are released
  * @returns whether a hold may have been released
  */
@@ -16,7 +16,7 @@ export async function releaseStaleHolds(
   if (held.length === 0) return false;
   const heldNames = held.map(({ name }) => name);
   const listed = (await driver.replication?.holdsOn?.(volume, heldNames)) ?? [];
-  // zfs-fuse cannot list holds. There, assume that every job with a snapshot of the volume may have one.
+  // zfs-fuse lacks `zfs holds`, so assume a hold by every replication job that has a snapshot of the volume.
   const jobs = new Set((listed.length > 0 ? listed : snapshots).map(({ job }) => job));
   let isReleased = false;
   for (const job of jobs) {

@@ -27,8 +27,8 @@ export class HostSyncSource implements SyncSource {
       await options.replicate();
       const exported = await options.prepare();
       const endpoint = nbdEndpoint(exported, "export");
-      // The target must have cloned a snapshot taken just now. QEMU resends only the writes since its block mirror jobs
-      // started, so an older snapshot would leave a gap.
+      // Check that the target's synchronous copy is based on the snapshot just sent. QEMU began tracking writes only
+      // shortly before that snapshot, so a copy based on an older one would miss writes.
       for (const [i, { id: disk, versions }] of (await statesOf(this.#parts, disks)).entries()) {
         const isCloned = (snapshot: { id: string }) => snapshot.id === exported.versions?.[disk.volume];
         if (!versions.some(isCloned) || before[i]?.versions.some(isCloned))

@@ -137,7 +137,7 @@ export class BtrfsRecoveryPoints implements RecoveryPointStorage {
     if (record === undefined) return;
     if (await holdsForeignData(host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that Quorate did not make; move that away`);
-    // Remove any recovery point left by an interrupted call of this method. The volume still has the same data.
+    // An interrupted storage move may have left a recovery point of this volume. It duplicates the volume, so drop it.
     for (const { name, cause, incarnation } of await this.list())
       if (cause === "Moved" && incarnation === record.incarnation) await this.destroy(name);
     await volume.change((same) => same);

@@ -26,7 +26,7 @@ const MAX_OUTPUT = 256 * 1024 * 1024;
 export const REPLICA_PROPERTY = "dev.quorate:replica";
 /** On a dataset: the uid of the Guest object whose volume it is. */
 export const GUEST_PROPERTY = "dev.quorate:guest";
-/** On a snapshot: the comma-separated names of the nodes on which it is the copy's newest snapshot. */
+/** ZFS property of a snapshot: the nodes whose copies end with this snapshot, separated by commas. */
 export const NEWEST_ON_PROPERTY = "dev.quorate:newest-on";
 /** On a dataset: the `createtxg` of the snapshot at which this copy became the guest's disk. */
 export const TOOK_OVER_PROPERTY = "dev.quorate:took-over-at";
@@ -40,7 +40,7 @@ export const REPLACED_PROPERTY = "dev.quorate:replaced";
 
 /** On a recovery point: it was created so that a user can inspect a copy. */
 export const INSPECTED_PROPERTY = "dev.quorate:inspected";
-/** On a volume's old dataset after a storage move: the recovery point name to which it is then renamed. */
+/** ZFS property that marks a recovery point as left by a move between storages. Its value is the point's name. */
 export const MOVED_PROPERTY = "dev.quorate:moved";
 /** If this property is `false`, tools such as zfs-auto-snapshot skip the dataset. */
 export const AUTO_SNAPSHOT_PROPERTY = "com.sun:auto-snapshot";
@@ -103,8 +103,8 @@ export class ZfsCli {
   }
 
   /**
-   * Renames a dataset. `zfs rename` then remounts the dataset's clones, and fails if the agent mounted one first. That
-   * error is ignored: the rename has succeeded, and aborting halfway through replacing a copy would force a full send.
+   * Renames a dataset, ignoring a "cannot mount" error if the rename itself succeeded. That error occurs when `zfs
+   * rename` remounts a clone that the agent has mounted meanwhile.
    */
   async rename(from: string, to: string): Promise<void> {
     try {
@@ -128,8 +128,8 @@ export class ZfsCli {
   }
 
   /**
-   * Runs a modifying `zfs` command, with retries if the dataset is busy. On zfs-fuse, which notices closed files late,
-   * any command is retried. On OpenZFS, only unmount and `destroy -r` are: udev briefly opens each new device.
+   * Runs a modifying `zfs` command, and retries if the dataset is busy, because zfs-fuse notices closed files late. On
+   * OpenZFS, retries only unmount and `destroy -r`, which can fail while udev briefly has a new device open.
    */
   async #change(args: string[]): Promise<void> {
     const run = () => this.#run(args, CHANGE_TIMEOUT_MS);
@@ -245,7 +245,7 @@ export class ZfsCli {
   async list(datasets: readonly string[], how?: Inspection): Promise<Listing> {
     const recent = how === "Recent" ? datasets.flatMap((dataset) => this.listings.recent(dataset) ?? []) : [];
     if (recent.length === datasets.length) return new Map(recent.flatMap((listing) => [...listing]));
-    // If a batched `zfs get` fails, retry with only these datasets: another caller's volume may be the damaged one.
+    // One damaged dataset fails the `zfs get` that several callers share, so retry with only this caller's datasets.
     if (how === "Batched")
       return this.#listBatched(poolOf(datasets[0] ?? ""), datasets).catch(() => this.list(datasets));
     return this.listings.record(datasets, () => this.properties(datasets));

@@ -146,8 +146,8 @@ async function deviceOf(host: Host, dataset: string): Promise<string> {
   for (let attempt = 0; attempt < DEVICE_ATTEMPTS; attempt++) {
     const device = await ask("readlink", "-e", link);
     if (device !== "") {
-      // Wait for udev: setting `volmode`, even in `zfs create`, replaces the zvol's device, so its /dev/zvol link may
-      // yet be recreated. `udevadm settle` would also wait for unrelated devices, such as a failing disk.
+      // Wait for udev, which recreates the /dev/zvol link after `volmode` is set, even by `zfs create`. Avoid `udevadm
+      // settle`, which also waits for unrelated devices, such as a failing disk.
       await host.run("udevadm", ["trigger", "--settle", device], { timeoutMs: 10_000 }).catch(() => {});
       if ((await ask("/lib/udev/zvol_id", device)) === dataset) return link;
     }

@@ -58,8 +58,8 @@ export class ZfsIncoming implements IncomingCopies {
     const { dataset, own, base } = await this.#read(id);
     if (own === undefined || base === undefined) return;
     if (own.get("mounted")?.value === "yes") await zfs.change("unmount", dataset);
-    // `zfs rollback` without -r fails if a newer snapshot exists. The next replication run then moves that snapshot
-    // into a recovery point.
+    // Discard the migration's writes. If the copy has a snapshot newer than `base`, this fails rather than destroy it.
+    // The next replication run saves such a snapshot as a recovery point.
     await zfs.rollBack(`${dataset}@${base.name}`);
     // Make the copy read-only only after the rollback: a guest start assumes that a read-only copy has no writes from
     // an unfinished migration.

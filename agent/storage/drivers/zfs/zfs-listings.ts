@@ -46,8 +46,8 @@ export class ZfsListings {
   }
 
   /**
-   * Runs `work`, which changes the named datasets, snapshots or bookmarks, and keeps the cache consistent.
-   * @param apply updates a listing cached before the change. If absent, the listing is invalidated
+   * Runs `work`, which changes the named datasets, snapshots or bookmarks, and updates their cached `zfs get` results.
+   * @param apply makes the same change in a cached result. If absent, the cached result is dropped
    */
   async change(names: readonly string[] | "All", work: () => Promise<void>, apply?: (listing: Listing) => void) {
     const change = { datasets: names === "All" ? names : names.map((name) => name.replace(/[@#].*/, "")) };

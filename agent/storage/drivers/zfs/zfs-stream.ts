@@ -46,8 +46,8 @@ export function requireStreamOf(wanted: ExpectedStream, head: Buffer): void {
 }
 
 /**
- * Checks that a copy inherits its mountpoint, or has the one that this host gave it, and has no children.
- * @param known the properties of the dataset and of what is right below it
+ * Rejects a copy's dataset if it has child datasets, or an explicit mountpoint that this host's agent did not set.
+ * @param known the properties of the dataset and of its direct children
  * @throws QuorateError `MountpointNotInherited`, `UnexpectedChildren`
  */
 export function requirePlainCopy(dataset: string, known: ReadonlyMap<string, Properties>): void {

@@ -1,7 +1,8 @@
 /**
- * Copies a running machine's disks with QEMU mirror jobs. A job to a null device is paused ("held") before a storage
- * snapshot, so its bitmap collects all later writes. Once the target has the snapshot, NBD replaces the null device,
- * and the job sends only those blocks. Unlike a backup job, it never makes the guest wait for the network.
+ * Copies a running machine's disks with QEMU mirror jobs, which never make the guest wait for the network.
+ * 1. A job to a null device is started and paused ("held"), so that its dirty bitmap tracks all later writes.
+ * 2. The caller takes a storage snapshot, and sends it to the target.
+ * 3. An NBD connection to the target replaces the null device, and the job sends only the dirty blocks.
  */
 
 import { QuorateError } from "../../../../../lib/errors.ts";
@@ -87,7 +88,7 @@ export async function connectMirror(
   await mirrorToLink(qmp, node, isHeld);
 }
 
-/** The name of the block node to which a disk's mirror writes. `dropMirrors` removes it. */
+/** The name of the QEMU block node that is the destination of a disk's mirror job. `dropMirrors` removes it. */
 export function linkOf(node: string): string {
   return named("link", node);
 }
@@ -177,8 +178,8 @@ export async function finishMirrors(
 }
 
 /**
- * Keeps the disks' protocol nodes until `dropMirrors`: QEMU 7.2 aborts if `blockdev-reopen` frees a node that has an
- * I/O thread.
+ * Adds a reference to each disk's `file` block node, so that `blockdev-reopen` does not free it. QEMU 7.2 would abort
+ * if the freed node had an I/O thread. `dropMirrors` removes the references.
  */
 export async function retainFiles(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   const files = await filesBelow(qmp);

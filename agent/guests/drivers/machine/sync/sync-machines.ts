@@ -142,7 +142,7 @@ export class SyncMachines {
     });
   }
 
-  /** Pauses a machine that should be waiting for its synchronous copy but runs, as after an agent crash. */
+  /** Enforces the pause that `hold` requested. The machine may still be running, for example after an agent crash. */
   async pauseIfHeld(key: GuestKey): Promise<void> {
     const { holds, monitors } = this.#parts;
     if (!(await this.#isHeld(key))) return;
@@ -162,7 +162,7 @@ export class SyncMachines {
     const { host, holds, monitors } = this.#parts;
     return holds.betweenHolds(key, async () => {
       if (!(await this.#isHeld(key))) return;
-      // Stay paused while the synchronous copy is half detached: a disk may still use a `null-co` placeholder node.
+      // Do not resume the machine while its synchronous copy is half detached: a disk may still use QEMU's `null-co`.
       if ((await this.#read(key))?.phase === "Leaving")
         throw new QuorateError("Locked", `guest "${key.name}" has not left its copy yet`);
       await monitors.command(key, "cont");
@@ -178,14 +178,14 @@ export class SyncMachines {
   }
 
   async observe(namespace: string): Promise<(Health & { readonly mark: SyncMark })[]> {
-    // Copy the running `join` calls before reading the marker files. Otherwise a join that ends in between would appear
-    // interrupted: its file has the phase Joining, but no call is running.
+    // Note which synchronous copies are being attached before reading their state files. Otherwise an attach that
+    // finishes in between would look interrupted: its file shows Joining, but it is missing from `#joins`.
     const joins = new Map(this.#joins);
     const marks = await SYNC_MARK.readAll(this.#parts.host, PATHS.syncSources, namespace);
     return Promise.all(marks.map(async (mark) => ({ mark, ...(await this.#health(mark, joins.has(guestId(mark)))) })));
   }
 
-  /** Why synchronous replication blocks the machine. If it does, nothing else may resume it or treat it as hung. */
+  /** Why the machine waits for its synchronous copy. A waiting machine must not be resumed, or treated as hung. */
   async whyHeld(key: GuestKey): Promise<string | undefined> {
     if (await this.#isHeld(key)) return "its copy is not in sync";
     const wasJoining = this.#joins.has(guestId(key));
@@ -217,7 +217,7 @@ export class SyncMachines {
     if (phase !== "Joined" || endpoint === undefined)
       return { state: "Broken", message: `${phase.toLowerCase()} has not finished` };
     const problem = await this.#linksOf(mark, endpoint).problem();
-    // Check for QEMU's exit after checking the NBD connections. An exit breaks them too, through no fault of the copy.
+    // QEMU's exit also breaks the NBD connections. Check for it after them, so that it is not blamed on the target.
     if ((await this.#pidOf(mark)) !== mark.pid || this.#exiting.has(guestId(mark)))
       return { state: "Broken", message: "the machine has ended", hasEnded: true };
     const error = this.#writeErrors.get(guestId(mark));
@@ -225,7 +225,7 @@ export class SyncMachines {
     return problem ?? { state: "Joined" };
   }
 
-  /** Writes the `SyncMark` file with the phase Joining. Holds the machine's mutex, so no hot-plug interferes. */
+  /** Records in a file that a synchronous copy is being attached. The machine's mutex excludes disk hot-plugs. */
   #begin(qmp: MigrationMonitor, key: GuestKey, id: string, volumes: readonly string[]): Promise<SyncMark> {
     const { host, holds, disksOf } = this.#parts;
     return holds.betweenHolds(key, async () => {
@@ -289,7 +289,7 @@ export class SyncMachines {
     await dropMirrors(qmp, signal);
     this.#writeErrors.delete(guestId(mark));
     await insertQuorums(qmp, mark.disks);
-    // Any write that the guest made between `finishMirrors` and `insertQuorums` is missing from the synchronous copy.
+    // The guest must have stayed paused since `finishMirrors`, or the synchronous copy could lack some of its writes.
     if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
     if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
   }
