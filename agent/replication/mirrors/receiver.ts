@@ -227,10 +227,11 @@ export class Receiver {
     const snapshots = states.flatMap((state) => state.versions);
     const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
-    // Reuse the run number of this epoch's earlier snapshots. The Guest's run number is raised to match each received
-    // stamp, so always adding one to it would count every snapshot as a new guest run.
+    // Reuse the run number of this epoch's earlier snapshots only if it exceeds the Guest's. `recordEpoch` also gives
+    // the epoch to an old snapshot, and with its number, stale disks on another node would count as the newest.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
-    const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
+    const isReused = last > counted && snapshots.some((one) => hasCome(one) && one.stamp?.run === last);
+    const run = isReused ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = received;
     const dataTime = rfc3339(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer));
     const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, epoch: sender.epoch, volumes });
