@@ -13,7 +13,7 @@ export function leaseHolder(lease: Lease): string {
   return lease.spec?.holderIdentity ?? "";
 }
 
-/** The Lease's epoch, which grows with each change of holder. A holder with an older epoch has lost the Lease. */
+/** The Lease's epoch, which grows with each acquisition. A holder with an older epoch has lost the Lease. */
 export function leaseEpoch(lease: Lease): number {
   return lease.spec?.leaseTransitions ?? 0;
 }

@@ -55,7 +55,7 @@ export class WatchedObjects {
   }
 
   /**
-   * Lists objects from the kind's watch cache. Label and field selectors are ignored.
+   * Lists objects from the kind's watch cache, ignoring selectors. Other namespaces are read from the API server.
    * @throws ApiError if the user may not list the kind, or the cache's first list has not succeeded
    */
   readonly list: Api["list"] = async <T extends KubeObject>(

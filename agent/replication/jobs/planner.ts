@@ -140,7 +140,7 @@ function alwaysSent(source: VolumeState, others: OtherNodes): Snapshot[] {
 }
 
 /**
- * Picks the incremental base: the target's newest snapshot that the source has too, or has a ZFS bookmark of. Bookmarks
+ * Picks the incremental base: the source's newest snapshot or ZFS bookmark whose snapshot the target has. Bookmarks
  * (`cursors`) are listed first, so that `newestCommon`, which takes the last match, prefers a snapshot.
  */
 export function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): Snapshot | undefined {

@@ -32,7 +32,7 @@ const HYPER_V =
 
 /**
  * Builds a machine's QEMU command line. Socket and log paths are relative to QEMU's working directory. User input
- * appears only as a whole argument or a JSON value, so it cannot inject an option.
+ * is validated, or passed as a whole argument or a JSON value, so it cannot inject an option.
  */
 export function qemuArguments(guest: Machine, setup: Setup): string[] {
   const { uuid, generationId } = setup.hardware;
