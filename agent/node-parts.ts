@@ -43,7 +43,7 @@ export function clusterParts(
     release: release.version,
     corosync,
     keeper,
-    lastLoad: () => membership.lastLoad,
+    membership,
     key: () => keyReport.observe(),
     guestsHere: () => guests.here(),
     transfer: () => replication.endpoint,

@@ -1701,6 +1701,10 @@ export interface CorosyncStatus {
    */
   qdeviceMessage?: string;
   /**
+   * The node is leaving, and its host may still have corosync's files or the keeper.
+   */
+  cleanupPending?: boolean;
+  /**
    * The last time a configuration was loaded on this host.
    */
   lastLoad?: ConfigLoad;

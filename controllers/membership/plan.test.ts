@@ -826,6 +826,12 @@ describe("a node that leaves", () => {
     const isOut = ({ decision }: Plan) => decision.publish?.config.nodes.every(({ name }) => name !== "n3") ?? false;
     assert.ok(isOut(plan(node(3, {}, runs(1), leaving), { liveness: { state: "Fenced" }, fenced: true })), "fenced");
     assert.ok(isOut(plan(node(3, { detach: { confirm: "n3" } }, runs(1), leaving), silent)), "confirmed by name");
+    const stopped = (cleanupPending) => node(3, {}, { corosync: { running: false, cleanupPending } }, leaving);
+    const answers = { liveness: alive(3).liveness, fenced: false };
+    assert.deepEqual(
+      [true, undefined].map((pending) => isOut(plan(stopped(pending), answers))),
+      [false, true],
+    );
     assert.ok(
       isOut(
         plan(node(3, {}, { corosync: { running: false } }, leaving), { liveness: { state: "Alive" }, fenced: false }),

@@ -92,9 +92,9 @@ function offProblem(
   fenced: boolean,
 ): string | undefined {
   if (alive)
-    return status?.corosync?.running === false
+    return status?.corosync?.running === false && status.corosync.cleanupPending !== true
       ? undefined
-      : `waiting for the agent of ${name} to report that its corosync is off`;
+      : `waiting for the agent of ${name} to report that its corosync is off and its files are removed`;
   if (fenced || wasFencedSince(status?.fence?.lastFence?.fenceTime, status?.agent?.lastSeenTime)) return undefined;
   if (spec.detach?.confirm === name) return undefined;
   return `${name} does not answer and is not proven off: power it off, then confirm with spec.detach: {confirm: ${name}}`;

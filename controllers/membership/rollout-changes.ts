@@ -15,7 +15,6 @@ import {
   type Desired,
   type DesiredLink,
   type DesiredNode,
-  LOAD_DEADLINE_MS,
   type Observed,
   type Published,
   REFUSED_FOR_MS,
@@ -107,14 +106,15 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
   if (admitted.includes(name)) {
     return { ...step, reason: `corosync of ${name} stops`, admitted: admitted.filter((one) => one !== name) };
   }
-  const member = observed.membership?.has(nodeId) ?? false;
-  const alive = observed.nodes.get(name)?.alive ?? false;
-  // If a leaving node's live agent does not stop corosync in time, remove the node anyway: it already has 0 votes.
-  if (member && !(alive && observed.publishedForMs >= LOAD_DEADLINE_MS)) {
-    const silent = alive ? "" : "; its agent is silent, so power the host off";
-    return { ...step, reason: `waiting for corosync of ${name} to stop${silent}` };
+  // Never drop a running member, even without votes. Hosts reload one by one, and while only some of them accept its
+  // packets, the ring breaks and the remaining nodes can lose quorum.
+  if (observed.membership?.has(nodeId)) {
+    const remedy = observed.nodes.get(name)?.alive
+      ? "if this lasts, stop its guests, or power the host off"
+      : "its agent is silent, so power the host off";
+    return { ...step, reason: `waiting for corosync of ${name} to stop; ${remedy}` };
   }
-  if (!member && leaving.notOff !== undefined) return { ...step, reason: leaving.notOff };
+  if (leaving.notOff !== undefined) return { ...step, reason: leaving.notOff };
   const nodes = config.nodes.filter((one) => one.name !== name);
   return { ...step, reason: `${name} is taken out of the configuration`, config: { ...config, nodes } };
 }

@@ -312,6 +312,18 @@ describe("a node leaves", () => {
     world.change("n1", { leaving: {} });
     assert.match(world.decide().reason, /n1 is the last node; delete the Cluster/);
   });
+  test("stays in the configuration for as long as its corosync is a member", () => {
+    const world = new World(3);
+    world.settle();
+    world.change("n3", { leaving: {} });
+    world.decide();
+    world.load();
+    assert.deepEqual(world.decide().publish?.admitted, ["n1", "n2"]);
+    world.publishedForMs = 3_600_000;
+    assert.equal(world.decide().publish, undefined);
+    world.settle();
+    assert.equal(world.config.nodes.length, 2);
+  });
   test("whose object was removed by force leaves once it is not a member", () => {
     const world = new World(3);
     world.settle();

@@ -256,7 +256,8 @@ async function partnerOf(here: Side, { client, namespace }: Connection): Promise
 }
 
 function localRoots(side: Side, flags: WaitFlags, retired?: string): Promise<string[]> {
-  const advice = "The controllers publish the trust root: check that they run, and repeat the command";
+  const advice =
+    "The controllers publish the trust root once the Cluster has formed: check kubectl quorate status, and repeat the command";
   return waitForObject(side, { type: CLUSTER_PEERS, name: side.name, advice }, waiterOf(flags), ({ status }) => {
     const roots = status?.localTrustRoots ?? [];
     return roots.length === 0 || fingerprintsOf(roots).some((each) => each === retired) ? undefined : roots;

@@ -1,4 +1,4 @@
-import { type ConfigLoad, decidedOf } from "../../../crds/index.ts";
+import { type ConfigLoad, decidedOf, isLeaving } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
@@ -48,6 +48,12 @@ export class Membership {
   /** Whether this host has left its cluster: it runs no guest, its watchdog is closed, and corosync is wiped. */
   get hasLeft(): boolean {
     return this.#left;
+  }
+
+  /** Whether this host is leaving its cluster and has not finished. Its ClusterNode must stay until then. */
+  get isCleanupPending(): boolean {
+    const self = this.#options.caches.self();
+    return self !== undefined && isLeaving(self) && !this.#left;
   }
 
   async follow(): Promise<void> {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { CLUSTER_NODES, type ClusterNodeStatus, type ConfigLoad } from "../../../crds/index.ts";
+import { CLUSTER_NODES, type ClusterNodeStatus } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
@@ -11,7 +11,7 @@ import type { NodeAgentOptions } from "../../options.ts";
 import { writeStatus } from "../../runtime/index.ts";
 import type { CorosyncObserver } from "../corosync/index.ts";
 import { signInBy } from "../identity/index.ts";
-import type { KeyStatus } from "../membership/index.ts";
+import type { KeyStatus, Membership } from "../membership/index.ts";
 import type { AdoptionScanner } from "./adoption-scanner.ts";
 import { setLinkMetrics } from "./link-metrics.ts";
 import { hostAddresses, hostCapacity, type NodeFacts, nodeStatus } from "./node-status.ts";
@@ -22,7 +22,7 @@ export interface NodeReportOptions extends Pick<NodeContext, "node" | "namespace
   readonly caches: Pick<NodeCaches, "self" | "nodes" | "isAdopted" | "guests" | "cluster">;
   readonly corosync: CorosyncObserver;
   readonly keeper: KeeperSupervisor;
-  readonly lastLoad: () => ConfigLoad | undefined;
+  readonly membership: Pick<Membership, "lastLoad" | "isCleanupPending">;
   readonly key: () => Promise<KeyStatus>;
   readonly guestsHere: () => readonly string[];
   readonly transfer: () => NodeFacts["transfer"];
@@ -126,7 +126,7 @@ export class NodeReport {
       corosync,
       keeper,
       caches,
-      lastLoad,
+      membership,
       guestsHere,
       transfer,
       usage,
@@ -140,7 +140,8 @@ export class NodeReport {
       mode,
       bootId,
       corosync: corosync.status,
-      lastLoad: lastLoad(),
+      lastLoad: membership.lastLoad,
+      isCleanupPending: membership.isCleanupPending,
       storages: this.#options.storageFacts(),
       names: new Map(
         caches

@@ -21,6 +21,7 @@ export interface NodeFacts extends LinkFacts {
   readonly mode: "DaemonSet" | "SystemdUnit";
   readonly bootId: string;
   readonly lastLoad: ConfigLoad | undefined;
+  readonly isCleanupPending: boolean;
   readonly key: KeyStatus;
   readonly addresses: readonly { interface: string; address: string }[];
   readonly lrm: {
@@ -143,7 +144,7 @@ export function nodeStatus(
 const CONFINED = "GuestsConfined";
 
 function corosyncStatus(
-  { corosync, lastLoad, qdevice, key }: NodeFacts,
+  { corosync, lastLoad, isCleanupPending, qdevice, key }: NodeFacts,
   before: ClusterNodeStatus | undefined,
 ): NonNullable<ClusterNodeStatus["corosync"]> {
   const { quorum, running, version } = corosync ?? {};
@@ -165,6 +166,7 @@ function corosyncStatus(
     ...(qdevice === undefined ? {} : { qdeviceService: qdevice.service }),
     ...(qdevice?.message === undefined ? {} : { qdeviceMessage: qdevice.message }),
     ...(lastLoad === undefined ? {} : { lastLoad }),
+    ...(isCleanupPending && { cleanupPending: true }),
     ...key,
   };
 }

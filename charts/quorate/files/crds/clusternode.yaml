@@ -850,6 +850,9 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Why it does not run, and what to do.
+                    cleanupPending:
+                      type: boolean
+                      description: The node is leaving, and its host may still have corosync's files or the keeper.
                     lastLoad:
                       title: ConfigLoad
                       type: object
