@@ -385,6 +385,8 @@ function observeNode(
   });
   return {
     alive,
+    nodeCount: 1 + (linkStatus[0]?.peersTotal ?? 0),
+    members: corosync?.members ?? [],
     running: corosync?.running ?? false,
     version: corosync?.configVersion ?? 0,
     ...(corosync?.keyFingerprint === undefined ? {} : { keyFingerprint: corosync.keyFingerprint }),

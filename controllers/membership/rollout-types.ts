@@ -106,6 +106,10 @@ export interface NodeObserved {
   readonly running: boolean;
   /** The configuration version that the node's corosync runs; 0 when unknown. */
   readonly version: number;
+  /** How many nodes the corosync.conf in use lists. */
+  readonly nodeCount?: number;
+  /** The ids of the nodes in this node's corosync membership. */
+  readonly members?: readonly number[];
   /** The SHA-256 of the host's /etc/corosync/authkey, as its agent reported it together with `keyRevision`. */
   readonly keyFingerprint?: string;
   readonly keyRevision?: number;

@@ -38,14 +38,7 @@ export function decideRollout(published: Published | undefined, desired: Desired
 function decide(published: Published | undefined, desired: Desired, observed: Observed): Decision {
   if (published === undefined) return form(desired, observed);
   const newest = newestVersion(observed, published.admitted);
-  if (newest > published.version) {
-    // Hosts run a newer corosync.conf than the ConfigMap has, as after an etcd restore. They refuse a lower
-    // `config_version`, so republish the ConfigMap's file with a version above theirs.
-    return publishing("Recover", `nodes run version ${newest}, newer than the published ${published.version}`, {
-      ...published,
-      version: newest + 1,
-    });
-  }
+  if (newest > published.version) return recover(published, desired, observed, newest);
   const rotation = continueRotation(published, observed);
   if (rotation !== undefined) return rotation;
   const inSync = checkSync(published, desired, observed);
@@ -91,6 +84,34 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
   return apply(published, change);
 }
 
+/**
+ * Replaces a ConfigMap that is older than the hosts' corosync.conf, as after an etcd restore. Hosts refuse a lower
+ * `config_version`, so the new one is above theirs. It must list the same nodes as theirs: dropping a node that joined
+ * since would split the ring, and restoring removed nodes could end the quorum.
+ */
+function recover(published: Published, desired: Desired, observed: Observed, newest: number): Decision {
+  const reason = `nodes run version ${newest}, newer than the published ${published.version}`;
+  const version = newest + 1;
+  const reports = [...observed.nodes.values()].filter((node) => node.version === newest);
+  const ids = published.config.nodes.map(({ nodeId }) => nodeId);
+  const { members = [], nodeCount = ids.length } = reports.find(({ alive }) => alive) ?? reports[0] ?? {};
+  const hasSameNodes = nodeCount === ids.length && members.every((id) => ids.includes(id));
+  if (hasSameNodes || desired.override !== undefined) return publishing("Recover", reason, { ...published, version });
+  const nodes = desired.nodes.filter(({ name, nodeId }) => members.includes(nodeId) && isComplete(desired, name));
+  if (nodes.length < Math.max(nodeCount, members.length)) {
+    const remedy = "bring all hosts up, and apply the ClusterNodes of those that joined since the backup";
+    return { step: "WaitForNodes", reason: `${reason}, with other nodes; ${remedy}` };
+  }
+  if (desired.settingsHeld !== undefined) return { step: "WaitForSettings", reason: desired.settingsHeld };
+  const config = successor(published.config, configOf(desired, nodes));
+  return publishing("Recover", reason, {
+    version,
+    config,
+    admitted: nodes.map(({ name }) => name).sort(),
+    formed: true,
+  });
+}
+
 function apply(published: Published, { step, reason, node, admitted, config, addedLinks }: Change): Decision {
   if (admitted !== undefined) return publishing(step, reason, { ...published, admitted }, node);
   if (config !== undefined)
@@ -131,7 +152,14 @@ function form(desired: Desired, observed: Observed): Decision {
   // If the ConfigMap was lost, the rebuilt corosync.conf must include every running member, ready or not.
   const isMember = ({ name, nodeId }: DesiredNode) =>
     (observed.membership?.has(nodeId) ?? false) && isComplete(desired, name);
-  const ready = staying.filter((node) => node.notReady === undefined || (recovered && isMember(node)));
+  const isReady = (node: DesiredNode) => staying.includes(node) && node.notReady === undefined;
+  const ready = desired.nodes.filter((node) => isReady(node) || (recovered && isMember(node)));
+  const omitted = [...(observed.membership ?? [])].find((id) => !ready.some(({ nodeId }) => nodeId === id));
+  if (recovered && omitted !== undefined)
+    return {
+      step: "WaitForNodes",
+      reason: `node ${omitted} is a member; apply its ClusterNode, or power the host off`,
+    };
   const late = staying.find((node) => !ready.includes(node));
   if (desired.settingsHeld !== undefined) return { step: "WaitForSettings", reason: desired.settingsHeld };
   if (ready.length === 0)

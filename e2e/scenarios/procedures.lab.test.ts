@@ -45,7 +45,25 @@ describe("membership procedures complete", { skip }, () => {
     assert.notEqual(await keyOf("n1"), old);
   }
 
-  withKills("a host joins", 3, join);
+  const backup = () => `${scene().lab.shared}/etcd.snapshot`;
+
+  withKills("a host joins", 3, async () => {
+    await scene().lab.controlPlane.saveStore(backup());
+    await join();
+  });
+
+  it("the host stays a member when etcd is restored to before it joined", async () => {
+    const { lab, installed } = scene();
+    await undisturbed(scene(), [...FIRST, "n4"], async () => {
+      await lab.controlPlane.restoreStore(backup());
+      await Promise.all(lab.hosts.map((host) => host.run("systemctl", ["restart", "kubelet"])));
+      const waits = async () => (await installed.cluster()).status?.rollout?.step === "WaitForNodes";
+      await waitFor(waits, 240_000, "the controllers to ask for the missing ClusterNode", { intervalMs: 1_000 });
+      await join();
+      await untilRolledOut(installed);
+    });
+  });
+
   withKills("a link moves", 2, async () => {
     await addNetwork(scene().lab, 7);
     await moveLink(scene().installed, 1, 7, [...FIRST, "n4"]);
