@@ -93,7 +93,7 @@ export function guestParts(wiring: Wiring): GuestParts {
   const { context, options, lrm, substitutes } = wiring;
   const { node, host, clock, log, caches } = context;
   const driving = driverParts(wiring);
-  const { drivers, images, machines, media, memory, syncCopies } = driving;
+  const { drivers, images, machines, media, guestRecords, syncCopies } = driving;
   const observers = observerParts(wiring, driving);
   const { guests, health, history, inventory, load } = observers;
   const consoles = nodeConsoles(context, { drivers, images, history, inventory });
@@ -117,7 +117,7 @@ export function guestParts(wiring: Wiring): GuestParts {
     holds,
     inventory,
     media,
-    memory,
+    guestRecords,
     replication,
     sync,
   });
@@ -127,7 +127,7 @@ export function guestParts(wiring: Wiring): GuestParts {
     stopped,
     finalSync,
     // A change in these values triggers a search of the storages for new recovery points.
-    news: () => [replication.recoveryPointsCreated, snapshots.restores(), guests.here()],
+    rescanTriggers: () => [replication.recoveryPointsCreated, snapshots.restores(), guests.here()],
     hasNoRecoveryPoints: (storage) => inventory.hasNoRecoveryPoints(storage),
     standbys: () => mirrors?.standbyUids() ?? [],
     retainedMs: (vmid) => mirrors?.retainedMs(vmid) ?? 0,
@@ -174,8 +174,8 @@ function driverParts({ context, options, substitutes }: Wiring) {
     onEvent: () => machineEvents.emit("change"),
     drivers: substitutes.guestDrivers,
   });
-  const memory = new GuestRecords(host, namespace);
-  return { machineEvents, machines, media, memory, drivers, images, syncCopies: new SyncCopies(context) };
+  const guestRecords = new GuestRecords(host, namespace);
+  return { machineEvents, machines, media, guestRecords, drivers, images, syncCopies: new SyncCopies(context) };
 }
 
 const TO_START: ReadonlySet<string> = new Set(["Queued", "RequestStart", "Started", "Fence", "Recovery"]);
@@ -192,18 +192,18 @@ function startsWithoutReport(name: string, caches: NodeCaches): boolean {
 type ObserverParts = ReturnType<typeof observerParts>;
 
 /** Builds the parts that observe the host's guests and disks. */
-function observerParts(wiring: Wiring, { drivers, machineEvents, memory, syncCopies }: DriverParts) {
+function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, syncCopies }: DriverParts) {
   const { context, lrm } = wiring;
   const { node, namespace, host, clock, caches, events } = context;
   const load = new NodeLoad(context, { drivers });
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
-  const volumes = new HotVolumes(context, { drivers, memory });
-  const keepsDevices = (guest: Guest) => memory.keepsDevices(guest, caches.cluster());
-  const health = new GuestHealth(context, { drivers, memory, volumes, isKeptRunning, keepsDevices });
+  const volumes = new HotVolumes(context, { drivers, guestRecords });
+  const keepsDevices = (guest: Guest) => guestRecords.keepsDevices(guest, caches.cluster());
+  const health = new GuestHealth(context, { drivers, guestRecords, volumes, isKeptRunning, keepsDevices });
   const inventory = new Inventory(context, {
     syncCopies,
     members: () => otherMembers(wiring.host.corosync.quorum, []).length,
-    forget: (removal) => memory.forget(removal),
+    forget: (removal) => guestRecords.forget(removal),
     isInUse: async (vmid) => {
       if (await syncCopies.ofVmid(vmid)) return true;
       const known = (await readGuestRecords(host, namespace)).filter((each) => each.vmid === vmid);
@@ -218,7 +218,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, memory, syncCop
     onChange: lrm.onChange,
     moveReports,
     drivers,
-    memory,
+    guestRecords,
     health,
     guests: () => caches.guests(),
     migrations: marks,
@@ -236,7 +236,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, memory, syncCop
 type TransferParts = ReturnType<typeof transferParts>;
 
 /** Builds the parts that send disks to other nodes and sites. */
-function transferParts(wiring: Wiring, { drivers, memory }: DriverParts, { guests, inventory }: ObserverParts) {
+function transferParts(wiring: Wiring, { drivers, guestRecords }: DriverParts, { guests, inventory }: ObserverParts) {
   const { context, substitutes } = wiring;
   const { caches } = context;
   const { ledger, shutdown } = wiring.host;
@@ -248,7 +248,7 @@ function transferParts(wiring: Wiring, { drivers, memory }: DriverParts, { guest
   };
   const holds: GuestWatch["holds"] = (...asked) => guests.holds(...asked);
   const report = () => inventory.flush();
-  const stopped = stoppedGuests(context, { drivers, memory, guest, holds });
+  const stopped = stoppedGuests(context, { drivers, guestRecords, guest, holds });
   const { isAtRest } = stopped;
   const { replication: newReplication = (...args) => new NodeReplication(...args), peers } = substitutes;
   const replication = newReplication(context, { ledger, drivers, guests, slots, isAtRest, report });
@@ -284,12 +284,22 @@ function liveMigrations(
 
 function volumeMoves(
   { context, substitutes: { copier = new HostCopier(context) } }: Wiring,
-  { drivers, memory }: DriverParts,
+  { drivers, guestRecords }: DriverParts,
   { guests, inventory, moveReports }: ObserverParts,
   { replication, slots }: TransferParts,
 ): VolumeMoves {
   const onRetired = replication.onRecoveryPoint;
-  const collaborators = { copier, drivers, guests, inventory, memory, moveReports, replication, slots, onRetired };
+  const collaborators = {
+    copier,
+    drivers,
+    guests,
+    inventory,
+    guestRecords,
+    moveReports,
+    replication,
+    slots,
+    onRetired,
+  };
   return new VolumeMoves(context, collaborators);
 }
 

@@ -20,7 +20,7 @@ const STATUS_MS = 2_000;
 const LOAD_MS = 10_000;
 const TRANSFER_MS = 5_000;
 /** The interval for polling guest processes on a host without guests. A poll's result expires after `FRESH_MS`. */
-const EMPTY_MS = 3_000;
+const IDLE_POLL_MS = 3_000;
 
 /**
  * The agent of one node in one cluster. It applies the published corosync configuration, keeps the keeper installed,
@@ -257,7 +257,7 @@ export class NodeAgent {
     const { guests, owner } = this.#parts.guest;
     const now = clock.elapsedMs();
     const isBound = caches.guests().some(({ status }) => status?.nodeName === node);
-    if (!isBound && guests.here().length === 0 && now - this.#guestsObservedAt < EMPTY_MS) return;
+    if (!isBound && guests.here().length === 0 && now - this.#guestsObservedAt < IDLE_POLL_MS) return;
     this.#guestsObservedAt = now;
     await guests.observe();
     await guests.report();

@@ -113,7 +113,7 @@ describe("a start on a real API server", { skip }, () => {
       {
         ...IDLE_COLLABORATORS,
         drivers: { conflict: () => undefined } as unknown as Guests,
-        memory: new GuestRecords(host, namespace),
+        guestRecords: new GuestRecords(host, namespace),
         guests: () => [],
         renewedAt: () => undefined,
         onChange: () => undefined,

@@ -296,7 +296,8 @@ export class ClusterCrm {
     const { left = {}, settledReturns = [], settledAt } = state;
     this.#remembered = { left, settledReturns, ...(settledAt === undefined ? {} : { settledAt }) };
     // Once the CRM has recovered from an etcd restore, clear the signs of it. The cached Cluster would show this later.
-    if (before.storeWentBack !== undefined && state.storeWentBack === undefined) this.#watch.observer.forgetReturns();
+    if (before.storeWentBack !== undefined && state.storeWentBack === undefined)
+      this.#watch.observer.forgetEtcdRestore();
     this.#state = state;
   }
 

@@ -46,7 +46,7 @@ export class ClusterWatch {
   observe(objects: ClusterObjects, now: Milliseconds, wallMs: number): void {
     this.takeTimings(objects.cluster, objects.nodes);
     const showsReturn = storeWentBackOf(objects.cluster, 0) !== undefined;
-    if (this.#showsReturn && !showsReturn) this.observer.forgetReturns();
+    if (this.#showsReturn && !showsReturn) this.observer.forgetEtcdRestore();
     this.#showsReturn = showsReturn;
     this.observer.observe(observerInput(objects, wallMs), now);
     this.copyTimes.observe(objects, { elapsedMs: now, wallMs });
@@ -58,7 +58,7 @@ export class ClusterWatch {
     if (this.#timedBy?.cluster === cluster && this.#timedBy.nodes === nodes) return;
     this.#timedBy = { cluster, nodes };
     const timings = { cluster, nodes, leaseRenewalMilliseconds: this.#leaseRenewalMilliseconds };
-    const common = parametersBy(timingsOfNode(timingsToFenceBy, timings, undefined));
+    const common = gateParametersOf(timingsOfNode(timingsToFenceBy, timings, undefined));
     this.#awaitedWatchdog = common === undefined ? undefined : cluster.status?.config?.longestWatchdogTimeoutSeconds;
     if (common === undefined) this.observer.setTimings(undefined);
     else this.observer.setTimings(common, ownTimings(timings));
@@ -106,11 +106,11 @@ function mayRunOverride(
 /** Node -> the delays to wait before fencing it. They exceed the cluster's for a host that is slower to reset. */
 function ownTimings(input: TimingsInput): OwnTimings {
   const own = input.nodes.map(({ metadata: { name } }) => name);
-  return new Map(own.map((name) => [name, parametersBy(timingsOfNode(timingsToFenceBy, input, name))]));
+  return new Map(own.map((name) => [name, gateParametersOf(timingsOfNode(timingsToFenceBy, input, name))]));
 }
 
 /** The delays to wait before fencing a node. Undefined for unsafe settings, which disables fencing. */
-function parametersBy(result: TimingsResult): GateParameters | undefined {
+function gateParametersOf(result: TimingsResult): GateParameters | undefined {
   return result.ok ? gateParameters(result.timings) : undefined;
 }
 

@@ -17,7 +17,7 @@ export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string):
  * - the annotation of a start or stop request that has been processed;
  * - the `status.lifecycle` of a guest that has an HAResource.
  */
-export function spentLifecycles({ guests, resources }: ClusterObjects): Write[] {
+export function lifecycleCleanupWrites({ guests, resources }: ClusterObjects): Write[] {
   const underHa = new Map(resources.map((resource) => [resource.metadata.name, resource]));
   return guests.flatMap((guest) => {
     const { metadata, status } = guest;

@@ -135,7 +135,7 @@ export class LeaseObserver {
   }
 
   /** Discards the evidence of an etcd restore, once the leader has corrected the guests' locations. */
-  forgetReturns(): void {
+  forgetEtcdRestore(): void {
     this.#wentDown.clear();
   }
 

@@ -233,7 +233,7 @@ describe("after a restore", () => {
     assert.ok(world.state.storeWentBack);
     world.pass(5, ["n1", "n2", "n3"]);
     assert.equal(world.state.storeWentBack, undefined);
-    world.observer.forgetReturns();
+    world.observer.forgetEtcdRestore();
     let again = 0;
     for (let i = 0; i < 120; i += 1)
       if (world.pass(1, ["n1", "n2", "n3"]).state.storeWentBack !== undefined) again += 1;

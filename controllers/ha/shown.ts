@@ -50,7 +50,7 @@ export function shownWrites(
 }
 
 /** Clears Guests' references to finished Migrations, and deletes Migrations whose TTL has expired. */
-export function tidyingWrites(objects: ClusterObjects, wallMs: number): Write[] {
+export function migrationCleanupWrites(objects: ClusterObjects, wallMs: number): Write[] {
   return [...spentStarts(objects), ...expired(objects, wallMs).map((migration) => remove(MIGRATIONS, migration))];
 }
 

@@ -5,12 +5,12 @@ import { clusterStatusWrite } from "./cluster-status.ts";
 import { FRESH } from "./data-loss.ts";
 import { type StatusContext, writeOf } from "./effect-writes.ts";
 import { ignoredWrites } from "./ignored.ts";
-import { spentLifecycles } from "./lifecycle-writes.ts";
+import { lifecycleCleanupWrites } from "./lifecycle-writes.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { queuedWrites } from "./queued.ts";
 import { outdated } from "./readiness.ts";
 import { readyOf } from "./records.ts";
-import { shownWrites, tidyingWrites } from "./shown.ts";
+import { migrationCleanupWrites, shownWrites } from "./shown.ts";
 import type { CrmStepResult } from "./step/index.ts";
 
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
@@ -28,7 +28,7 @@ export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known
     ...(statusWrite === undefined ? [] : [statusWrite]),
     ...unready.flatMap((effect) => writeOf(effect, objects, known, now) ?? []),
     ...ignoredWrites(objects, wall),
-    ...spentLifecycles(objects),
+    ...lifecycleCleanupWrites(objects),
     ...queuedWrites(objects, result.state, haStatus.quorate, wall),
   ];
 }
@@ -40,5 +40,8 @@ export function writesBeside(
   { observed }: Pick<StatusContext, "observed">,
   now: Now,
 ): Write[] {
-  return [...shownWrites(objects, droppedRules, observed, rfc3339(now.wallMs)), ...tidyingWrites(objects, now.wallMs)];
+  return [
+    ...shownWrites(objects, droppedRules, observed, rfc3339(now.wallMs)),
+    ...migrationCleanupWrites(objects, now.wallMs),
+  ];
 }

@@ -82,7 +82,7 @@ export interface ClusterStatusInput {
   readonly override: OverrideState;
   readonly adoption: Adoption;
   /** Why the QDevice (corosync's external vote) cannot be added yet. */
-  readonly qdeviceHeld?: string | undefined;
+  readonly qdeviceBlockedBy?: string | undefined;
   /** If the corosync authkey is lost from its Secret: the public key with which hosts encrypt it for recovery. */
   readonly keyRecipient?: string | undefined;
   readonly disconnectedPairs: readonly DisconnectedPair[];

@@ -21,7 +21,7 @@ import { IN_USE_LABEL, isInUse } from "./in-use.ts";
 import { planMembership, type View } from "./plan.ts";
 import { isPlanValid } from "./plan-cache.ts";
 import { quorumTransition } from "./quorum-events.ts";
-import { buildView, type Memory, type ViewFacts } from "./view.ts";
+import { buildView, type MembershipMemory, type ViewFacts } from "./view.ts";
 import { workOf } from "./writes.ts";
 
 /** The interval for checking Lease ages. A change of an object triggers a reconcile immediately. */
@@ -44,7 +44,7 @@ export interface MembershipFacts extends ViewFacts {
 }
 
 /** The controller that decides which nodes form a namespace's corosync cluster, and with which configuration. */
-export function membershipController(options: MembershipOptions): Controller<Memory, MembershipFacts> {
+export function membershipController(options: MembershipOptions): Controller<MembershipMemory, MembershipFacts> {
   const { client, clock, releaseNamespace, randomBytes = systemRandomBytes, resolve = resolveHere } = options;
   const names = new HostNames(resolve, clock);
   const qnetd = new QnetdObserver(client, releaseNamespace, clock);
@@ -93,11 +93,11 @@ async function isEnding(client: MembershipOptions["client"], namespace: string):
 /** Plans one reconcile of a cluster's membership. `releaseNamespace` holds the Secret with the corosync keys. */
 export function planNamespace(
   snapshot: CacheSnapshot,
-  before: Memory | undefined,
+  before: MembershipMemory | undefined,
   now: Moment,
   facts: Partial<MembershipFacts>,
   releaseNamespace: string,
-): Plan<Memory, MembershipFacts> {
+): Plan<MembershipMemory, MembershipFacts> {
   const { namespace, clusters, nodes, config } = snapshot;
   const agentStates = [...snapshot.agents().values()].map(({ liveness }) => liveness);
   const known = JSON.stringify([now.changes, agentStates]);
@@ -142,9 +142,9 @@ export function planNamespace(
 function behindNow(
   { step, node }: { readonly step: string; readonly node?: string },
   { agents }: View,
-  before: Memory["behind"],
+  before: MembershipMemory["behind"],
   nowMs: number,
-): Memory["behind"] {
+): MembershipMemory["behind"] {
   if (step !== "Load" || node === undefined || agents.get(node)?.liveness.state !== "Alive") return undefined;
   return before?.node === node ? before : { node, sinceMs: nowMs };
 }
@@ -153,8 +153,8 @@ function behindNow(
 function quorumEvents(
   cluster: View["clusters"][number] | undefined,
   { nodes }: View,
-  { quorum }: Memory,
-): { readonly news: Work; readonly told?: Pick<Memory, "quorum"> } {
+  { quorum }: MembershipMemory,
+): { readonly news: Work; readonly told?: Pick<MembershipMemory, "quorum"> } {
   if (cluster === undefined) return { news: NOTHING };
   const { told, news } = quorumTransition(quorum, cluster, cluster.status, nodes);
   if (news === undefined) return { news: NOTHING, told: { quorum: told } };

@@ -66,7 +66,7 @@ export function desiredFrom(input: DesiredInput): DesiredOutput {
     input.nodeIds.ids.has(name) || input.nodeIds.problems.some((problem) => problem.node === name);
   const unnumbered = nodes.find((node) => !hasId(node) && node.metadata.deletionTimestamp === undefined);
   const settingsHeld = input.timingsProblem;
-  const cryptoHeld = cryptoObstacle(nodes);
+  const cryptoBlockedBy = cryptoObstacle(nodes);
   const { qdevice } = input;
   const { quorumOverride } = spec;
   return {
@@ -88,7 +88,7 @@ export function desiredFrom(input: DesiredInput): DesiredOutput {
       ...(qdevice === undefined ? {} : { qdevice }),
       ...(quorumOverride && input.overrideActive ? { override: { expectedVotes: quorumOverride.expectedVotes } } : {}),
       ...(settingsHeld === undefined ? {} : { settingsHeld }),
-      ...(cryptoHeld === undefined ? {} : { cryptoHeld }),
+      ...(cryptoBlockedBy === undefined ? {} : { cryptoBlockedBy }),
     },
   };
 }

@@ -141,7 +141,7 @@ export function planMembership(view: View): Plan {
         watchdog,
         override,
         adoption,
-        qdeviceHeld: output.desired.qdevice?.held,
+        qdeviceBlockedBy: output.desired.qdevice?.held,
         now,
       }),
     ],

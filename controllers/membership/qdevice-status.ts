@@ -13,7 +13,7 @@ export interface QDeviceView {
   readonly agreement: Agreement | undefined;
   readonly decision: Decision;
   /** Why the QDevice (corosync's external vote) cannot be added yet. */
-  readonly qdeviceHeld?: string | undefined;
+  readonly qdeviceBlockedBy?: string | undefined;
 }
 
 export function qdeviceStatus({
@@ -78,8 +78,8 @@ export function qdeviceConnected(input: QDeviceView): Finding {
       message: "no member reports whether it reaches the QDevice",
     };
   // A problem that would prevent adding the QDevice is also reported for one that is already configured.
-  if (input.published?.config.qdevice !== undefined && input.qdeviceHeld !== undefined)
-    return { type, status: "False", reason: state ?? "Disconnected", message: input.qdeviceHeld };
+  if (input.published?.config.qdevice !== undefined && input.qdeviceBlockedBy !== undefined)
+    return { type, status: "False", reason: state ?? "Disconnected", message: input.qdeviceBlockedBy };
   if (state === "Connected")
     return { type, status: "True", reason: "Connected", message: `${host} votes with every member` };
   if (state === "Disconnected") {

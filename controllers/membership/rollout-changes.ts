@@ -136,8 +136,8 @@ function refusedLinks(config: CorosyncConfig, desired: Desired): Change[] | unde
 
 function settings(config: CorosyncConfig, desired: Desired): Change | undefined {
   const step = "ChangeSettings";
-  const { tokenMilliseconds, tokenCoefficientMilliseconds, realtime, cryptoHeld } = desired;
-  const { cipher, hash } = cryptoHeld === undefined ? desired : config;
+  const { tokenMilliseconds, tokenCoefficientMilliseconds, realtime, cryptoBlockedBy } = desired;
+  const { cipher, hash } = cryptoBlockedBy === undefined ? desired : config;
   const links = config.links.map(({ number, priority }) => ({
     number,
     priority: desired.links.find((link) => link.number === number)?.priority ?? priority,
@@ -150,7 +150,7 @@ function settings(config: CorosyncConfig, desired: Desired): Change | undefined 
     return { step, reason: "settings of the whole cluster change", config: next };
   }
   const waits = cipher !== desired.cipher || hash !== desired.hash;
-  return waits ? { step, reason: cryptoHeld ?? "" } : undefined;
+  return waits ? { step, reason: cryptoBlockedBy ?? "" } : undefined;
 }
 
 /**

@@ -56,7 +56,7 @@ export interface Desired {
    * Why corosync's cipher and hash cannot change yet. The change briefly ends the quorum, because members with
    * different settings cannot communicate, so an armed watchdog could reset its host.
    */
-  readonly cryptoHeld?: string;
+  readonly cryptoBlockedBy?: string;
   /** The requested `spec.crypto.keyGeneration`, and the fingerprint of the new corosync key once it is generated. */
   readonly key?: { readonly generation: number; readonly next?: string };
 }

@@ -421,7 +421,12 @@ describe("cipher and hash", () => {
   test("wait while one is, and other settings do not", () => {
     const world = new World(3);
     world.settle();
-    world.desired = { ...world.desired, cipher: "aes128", tokenMilliseconds: 4000, cryptoHeld: "a watchdog is armed" };
+    world.desired = {
+      ...world.desired,
+      cipher: "aes128",
+      tokenMilliseconds: 4000,
+      cryptoBlockedBy: "a watchdog is armed",
+    };
     world.decide();
     world.load();
     assert.deepEqual([world.config.cipher, world.config.tokenMilliseconds], ["aes256", 4000]);

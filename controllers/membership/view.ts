@@ -25,7 +25,7 @@ import type { Published } from "./rollout-types.ts";
 const KEY_TTL_MS = 30_000;
 
 /** The membership controller's state between reconciles, mostly timers. They restart when the leader changes. */
-export interface Memory {
+export interface MembershipMemory {
   readonly published: string;
   readonly publishedSinceMs: number;
   /** A live member that has not loaded the latest corosync.conf, and since when. Time spent offline does not count. */
@@ -60,12 +60,12 @@ export interface ViewFacts extends KeyFacts {
 export type ViewResult =
   | { readonly needs: readonly (keyof ViewFacts)[] }
   /** Writes to the corosync key's Secrets, which must be executed before `planMembership` can run. */
-  | { readonly first: Work; readonly memory: Memory }
-  | { readonly view: View; readonly memory: Memory };
+  | { readonly first: Work; readonly memory: MembershipMemory }
+  | { readonly view: View; readonly memory: MembershipMemory };
 
 export function buildView(
   snapshot: CacheSnapshot,
-  before: Memory | undefined,
+  before: MembershipMemory | undefined,
   now: Moment,
   facts: Partial<ViewFacts>,
   releaseNamespace: string,
@@ -130,11 +130,13 @@ export function buildView(
 function observeKey(
   snapshot: CacheSnapshot,
   published: Published | undefined,
-  memory: Memory,
+  memory: MembershipMemory,
   nowMs: number,
   facts: Partial<KeyFacts>,
   releaseNamespace: string,
-): Exclude<ViewResult, { view: View }> | { readonly memory: Memory; readonly obstacle: QuorateError | undefined } {
+):
+  | Exclude<ViewResult, { view: View }>
+  | { readonly memory: MembershipMemory; readonly obstacle: QuorateError | undefined } {
   const { clusters, nodes, namespace } = snapshot;
   const cluster = theCluster(clusters, published?.cluster) ?? theCluster(clusters, undefined);
   const wanted = published?.key;
@@ -189,9 +191,9 @@ function isLoaded(published: Published | undefined, snapshot: CacheSnapshot): bo
 function remember(
   { clusters }: CacheSnapshot,
   agents: ReadonlyMap<string, AgentReport>,
-  before: Memory | undefined,
+  before: MembershipMemory | undefined,
   nowMs: number,
-): Memory {
+): MembershipMemory {
   const uids = clusters.map(({ metadata }) => metadata.uid).join();
   const known = before ?? {
     published: "",
@@ -212,7 +214,12 @@ function remember(
 }
 
 /** Records when the published configuration and the set of ClusterNodes last changed. */
-function since(memory: Memory, published: Published | undefined, nodes: readonly ClusterNode[], nowMs: number): Memory {
+function since(
+  memory: MembershipMemory,
+  published: Published | undefined,
+  nodes: readonly ClusterNode[],
+  nowMs: number,
+): MembershipMemory {
   const identity =
     published === undefined ? "" : `${published.version} ${published.admitted.join()} ${published.key?.fingerprint}`;
   const declared = nodes

@@ -132,7 +132,7 @@ function reconcileJob(
   if (deletionTimestamp === undefined) return { work: statusWork(job, view) };
   if (!finalizers?.includes(FINALIZER)) return { work: statusWork(job, view) };
   const context = read ?? { cluster: view.cluster, guest: guestOf(job, view) };
-  const kept = keptBecause(job, context) ?? keptForTwin(job, view);
+  const kept = keptBecause(job, context) ?? whyCopiesAreShared(job, view);
   const isUnwanted = copiesUnwanted(job) || (context.namespace !== undefined && kept === undefined);
   const status = statusWork(job, view, isUnwanted);
   const verdict = decideRelease(job, view.nodes, view.wallMs, kept);
@@ -148,7 +148,7 @@ function reconcileJob(
  * Why a deleted ReplicationJob's copies must stay: another job has the same guest and target. Undefined if there is
  * none, or if the removal of the copies is already irrevocable (condition CopiesUnwanted).
  */
-function keptForTwin(job: ReplicationJob, { jobs }: JobsView): string | undefined {
+function whyCopiesAreShared(job: ReplicationJob, { jobs }: JobsView): string | undefined {
   const twin = twinOf(job, jobs)?.metadata;
   if (twin === undefined || twin.deletionTimestamp !== undefined || copiesUnwanted(job)) return undefined;
   return `job "${twin.name}" continues with them`;

@@ -84,7 +84,7 @@ function startAgent(node: string): void {
     {
       ...IDLE_COLLABORATORS,
       drivers,
-      memory: new GuestRecords({ readFile: async () => undefined } as unknown as Host, namespace),
+      guestRecords: new GuestRecords({ readFile: async () => undefined } as unknown as Host, namespace),
       guests: () => guests.list(namespace),
       renewedAt: () => undefined,
       onChange: () => undefined,

@@ -46,7 +46,7 @@ export interface Request {
   readonly keyctl?: boolean;
   readonly ha?: boolean;
   /** Keep the guest running without HA, by `runStrategy: Always`. */
-  readonly runs?: boolean;
+  readonly alwaysRuns?: boolean;
   readonly copies: number;
   readonly schedule?: string;
   readonly synchronous?: boolean;
@@ -87,7 +87,7 @@ export function objectsOf(request: Request, storageName: string): NewObject[] {
     make(GUESTS, {
       spec: {
         initialNodeName: request.node,
-        runStrategy: request.runs ? "Always" : undefined,
+        runStrategy: request.alwaysRuns ? "Always" : undefined,
         ...(request.template ? templateOf(request, request.template) : hardwareOf(request, storageName, secretName)),
       },
     }),

@@ -15,7 +15,7 @@ const OBSTACLES =
 const OBSTACLE_LASTS_MS = 15_000;
 
 interface Outcome {
-  readonly isSent: boolean;
+  readonly succeeded: boolean;
   readonly text: string;
 }
 
@@ -38,7 +38,7 @@ export async function followRun(at: Connection, { metadata, spec }: Mirror, flag
     for (const guest of guests.filter((each) => !ended.has(each.metadata.name))) {
       const outcome = outcomeOf(guest, spec.runNow ?? "", before.get(guest.metadata.name)) ?? obstacleOf(guest);
       if (outcome === undefined) continue;
-      ended.set(guest.metadata.name, outcome.isSent);
+      ended.set(guest.metadata.name, outcome.succeeded);
       waiter.printer.line(`${guest.metadata.name}: ${outcome.text}`);
     }
     const waiting = guests.filter((guest) => !ended.has(guest.metadata.name));
@@ -48,7 +48,7 @@ export async function followRun(at: Connection, { metadata, spec }: Mirror, flag
     if (obstacle !== undefined) throw new QuorateError("RunFailed", `${name}: ${obstacle.text}`);
     return (shown === undefined && guests.length >= count) || undefined;
   });
-  const failed = [...ended].filter(([, isSent]) => !isSent).map(([guest]) => guest);
+  const failed = [...ended].filter(([, succeeded]) => !succeeded).map(([guest]) => guest);
   if (failed.length > 0)
     throw new QuorateError("RunFailed", `not sent: ${failed.join(", ")}. The Mirror keeps retrying`);
 }
@@ -63,13 +63,13 @@ function outcomeOf(
     // At the standby site, the only sign of a finished transfer is a new `status.dataTime`. That time is rounded down
     // to whole seconds, so it may be up to a second before the request.
     const isNew = dataTime !== before?.dataTime && Date.parse(dataTime) > Date.parse(runNow) - 1000;
-    return isNew ? { isSent: true, text: `received from ${spec.peerName}` } : undefined;
+    return isNew ? { succeeded: true, text: `received from ${spec.peerName}` } : undefined;
   }
   if (sent?.runNow === runNow)
-    return { isSent: true, text: `sent ${bytes(sent.bytes ?? 0)}${sent.full ? ", in full" : " of changes"}` };
+    return { succeeded: true, text: `sent ${bytes(sent.bytes ?? 0)}${sent.full ? ", in full" : " of changes"}` };
   const isNew = before?.transfer?.state !== "Failed" || before.transfer.startTime !== transfer?.startTime;
   return transfer?.state === "Failed" && isNew
-    ? { isSent: false, text: `${transfer.reason}: ${transfer.message}` }
+    ? { succeeded: false, text: `${transfer.reason}: ${transfer.message}` }
     : undefined;
 }
 
@@ -81,6 +81,8 @@ function lastingObstacles(): (object: GuestMirror | Mirror) => Outcome | undefin
     const key = `${object.metadata.uid} ${reason}`;
     const since = sinceMs.get(key) ?? clock.elapsedMs();
     sinceMs.set(key, since);
-    return clock.elapsedMs() - since < OBSTACLE_LASTS_MS ? undefined : { isSent: false, text: `${reason}: ${message}` };
+    return clock.elapsedMs() - since < OBSTACLE_LASTS_MS
+      ? undefined
+      : { succeeded: false, text: `${reason}: ${message}` };
   };
 }

@@ -1,11 +1,11 @@
 import {
+  type CandidateGuests,
   type GuestDefinition,
   type GuestDriver,
   type GuestProcess,
   type GuestStatus,
   guestProcess,
   type StartOptions,
-  type Suspects,
   serviceProcess,
 } from "../../agent/guests/drivers/index.ts";
 import type { Guest, GuestMachine } from "../../crds/index.ts";
@@ -168,8 +168,8 @@ export class GuestUnits implements GuestDriver {
     });
   }
 
-  async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
-    if (this.name === "QEMU") return { ask: [], nameless: [] };
+  async findCandidates(guests: readonly Guest[], namespace: string, node: string): Promise<CandidateGuests> {
+    if (this.name === "QEMU") return { ask: [], withoutObject: [] };
     const running = this.#running();
     const ask: GuestProcess[] = [];
     for (const guest of guests) {
@@ -177,9 +177,9 @@ export class GuestUnits implements GuestDriver {
       const process = isSuspect ? guestProcess(guest, namespace) : undefined;
       if (process !== undefined) ask.push(process);
     }
-    if (running.size === 0) return { ask, nameless: [] };
+    if (running.size === 0) return { ask, withoutObject: [] };
     const known = new Set(guests.map(({ metadata }) => metadata.name));
-    return { ask, nameless: [...running].filter((name) => !known.has(name)) };
+    return { ask, withoutObject: [...running].filter((name) => !known.has(name)) };
   }
 
   async running(): Promise<GuestProcess[]> {

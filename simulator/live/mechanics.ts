@@ -2,10 +2,10 @@
 import type {
   HostMechanics,
   Mechanics,
+  MigrationRequest,
   Move,
   Needs,
   Offer,
-  Request,
   Route,
   SendOptions,
   Sent,
@@ -80,7 +80,7 @@ export class MemoryMechanics implements Mechanics {
     return { ...HARDWARE, machineTypes: ["q35"], freeMemoryBytes, freeBytes: {}, copies: [] };
   }
 
-  async ask(request: Request, { addresses }: Route, signal: AbortSignal): Promise<void> {
+  async ask(request: MigrationRequest, { addresses }: Route, signal: AbortSignal): Promise<void> {
     const { agent } = this.#world;
     const { op, move } = request;
     if (op !== "abort") await this.#step(op, move);

@@ -24,7 +24,7 @@ export interface Clones extends Session {
    * The stamps for the disks that a failover is making from this synchronous copy. They are kept so that a restarted
    * agent can finish the conversion.
    */
-  stampOf?: Parameters<SyncTarget["promote"]>[1];
+  stampOf?: Parameters<SyncTarget["applyClones"]>[1];
   readonly disks: { readonly ref: VolumeRef; content: Content; flushed: Content }[];
   /** The guest's volumes that are not replicated synchronously. A failover uses their ordinary copies. */
   readonly others: readonly VolumeRef[];

@@ -173,7 +173,7 @@ class MemoryTarget implements SyncTarget {
     return own;
   }
 
-  readonly promote: SyncTarget["promote"] = async ({ guest, id }, stampOf) => {
+  readonly applyClones: SyncTarget["applyClones"] = async ({ guest, id }, stampOf) => {
     const { access, disks, node, storages } = this.#here;
     await access.allocate();
     const clones = disks.sync.clones.get(`${guest}@${node}`);
@@ -202,7 +202,7 @@ class MemoryTarget implements SyncTarget {
     const clones = disks.sync.clones.get(`${guest}@${node}`);
     if (clones?.id !== id) return;
     if (clones.state === "Promoting" && clones.stampOf && disks.sync.exist(clones))
-      await this.promote(clones, clones.stampOf);
+      await this.applyClones(clones, clones.stampOf);
     clones.state = "Incomplete";
     disks.sync.clones.delete(`${guest}@${node}`);
     for (const { ref, content } of clones.isKnownInSync && disks.sync.exist(clones) ? clones.disks : [])

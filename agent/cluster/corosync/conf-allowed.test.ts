@@ -127,7 +127,7 @@ test("a host writes nothing of such a configuration", async () => {
   using host = new FakeHost();
   host.on(["corosync-quorumtool"], new CommandError("CommandFailed", "none", { stdout: "", stderr: "" }));
   host.on([], "");
-  const wanted = { conf: `${good}uidgid {\n  uid: 1000\n}\n`, version: 7, nodeId: 1, permit: "Override" } as const;
+  const wanted = { conf: `${good}uidgid {\n  uid: 1000\n}\n`, version: 7, nodeId: 1, allowedWhen: "Override" } as const;
   await assert.rejects(applyConfig(host, wanted), { reason: "ConfigInvalid", message: /uidgid/ });
   assert.equal(await host.readFile(CONF_PATH), undefined);
 });

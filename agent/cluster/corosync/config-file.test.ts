@@ -141,7 +141,7 @@ describe("nothing is written", () => {
   });
 
   test("unless it is permitted: Stopped covers a stopped node only, Override all", async () => {
-    for (const [state, permit, allowed] of [
+    for (const [state, allowedWhen, allowed] of [
       ["stopped", "Stopped", true],
       ["not quorate", "Stopped", false],
       ["frozen", "Stopped", false],
@@ -150,8 +150,8 @@ describe("nothing is written", () => {
     ] as const) {
       using host = new CorosyncHost(state);
       await present(host, 4);
-      if (allowed) await applyConfig(host, wanted(5, { permit }), virtualClock());
-      else await refused(host, wanted(5, { permit }), { reason: "NodeNotQuorate" });
+      if (allowed) await applyConfig(host, wanted(5, { allowedWhen }), virtualClock());
+      else await refused(host, wanted(5, { allowedWhen }), { reason: "NodeNotQuorate" });
     }
   });
 
@@ -168,7 +168,7 @@ describe("nothing is written", () => {
       host.hostName = "n2.example.com";
       await present(host, 4);
       const message = /calls itself "n2.example.com", .* take it for node n2 instead of n1; .*set-hostname n1/;
-      await refused(host, wanted(5, { permit: "Stopped" }), { reason: "HostNameTaken", message });
+      await refused(host, wanted(5, { allowedWhen: "Stopped" }), { reason: "HostNameTaken", message });
     }
     using stopped = new CorosyncHost("stopped");
     stopped.hostName = "n2";
@@ -212,7 +212,7 @@ describe("nothing is written", () => {
     using host = new CorosyncHost("stopped");
     await present(host, 4);
     for (const version of [4, 5])
-      await refused(host, wanted(version, { authkey: Buffer.alloc(256, "k"), permit: "Stopped" }), {
+      await refused(host, wanted(version, { authkey: Buffer.alloc(256, "k"), allowedWhen: "Stopped" }), {
         reason: "AuthKeyInUse",
         message: /^(?!.*kkk)/,
       });

@@ -28,7 +28,7 @@ export interface WantedConfig {
   nodeId: number;
   /** The corosync key, which must never be logged. A changed key is written only while corosync is stopped. */
   authkey?: Uint8Array;
-  permit?: WritePermit;
+  allowedWhen?: WriteCondition;
   /** Stops corosync, calls `write`, and restarts it. Needed if the host missed changes that a reload cannot apply. */
   restart?: (write: () => Promise<void>) => Promise<void>;
   /** An administrator has allowed replacing a corosync.conf that Quorate did not write. */
@@ -44,7 +44,7 @@ export interface WantedConfig {
  * - `OldKey`: also without quorum, when corosync is cut off because it missed a key rotation.
  * - `Override`: in any state. Used only while a quorum override is active.
  */
-export type WritePermit = "Quorate" | "Stopped" | "OldKey" | "Override";
+export type WriteCondition = "Quorate" | "Stopped" | "OldKey" | "Override";
 
 export interface AppliedConfig {
   /**
@@ -88,7 +88,7 @@ export async function applyConfig(
   const present: PresentConf = isWritten ? { kind: "Own", summary: next } : classifyConf(oldText);
   const old = continued(present, next, wanted, keyDiffers, quorum);
   const restart = isRunning && needsRestart(oldText, wanted.conf, quorum.quorate) ? wanted.restart : undefined;
-  if (restart === undefined) checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
+  if (restart === undefined) checkWriteCondition(wanted.allowedWhen ?? "Quorate", quorum, oldText);
   if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
   if (!isWritten) checkSuccession(next, old);
   // Never overwrite a member's corosync authkey here: with a different key, its next start could not reach the others.
@@ -148,12 +148,12 @@ function checkWanted(wanted: WantedConfig): ConfSummary {
   return next;
 }
 
-function checkPermit(permit: WritePermit, quorum: Quorum, conf: string | undefined): void {
+function checkWriteCondition(allowedWhen: WriteCondition, quorum: Quorum, conf: string | undefined): void {
   if (quorum.state === "NotInstalled")
     throw new QuorateError("CorosyncNotInstalled", `${quorum.message}; corosync 3.1 or later is needed`);
-  if (permit === "Override" || permit === "OldKey") return;
+  if (allowedWhen === "Override" || allowedWhen === "OldKey") return;
   if (quorum.state === "Running" && (quorum.quorate || isMajorityOf(conf, quorum.members))) return;
-  if (quorum.state === "Stopped" && (conf === undefined || permit === "Stopped")) return;
+  if (quorum.state === "Stopped" && (conf === undefined || allowedWhen === "Stopped")) return;
   const why = quorum.state === "Running" ? "it is not quorate" : `corosync is ${quorum.state} (${quorum.message})`;
   throw new QuorateError(
     "NodeNotQuorate",
@@ -190,7 +190,7 @@ function continued(
 ): Continued | undefined {
   if (present.kind === "None") return undefined;
   if (present.kind === "Own") return present.summary;
-  const { clusterName, configVersion, says } = present;
+  const { clusterName, configVersion, clusterDescription } = present;
   // Accept a corosync.conf written outside Quorate as this cluster's if both the cluster name and the authkey match.
   if (clusterName === next.clusterName && authkey !== undefined && !keyDiffers) return { clusterName, configVersion };
   if (replacesForeign && quorum.state === "Stopped") return undefined;
@@ -199,7 +199,7 @@ function continued(
     : "if that cluster is in use, leave this host out, or take the cluster over with kubectl quorate import; if it is not needed, run systemctl disable --now corosync on this host, and then kubectl quorate adopt --host NODE";
   throw new QuorateError(
     "OtherCluster",
-    `this host has a corosync.conf that Quorate did not write (${says}), and neither it nor its key is changed; ${todo}`,
+    `this host has a corosync.conf that Quorate did not write (${clusterDescription}), and neither it nor its key is changed; ${todo}`,
   );
 }
 

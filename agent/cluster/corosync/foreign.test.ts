@@ -16,7 +16,7 @@ const FOREIGN = readdirSync(FILES)
 
 const OUR_KEY = Buffer.alloc(256, 1);
 const THEIR_KEY = Buffer.alloc(128, 2);
-const wanted: WantedConfig = { conf: sampleConf(1), version: 1, nodeId: 1, authkey: OUR_KEY, permit: "Stopped" };
+const wanted: WantedConfig = { conf: sampleConf(1), version: 1, nodeId: 1, authkey: OUR_KEY, allowedWhen: "Stopped" };
 
 async function hostWith(conf: string | undefined, state: "stopped" | "running" = "stopped"): Promise<FakeHost> {
   const host = new FakeHost();
@@ -82,7 +82,7 @@ describe("a corosync.conf that Quorate did not write", () => {
   test("is not replaced while corosync runs, even with the user's consent", async () => {
     using host = await hostWith(text("names-as-addresses"), "running");
     const refused = { reason: "OtherCluster", message: /its corosync still runs: stop it/ };
-    await assert.rejects(applyConfig(host, { ...wanted, replacesForeign: true, permit: "Override" }), refused);
+    await assert.rejects(applyConfig(host, { ...wanted, replacesForeign: true, allowedWhen: "Override" }), refused);
     assert.deepEqual(folderOf(host), ["authkey", "corosync.conf"]);
   });
 

@@ -40,7 +40,7 @@ describe("a host whose own name is not that of its node", { skip: ringUnavailabl
   test("gets no configuration if corosync would mistake it for another node of that name", async () => {
     for (const hostName of ["n2", "n2.example.com"]) {
       assert.equal(await idAs(hostName), 2, hostName);
-      const wanted = { conf: ring.config(1, [1, 2]), version: 1, nodeId: 1, permit: "Stopped" } as const;
+      const wanted = { conf: ring.config(1, [1, 2]), version: 1, nodeId: 1, allowedWhen: "Stopped" } as const;
       await assert.rejects(applyConfig(n1.host, wanted), { reason: "HostNameTaken" });
     }
   });

@@ -20,7 +20,7 @@ export type PresentConf =
       readonly clusterName?: string;
       readonly configVersion: number;
       /** A description of the configured cluster, for error messages. */
-      readonly says: string;
+      readonly clusterDescription: string;
     };
 
 export function classifyConf(text: string | undefined): PresentConf {
@@ -32,10 +32,10 @@ export function classifyConf(text: string | undefined): PresentConf {
     if (conf.settings.size === 0 || isExample(description)) return { kind: "None" };
     const { clusterName, configVersion = 0 } = description;
     const name = clusterName === undefined ? {} : { clusterName };
-    return { kind: "Foreign", ...name, configVersion, says: describeCluster(description) };
+    return { kind: "Foreign", ...name, configVersion, clusterDescription: describeCluster(description) };
   } catch (error) {
-    const says = `it cannot be parsed, not even by corosync: ${classify(error).message}`;
-    return { kind: "Foreign", configVersion: 0, says };
+    const clusterDescription = `it cannot be parsed, not even by corosync: ${classify(error).message}`;
+    return { kind: "Foreign", configVersion: 0, clusterDescription };
   }
 }
 

@@ -125,7 +125,7 @@ async function corosync(host: Host): Promise<Verdict> {
   if (conf.kind === "Foreign")
     return [
       "Missing",
-      `corosync is configured for another cluster (${conf.says}); import that cluster, or stop corosync and remove ${CONF_PATH}`,
+      `corosync is configured for another cluster (${conf.clusterDescription}); import that cluster, or stop corosync and remove ${CONF_PATH}`,
     ];
   if (await isUnitActive(host, "corosync.service").catch(() => false))
     return ["Missing", "corosync runs with an example configuration; run: systemctl disable --now corosync"];

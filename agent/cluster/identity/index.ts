@@ -3,4 +3,4 @@
  * the agent submits a CertificateSigningRequest, which the controllers sign.
  */
 export { Identity } from "./identity.ts";
-export { SignInWatch, signInBy } from "./sign-in.ts";
+export { certificateExpiry, SignInWatch } from "./sign-in.ts";

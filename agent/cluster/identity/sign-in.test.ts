@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
 import { ManualClock } from "../../../lib/kube/testing/index.ts";
-import { SignInWatch, signInBy } from "./sign-in.ts";
+import { certificateExpiry, SignInWatch } from "./sign-in.ts";
 
 const DAY_MS = 86_400_000;
 
 test("a certificate counts as expiring in its last third, at most 30 days, and then as expired", () => {
   const reasonAt = (days: number, life: number) =>
-    signInBy({ file: "agent.kubeconfig", beginsAtMs: 0, endsAtMs: life * DAY_MS }, days * DAY_MS).reason;
+    certificateExpiry({ file: "agent.kubeconfig", beginsAtMs: 0, endsAtMs: life * DAY_MS }, days * DAY_MS).reason;
   assert.deepEqual(
     [0, 334, 336, 365, 400].map((day) => reasonAt(day, 365)),
     ["Valid", "Valid", "EndsSoon", "Ended", "Ended"],

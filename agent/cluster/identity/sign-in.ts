@@ -15,7 +15,7 @@ export interface SignIn {
  * Checks the expiry of the API client certificate of an agent outside Kubernetes, which is not renewed automatically.
  * `EndsSoon` covers the last third of its lifetime, at most 30 days.
  */
-export function signInBy({ file, beginsAtMs, endsAtMs }: ClientCertificate, wallMs: number): SignIn {
+export function certificateExpiry({ file, beginsAtMs, endsAtMs }: ClientCertificate, wallMs: number): SignIn {
   const ends = rfc3339(endsAtMs);
   const which = `the client certificate that this host's agent signs in with (${file})`;
   const todo = "put a new certificate and its key in its place; the agent reads it again by itself";
@@ -47,7 +47,7 @@ export class SignInWatch {
   /** Logs, once a day, that the agent's API client certificate expires soon or has expired. Call it periodically. */
   check(certificate: ClientCertificate | undefined): void {
     if (certificate === undefined) return;
-    const { reason, message } = signInBy(certificate, this.#clock.wallMs());
+    const { reason, message } = certificateExpiry(certificate, this.#clock.wallMs());
     const now = this.#clock.elapsedMs();
     if (reason === this.#lastLogged && (reason === "Valid" || now - this.#loggedAt < LOG_EVERY_MS)) return;
     this.#lastLogged = reason;

@@ -112,7 +112,7 @@ export async function followConfig(
     if (published.key?.replaces !== undefined && quorum.state !== "Stopped" && !published.overrideActive)
       return runsAlready(input, published.version) ? loaded : undefined;
     const stopped = quorum.state === "Stopped" ? "Stopped" : "Quorate";
-    const permit = published.overrideActive ? "Override" : hasOldKey ? "OldKey" : stopped;
+    const allowedWhen = published.overrideActive ? "Override" : hasOldKey ? "OldKey" : stopped;
     const applied = await applyConfig(
       host,
       {
@@ -120,7 +120,7 @@ export async function followConfig(
         version: published.version,
         nodeId,
         authkey,
-        permit,
+        allowedWhen,
         restart: (write) => whileCorosyncIsStopped(host, write),
         replacesForeign: input.replacesForeign,
       },

@@ -55,7 +55,7 @@ function foreignCluster({ corosync, conf, clusterName, isGivenUp }: HostFacts): 
   if (clusterName === undefined || (!runs && (isFree || isDamaged)))
     return { name, passed: true, reason: "NotConfigured" };
   const named = found === undefined ? "a cluster without a name" : `cluster "${found}"`;
-  const whose = present.kind === "Foreign" && !runs ? `another cluster (${present.says})` : named;
+  const whose = present.kind === "Foreign" && !runs ? `another cluster (${present.clusterDescription})` : named;
   const message = `corosync ${runs ? "runs" : "is configured"} on this host for ${whose}, and the host is to join "${clusterName}"; ${wayOut(present, isGivenUp)}`;
   return failed(name, runs ? "Running" : "Configured", message);
 }

@@ -32,14 +32,18 @@ export class NodeEvents {
     );
     if (storages?.status === "False" && storages.message !== was?.message)
       events.event({ regarding, type: "Warning", reason: "StorageFailed", action: "Report", note: storages.message });
-    const signIn = signInOf(now);
-    if (signIn !== undefined && signIn.status !== "True" && signIn.reason !== signInOf(before)?.reason)
+    const clientCertificate = signInOf(now);
+    if (
+      clientCertificate !== undefined &&
+      clientCertificate.status !== "True" &&
+      clientCertificate.reason !== signInOf(before)?.reason
+    )
       events.event({
         regarding,
         type: "Warning",
-        reason: `SignIn${signIn.reason}`,
+        reason: `SignIn${clientCertificate.reason}`,
         action: "Report",
-        note: signIn.message,
+        note: clientCertificate.message,
       });
   }
 }

@@ -10,7 +10,7 @@ import type { Hardware } from "../../host/index.ts";
 import type { NodeAgentOptions } from "../../options.ts";
 import { writeStatus } from "../../runtime/index.ts";
 import type { CorosyncObserver } from "../corosync/index.ts";
-import { signInBy } from "../identity/index.ts";
+import { certificateExpiry } from "../identity/index.ts";
 import type { KeyStatus, Membership } from "../membership/index.ts";
 import type { AdoptionScanner } from "./adoption-scanner.ts";
 import { setLinkMetrics } from "./link-metrics.ts";
@@ -177,7 +177,7 @@ export class NodeReport {
       containers: this.#options.containers(),
       qdevice: qdevice(),
       ...this.#answers?.(),
-      signIn: client.clientCertificate && signInBy(client.clientCertificate, clock.wallMs()),
+      clientCertificate: client.clientCertificate && certificateExpiry(client.clientCertificate, clock.wallMs()),
     };
   }
 

@@ -58,8 +58,8 @@ test("a condition shows when the agent's client certificate expires", () => {
       type === "SignInLasts" ? [`${status} ${reason}`] : [],
     );
   assert.deepEqual(said({}), []);
-  assert.deepEqual(said({ signIn: { reason: "Valid", message: "until then" } }), ["True Valid"]);
-  assert.deepEqual(said({ signIn: { reason: "EndsSoon", message: "soon" } }), ["False EndsSoon"]);
+  assert.deepEqual(said({ clientCertificate: { reason: "Valid", message: "until then" } }), ["True Valid"]);
+  assert.deepEqual(said({ clientCertificate: { reason: "EndsSoon", message: "soon" } }), ["False EndsSoon"]);
 });
 
 describe("the time-out of the watchdog", () => {
@@ -213,7 +213,7 @@ test("writes only conditions that the agents' policy admits, since any other blo
   const allowed: readonly string[] =
     /name: ownConditions\n\s+expression: "\[(.*)\]"/.exec(policy)?.[1]?.match(/[A-Za-z]+/g) ?? [];
   const all = report({
-    signIn: { reason: "Valid", message: "until 2027" },
+    clientCertificate: { reason: "Valid", message: "until 2027" },
     confinement: { problem: "no namespaces" },
     watchdog: { device: "/dev/watchdog0", armed: false, cannotBeArmed: true, message: "in use" },
   });

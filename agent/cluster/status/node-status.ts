@@ -59,7 +59,7 @@ export interface NodeFacts extends LinkFacts {
   /** Whether QEMU processes are fully sandboxed, or why not. Undefined until this agent has started one. */
   readonly confinement?: { readonly problem?: string } | undefined;
   /** The expiry status of the agent's client certificate. Undefined if it uses none. */
-  readonly signIn?: { readonly reason: string; readonly message: string } | undefined;
+  readonly clientCertificate?: { readonly reason: string; readonly message: string } | undefined;
   /** The results of this agent's operations on other hosts' fence devices. */
   readonly fencing?: Pick<ClusterNodeStatus, "fenceAnswers" | "fenceDeviceChecks">;
   /** The state of the corosync-qdevice service. Undefined while the Cluster has no QDevice. */
@@ -107,7 +107,7 @@ export function nodeStatus(
   const findings = [
     linksHealthy(facts),
     watchdogArmed(facts.watchdog),
-    ...(facts.signIn === undefined ? [] : [signInLasts(facts.signIn)]),
+    ...(facts.clientCertificate === undefined ? [] : [certificateCondition(facts.clientCertificate)]),
     ...(facts.confinement === undefined ? [] : [guestsConfined(facts.confinement)]),
     ...(machines === undefined ? [] : [accelerated(machines)]),
     ...(facts.storages?.length ? [storagesAvailable(facts.storages)] : []),
@@ -245,7 +245,7 @@ function whyNotArmed(watchdog: NodeFacts["watchdog"]): string {
   return watchdog.cannotBeArmed === true ? "WatchdogUnavailable" : "NotArmed";
 }
 
-function signInLasts({ reason, message }: NonNullable<NodeFacts["signIn"]>): Finding {
+function certificateCondition({ reason, message }: NonNullable<NodeFacts["clientCertificate"]>): Finding {
   return { type: "SignInLasts", status: reason === "Valid" ? "True" : "False", reason, message };
 }
 

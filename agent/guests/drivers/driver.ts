@@ -175,11 +175,11 @@ export interface ReconcileOptions {
 }
 
 /** The result of a driver's search for guests that may be running on this host. */
-export interface Suspects {
+export interface CandidateGuests {
   /** The guests that may have a process on this host, to be queried with `GuestDriver.states`. */
   readonly ask: readonly GuestProcess[];
   /** Names of running guests without a Guest object. */
-  readonly nameless: readonly string[];
+  readonly withoutObject: readonly string[];
 }
 
 /** The consistency that quiescing a guest achieved for a snapshot. */
@@ -223,7 +223,7 @@ export interface GuestDriver<Spec = unknown> {
    * @param guests the cluster's guests, except any that another driver has found here
    * @throws QuorateError UnitUnknown if the host cannot be queried
    */
-  suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects>;
+  findCandidates(guests: readonly Guest[], namespace: string, node: string): Promise<CandidateGuests>;
 
   /** The guests' states, in order, from one query. Never throws: an undetermined state is `Unknown`. */
   states(guests: readonly GuestProcess[]): Promise<GuestStatus[]>;

@@ -42,17 +42,17 @@ describe("what a host remembers of a guest", () => {
     await writeGuestRecord(host, "lab", { guest: "web", vmid: 100, uids: ["u1"], volumes: on("former") });
     const started = guest({ uid: "u2", vmid: 100, adoptedFrom: ["u1"] });
     started.status.volumes = on("tank");
-    const [memory, writeFile] = [new GuestRecords(host, "lab"), host.writeFileAtomic.bind(host)];
+    const [guestRecords, writeFile] = [new GuestRecords(host, "lab"), host.writeFileAtomic.bind(host)];
     let adoption: Promise<void> | undefined;
     let writes = Promise.resolve();
     host.writeFileAtomic = (...args) => {
-      adoption ??= memory.adopted(started);
+      adoption ??= guestRecords.adopted(started);
       writes = writes.then(() => setImmediate()).then(() => writeFile(...args));
       return writes;
     };
-    await memory.keep(started, { isStart: true });
+    await guestRecords.keep(started, { isStart: true });
     await (adoption ?? assert.fail());
-    assert.deepEqual((await memory.complete(started, true)).status.volumes, on("tank"));
+    assert.deepEqual((await guestRecords.complete(started, true)).status.volumes, on("tank"));
   });
 
   it("is empty while the object has no id", () => {
@@ -63,11 +63,11 @@ describe("what a host remembers of a guest", () => {
   it("is forgotten with a removal of its vmid and uid, so that its name is free", async () => {
     using host = new FakeHost();
     await writeGuestRecord(host, "lab", { guest: "web", vmid: 100, uids: ["u2", "u1"] });
-    const memory = new GuestRecords(host, "lab");
-    await memory.forget({ vmid: 100, uid: "other" });
-    await memory.forget({ vmid: 101, uid: "u1" });
+    const guestRecords = new GuestRecords(host, "lab");
+    await guestRecords.forget({ vmid: 100, uid: "other" });
+    await guestRecords.forget({ vmid: 101, uid: "u1" });
     assert.equal((await readGuestRecords(host, "lab")).length, 1);
-    await memory.forget({ vmid: 100, uid: "u1" });
+    await guestRecords.forget({ vmid: 100, uid: "u1" });
     assert.deepEqual(await readGuestRecords(host, "lab"), []);
   });
 

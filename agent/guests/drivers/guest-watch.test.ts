@@ -6,7 +6,7 @@ import { type Clock, systemClock } from "../../../lib/clock.ts";
 import type { KubeClient } from "../../../lib/kube/index.ts";
 import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
-import type { GuestProcess, GuestState, GuestStatus, Suspects } from "./driver.ts";
+import type { CandidateGuests, GuestProcess, GuestState, GuestStatus } from "./driver.ts";
 import { GuestRecords, writeGuestRecord } from "./guest-records.ts";
 import { GuestWatch } from "./guest-watch.ts";
 import { Guests } from "./guests.ts";
@@ -34,9 +34,9 @@ class SlowServices extends ServiceDriver {
   startedAt = "2026-11-21T00:00:00Z";
   isAway = false;
 
-  override async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+  override async findCandidates(guests: readonly Guest[], namespace: string, node: string): Promise<CandidateGuests> {
     if (this.isAway) throw new Error("the bus is away");
-    return super.suspects(guests, namespace, node);
+    return super.findCandidates(guests, namespace, node);
   }
 
   override async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
@@ -92,7 +92,7 @@ function watch(
     {
       ...IDLE_COLLABORATORS,
       drivers: host.drivers,
-      memory: new GuestRecords(host.host, "lab"),
+      guestRecords: new GuestRecords(host.host, "lab"),
       guests: () => guests,
       renewedAt,
       onChange: () => undefined,

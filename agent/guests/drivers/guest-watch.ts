@@ -25,7 +25,7 @@ import { PendingStarts } from "./pending-starts.ts";
 import { StartRefused } from "./start-refused.ts";
 
 export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "client"> {
-  readonly memory: GuestRecords;
+  readonly guestRecords: GuestRecords;
   readonly health: Pick<GuestHealth, "of" | "startEnded" | "startProblem">;
   /** When this node's Lease was last renewed, on the clock's elapsedMs. Undefined while it is not held. */
   readonly renewedAt: () => number | undefined;
@@ -76,7 +76,7 @@ export class GuestWatch extends GuestPoll {
    * @throws StartRefused IntentNotWritten
    */
   async recordStart(guest: Guest): Promise<number | undefined> {
-    const { node, clock, memory } = this.#options;
+    const { node, clock, guestRecords } = this.#options;
     const { name } = guest.metadata;
     const wall = rfc3339(clock.wallMs());
     try {
@@ -87,11 +87,11 @@ export class GuestWatch extends GuestPoll {
         ...((volumesOf(guest).length > 0 || guest.status?.reservedRun !== undefined) && {
           run: { number: this.#nextRun(guest), startTime: wall },
         }),
-        ...volumesAtStart(await memory.complete(guest, false)),
+        ...volumesAtStart(await guestRecords.complete(guest, false)),
       };
       await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
       this.intended.add(name);
-      await memory.keep({ ...guest, status: { ...guest.status, ...status } }, { isStart: true });
+      await guestRecords.keep({ ...guest, status: { ...guest.status, ...status } }, { isStart: true });
       return status.run?.number;
     } catch (error) {
       const { message } = classify(error);
@@ -106,7 +106,7 @@ export class GuestWatch extends GuestPoll {
    * list takes precedence over the status, so it must not be stale.
    */
   prepareArrival(guest: Guest): Promise<void> {
-    return this.#options.memory.update(guest);
+    return this.#options.guestRecords.update(guest);
   }
 
   /**
@@ -253,7 +253,7 @@ export class GuestWatch extends GuestPoll {
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
     const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
     // Report only volumes recorded in the status or saved on this host. Others in the spec may have no disk yet.
-    const complete = await this.#options.memory.complete(guest, running);
+    const complete = await this.#options.guestRecords.complete(guest, running);
     const { volumes = [], hardware } = complete.status ?? {};
     const { findings, ...moves } = this.#options.moveReports.of(complete);
     return {

@@ -74,9 +74,9 @@ describe("all guests of a host", () => {
     const [first, second] = [new FakeDriver(), new FakeDriver()];
     const seen: string[][] = [];
     first.started.add("web");
-    second.suspects = async (guests) => {
+    second.findCandidates = async (guests) => {
       seen.push(guests.map(({ metadata }) => metadata.name));
-      return { ask: [], nameless: [] };
+      return { ask: [], withoutObject: [] };
     };
     const guests = new Guests({ host, storage: () => undefined, drivers: [first, second] });
     await guests.here([web, guest("db", { service: { unit: "db.service" } }, "n2")], "lab", "n1");

@@ -193,9 +193,9 @@ export class Guests {
     const here = new Map<string, GuestStatus>();
     for (const driver of this.#drivers) {
       const others = guests.filter(({ metadata: { name } }) => !ask.has(name));
-      const suspects = await driver.suspects(others, namespace, node);
-      for (const process of suspects.ask) ask.set(process.name, process);
-      for (const name of suspects.nameless) here.set(name, { state: "Running" });
+      const findCandidates = await driver.findCandidates(others, namespace, node);
+      for (const process of findCandidates.ask) ask.set(process.name, process);
+      for (const name of findCandidates.withoutObject) here.set(name, { state: "Running" });
     }
     const asked = [...ask.values()];
     const statuses = await this.#states(asked);

@@ -22,7 +22,7 @@ const healthOf = (clock, reconcile) =>
       keepsDevices: async () => false,
       isKeptRunning: () => true,
       drivers: { reconcile },
-      memory: { complete: async (guest) => guest },
+      guestRecords: { complete: async (guest) => guest },
     },
   );
 const fine = { pendingChanges: [], addresses: ["127.0.0.1"] };

@@ -18,7 +18,7 @@ const SHOWN_REFUSAL = /^(Image|Source|Restoring|CloudInit|MirrorMissing|WaitsFor
 
 export interface GuestHealthOptions extends Pick<NodeContext, "namespace" | "clock" | "log"> {
   readonly drivers: Pick<Guests, "reconcile">;
-  readonly memory: Pick<GuestRecords, "complete" | "hardware">;
+  readonly guestRecords: Pick<GuestRecords, "complete" | "hardware">;
   /** Hot-plugs volumes; see `HotVolumes.change`. */
   readonly volumes: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
   /** Whether to keep devices that the Guest's spec lacks, because an etcd restore may have reverted the spec. */
@@ -121,16 +121,16 @@ export class GuestHealth {
   }
 
   async #check(guest: Guest, run: Run): Promise<void> {
-    const { clock, drivers, memory, namespace } = this.#options;
+    const { clock, drivers, guestRecords, namespace } = this.#options;
     const probe = guest.spec.readinessProbe;
     const resetsFailed = !this.#options.isKeptRunning(guest.metadata.name);
-    const definition = guestDefinition(await memory.complete(guest, true), namespace);
+    const definition = guestDefinition(await guestRecords.complete(guest, true), namespace);
     const keepsDevices = await this.#options.keepsDevices(guest);
     const details = await drivers.reconcile(definition, { resetsFailed, keepsDevices });
     run.details = details;
     const { hardware, volumes } = details;
     if (volumes !== undefined) void this.#changeVolumes(guest.metadata.name, volumes, run);
-    if (hardware !== undefined) await memory.hardware.keep({ ...guest, status: { ...guest.status, hardware } });
+    if (hardware !== undefined) await guestRecords.hardware.keep({ ...guest, status: { ...guest.status, hardware } });
     if (probe === undefined || clock.elapsedMs() - run.probedAt < (probe.periodSeconds ?? 5) * 1000) return;
     run.probedAt = clock.elapsedMs();
     const why = await whyNotServing(guest, probe, details);

@@ -8,6 +8,7 @@ export { lxcVersion } from "./container/index.ts";
 export { guestDefinition, guestProcess, vmidOf } from "./definition.ts";
 export { failedChange, keptAfterRestore, notReleased } from "./device-faults.ts";
 export type {
+  CandidateGuests,
   Disk,
   DiskMirrors,
   DiskSwitcher,
@@ -19,7 +20,6 @@ export type {
   Media,
   ReleaseHold,
   StartOptions,
-  Suspects,
   VolumeChanges,
 } from "./driver.ts";
 export { forgetGuest, GuestRecords, readGuestRecords, writeGuestRecord } from "./guest-records.ts";

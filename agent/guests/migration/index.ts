@@ -7,4 +7,4 @@ export { clusterRecords } from "./cluster-records.ts";
 export { LiveMigrations } from "./live-migrations.ts";
 export { MigrationMarks, namespaceWithMoves } from "./marks.ts";
 export { HostMechanics } from "./mechanics/index.ts";
-export type { Mechanics, Move, Needs, Offer, Request, Route, SendOptions, Sent } from "./types.ts";
+export type { Mechanics, MigrationRequest, Move, Needs, Offer, Route, SendOptions, Sent } from "./types.ts";

@@ -5,7 +5,7 @@ import type { GuestLocks } from "../../runtime/index.ts";
 import { StartRefused } from "../drivers/index.ts";
 import type { MigrationMark } from "./marks.ts";
 import { isHandoverRecorded, type MoveParts } from "./parts.ts";
-import { requestIn } from "./requests.ts";
+import { parseMigrationRequest } from "./requests.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
 
@@ -100,7 +100,7 @@ export class LiveMigrations {
 
   async #answer(from: string, message: unknown): Promise<void> {
     const { node } = this.#parts;
-    const request = requestIn(message);
+    const request = parseMigrationRequest(message);
     const { source, target } = request.move;
     if (source !== from || target !== node || from === node)
       throw new QuorateError("Aborted", `${from} sent a request that is of no live migration from it to ${node}`);

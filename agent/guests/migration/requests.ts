@@ -1,8 +1,8 @@
 /** Validates the requests that a migration's source sends to its target. */
 import { count, list, number, optional, record, text, textThat } from "../../runtime/index.ts";
-import type { Request } from "./types.ts";
+import type { MigrationRequest } from "./types.ts";
 
-const OPS: readonly string[] = ["check", "prepare", "complete", "handOver", "abort"] satisfies Request["op"][];
+const OPS: readonly string[] = ["check", "prepare", "complete", "handOver", "abort"] satisfies MigrationRequest["op"][];
 
 const head = record({
   op: textThat((op) => OPS.includes(op)),
@@ -30,10 +30,10 @@ const check = record({
 });
 
 /** Validates a migration source's request, except `setup`, which `Mechanics.receive` checks. @throws ProtocolError */
-export function requestIn(message: unknown): Request {
+export function parseMigrationRequest(message: unknown): MigrationRequest {
   const { op, move } = head(message, "request");
   if (op === "check") return { op, move, ...check(message, "request") };
   if (op === "prepare") return { op, move, setup: (message as { setup?: unknown }).setup };
   if (op === "complete") return { op, move, ...complete(message, "request") };
-  return { op, move } as Request;
+  return { op, move } as MigrationRequest;
 }

@@ -8,11 +8,11 @@ import { KeyedMutex } from "../../runtime/index.ts";
 import type { MigrationMark } from "./marks.ts";
 import { setRateMetrics } from "./metrics.ts";
 import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
-import type { Limits, Move, Progress, Request, Route } from "./types.ts";
+import type { Limits, MigrationRequest, Move, Progress, Route } from "./types.ts";
 
 /** The timeout of `complete`, `handOver` and `abort` requests to the target. Short, as the guest may be paused. */
 const IN_PAUSE_MS = 5_000;
-const TIMEOUT_MS: Readonly<Record<Request["op"], number>> = {
+const TIMEOUT_MS: Readonly<Record<MigrationRequest["op"], number>> = {
   check: 30_000,
   prepare: 300_000,
   complete: IN_PAUSE_MS,
@@ -172,7 +172,7 @@ export class Source {
     onChange();
   }
 
-  async #ask(request: Request, route: Route, signal?: AbortSignal): Promise<void> {
+  async #ask(request: MigrationRequest, route: Route, signal?: AbortSignal): Promise<void> {
     const { clock, mechanics } = this.#parts;
     const [late, done] = [new AbortController(), new AbortController()];
     const ms = TIMEOUT_MS[request.op];

@@ -8,11 +8,11 @@ import { Target } from "./target.ts";
 
 const guestWith = (...volumes) => ({ metadata: { name: "web", uid: "u" }, spec: {}, status: { vmid: 100, volumes } });
 
-function prepare(memory, guest) {
+function prepare(guestRecords, guest) {
   const nothing = async () => {};
   const records = clusterRecords(
     {},
-    { guests: new GuestWatch({}, { ...IDLE_COLLABORATORS, memory }), announce: nothing },
+    { guests: new GuestWatch({}, { ...IDLE_COLLABORATORS, guestRecords }), announce: nothing },
   );
   const target = new Target({
     marks: { get: () => undefined, set: nothing, stuck: new WeakSet() },
@@ -24,11 +24,11 @@ function prepare(memory, guest) {
 
 test("a guest that arrives live does not get the volume records of its earlier run on the target", async () => {
   using host = new FakeHost();
-  const memory = new GuestRecords(host, "lab");
+  const guestRecords = new GuestRecords(host, "lab");
   const detached = { name: "old", lastNodeName: "n3" };
-  await memory.keep(guestWith({ name: "data", lastNodeName: "n1" }, detached));
+  await guestRecords.keep(guestWith({ name: "data", lastNodeName: "n1" }, detached));
   const guest = guestWith({ name: "data" });
-  await prepare(memory, guest);
+  await prepare(guestRecords, guest);
   const { status } = await new GuestRecords(host, "lab").complete(guest, true);
   assert.deepEqual(status.volumes, [{ name: "data" }, detached]);
 });

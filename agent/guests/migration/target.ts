@@ -9,7 +9,7 @@ import { KeyedMutex } from "../../runtime/index.ts";
 import { obstacles } from "./check.ts";
 import type { MigrationMark } from "./marks.ts";
 import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
-import type { Move, Needs, Request } from "./types.ts";
+import type { MigrationRequest, Move, Needs } from "./types.ts";
 
 /** Whether the source gave the guest up to the target, or kept it. `Unknown`: the target can never find out. */
 type Verdict = "HandedOver" | "Aborted" | "Unknown";
@@ -29,7 +29,7 @@ export class Target {
   }
 
   /** Handles a migration source's request. Requests that arrive while the guest is paused make no API call. */
-  async answer(request: Request): Promise<void> {
+  async answer(request: MigrationRequest): Promise<void> {
     const { move } = request;
     if (request.op === "check") return this.#check(move, request.needs);
     if (request.op === "prepare") return this.#mutex.run(move.guest, () => this.#prepare(move, request.setup));

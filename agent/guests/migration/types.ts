@@ -71,8 +71,8 @@ export interface Progress {
   readonly total: number;
 }
 
-/** A request from a migration's source to its target. Sent as JSON, and validated by `requestIn`. */
-export type Request =
+/** A request from a migration's source to its target. Sent as JSON, and validated by `parseMigrationRequest`. */
+export type MigrationRequest =
   | { readonly op: "check"; readonly move: Move; readonly needs: Needs }
   /** Asks the target to start a receiving QEMU. `setup` describes the machine, and is opaque to the protocol. */
   | { readonly op: "prepare"; readonly move: Move; readonly setup: unknown }
@@ -111,7 +111,7 @@ export interface Mechanics {
   offer(guest: Guest): Promise<Offer>;
 
   /** Sends a request to the target's agent, authenticated as this node. Rejects with the target's error. */
-  ask(request: Request, route: Route, signal: AbortSignal): Promise<void>;
+  ask(request: MigrationRequest, route: Route, signal: AbortSignal): Promise<void>;
   /** The addresses at which a node's agent accepts migration requests. Makes no API request. */
   addressesOf(node: string): readonly string[];
   /** On the target, listens at `addresses` for the source until the migration ends. Needs no Kubernetes object. */

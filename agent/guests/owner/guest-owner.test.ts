@@ -39,12 +39,12 @@ function owner(
     abortReceives: async () => undefined,
     sendVolumes: async () => assert.fail("old data must not be sent"),
     finalSync: async () => [],
-    permit: () => permitFileOf(() => guest),
+    permit: () => permitFor(() => guest),
   });
 }
 
 /** A permit that allows starts of a guest bound to the node, and records nothing. */
-function permitFileOf(guest: () => Guest, node = "n2"): StartPermit {
+function permitFor(guest: () => Guest, node = "n2"): StartPermit {
   return {
     confirm: async (name) => {
       if (guest().status?.nodeName !== node) throw new StartRefused("WrongNode", `${name} is bound elsewhere`);
@@ -258,7 +258,7 @@ class Node {
       abortReceives: async () => undefined,
       sendVolumes: async () => assert.fail("old data must not be sent"),
       finalSync: async () => [],
-      permit: () => permitFileOf(() => this.object),
+      permit: () => permitFor(() => this.object),
     });
     this.owner.storages.played = () => ({
       shared: false,

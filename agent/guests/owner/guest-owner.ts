@@ -40,8 +40,8 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
   readonly media: Pick<GuestMedia, "of">;
   readonly health: Pick<GuestHealth, "startEnded">;
   readonly replication: Pick<NodeReplication, "abortReceives" | "finalSync" | "sendVolumes">;
-  /** `promote` turns a synchronous copy on this host, if there is one, into the guest's disks. */
-  readonly sync: { promote(name: string): Promise<void> };
+  /** `applyClones` turns a synchronous copy on this host, if there is one, into the guest's disks. */
+  readonly sync: { applyClones(name: string): Promise<void> };
   readonly checks: StartChecks;
   readonly permit: () => StartPermit;
 }
@@ -89,20 +89,20 @@ export class GuestOwner {
   }
 
   async #start(name: string, command: string, signal: AbortSignal, chosen: ChosenData | undefined): Promise<void> {
-    const { host, namespace, memory, storages, drivers, checks } = this.#options;
+    const { host, namespace, guestRecords, storages, drivers, checks } = this.#options;
     const permit = this.#options.permit();
     checks.beforeRead(name);
     const guest = await permit.confirm(name, command);
     if (await runsHere(drivers, guestDefinition(guest, namespace))) return;
     checks.beforeRecords(name);
-    const known = await memory.complete(guest, false);
+    const known = await guestRecords.complete(guest, false);
     await checks.beforeDisks(known);
     const media = await this.#options.media.of(known, signal);
     const storage = (of: string) => storages.of(of);
     await this.#options.replication.abortReceives(vmidOf(guest));
     await reassignAdoptedDisks(known, storage);
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
-    await this.#options.sync.promote(name).catch(async (error: unknown) => {
+    await this.#options.sync.applyClones(name).catch(async (error: unknown) => {
       // If the storage is too full to activate the synchronous copy, report WrongData. The CRM then chooses the guest's
       // node again.
       if (data && classify(error).reason === "NoSpace") throw new QuorateError("WrongData", classify(error).message);
@@ -110,8 +110,8 @@ export class GuestOwner {
       throw error;
     });
     await data?.verify();
-    if (await prepareDisks(known, this.#options, data)) await memory.hardware.endGeneration(guest);
-    const definition = guestDefinition(await memory.complete(guest, false), namespace);
+    if (await prepareDisks(known, this.#options, data)) await guestRecords.hardware.endGeneration(guest);
+    const definition = guestDefinition(await guestRecords.complete(guest, false), namespace);
     let lastRead = guest;
     const recordStart = async (hardware?: GuestHardware, assumed?: Guest) => {
       const now = await permit.confirm(name, command, guest, assumed);
@@ -245,8 +245,8 @@ export class GuestOwner {
       if (behind.length > 0) await inventory.flush();
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
       await this.#options.replication.abortReceives(vmidOf(guest));
-      await this.#options.sync.promote(name);
-      // `sync.promote` has reread the synchronous copy's state, so check again that this node has the newest data.
+      await this.#options.sync.applyClones(name);
+      // `sync.applyClones` has reread the synchronous copy's state, so check again that this node has the newest data.
       if (guest.status?.synchronous && (await dataHere(guest, inventory)).is !== "Newest") return;
       const present = await withoutUnusedGaps(guest, this.#options);
       await takeOver(present, this.#options, true);
@@ -292,21 +292,21 @@ export class GuestOwner {
    * @param here guests that have a process on this host
    */
   async recognise(guests: readonly Guest[], here: readonly string[]): Promise<void> {
-    const { node, memory } = this.#options;
+    const { node, guestRecords } = this.#options;
     for (const guest of guests) {
       if (guest.status?.adoptedFrom?.length) await this.#reassignDisks(guest);
-      if (guest.status?.nodeName === node && here.includes(guest.metadata.name)) await memory.keepRunning(guest);
+      if (guest.status?.nodeName === node && here.includes(guest.metadata.name)) await guestRecords.keepRunning(guest);
     }
   }
 
   async #reassignDisks(guest: Guest): Promise<void> {
-    const { log, memory, storages } = this.#options;
+    const { log, guestRecords, storages } = this.#options;
     const { name } = guest.metadata;
     const fingerprint = this.#fingerprints.get(guest) ?? adoptionFingerprint(guest);
     this.#fingerprints.set(guest, fingerprint);
     if (!this.#adoptions.isDue(name, fingerprint)) return;
     const task = this.#adoptions.start(name, fingerprint, async () => {
-      await memory.adopted(guest);
+      await guestRecords.adopted(guest);
       const volumes = await reassignAdoptedDisks(guest, (storage) => storages.of(storage));
       if (volumes.length > 0)
         log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
@@ -318,7 +318,7 @@ export class GuestOwner {
 
   /** Saves each Guest's `status.hardware` on this host, wherever the guest runs, in case the object is lost. */
   async keepHardware(guests: readonly Guest[]): Promise<void> {
-    for (const guest of guests) if (guest.status?.hardware) await this.#options.memory.hardware.keep(guest);
+    for (const guest of guests) if (guest.status?.hardware) await this.#options.guestRecords.hardware.keep(guest);
   }
 
   #owned(name: string): Guest {

@@ -33,7 +33,7 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
     done.push("provision");
     throw new Error("No space left on device");
   };
-  const [locks, memory] = [new GuestLocks(clock), new GuestRecords(host, "lab")];
+  const [locks, guestRecords] = [new GuestLocks(clock), new GuestRecords(host, "lab")];
   using _lock = holder ? locks.tryAcquire("web1", { operation: holder }) : undefined;
   const { reason, message } = await new HotVolumes(
     {
@@ -46,9 +46,9 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
       log: pino({ enabled: false }),
       caches: { guest: () => guest, record: () => undefined, jobs: () => [job], cluster },
     },
-    { memory, drivers: { provision } },
+    { guestRecords, drivers: { provision } },
   ).change("web1", { attached: ["root"], add: ["data"], remove: [] });
-  assert.deepEqual((await memory.complete(guest, true)).status.volumes, guest.status.volumes);
+  assert.deepEqual((await guestRecords.complete(guest, true)).status.volumes, guest.status.volumes);
   return { obstacle: `${reason}: ${message}`, done };
 }
 
@@ -79,7 +79,7 @@ for (const [name, given, obstacle, done = []] of [
 /** A machine on n1 that has `root` and `data`. */
 function running(host, entry = {}, releases = true) {
   const detached = [];
-  const memory = new GuestRecords(host, "lab");
+  const guestRecords = new GuestRecords(host, "lab");
   const state = { guest: undefined, cluster: {} };
   const locks = new GuestLocks(clock);
   const volumes = new HotVolumes(
@@ -92,7 +92,7 @@ function running(host, entry = {}, releases = true) {
       storages: { of: () => undefined, replicatedVolumes: () => [] },
       caches: { guest: () => state.guest, record: () => undefined, cluster: () => state.cluster },
     },
-    { memory, drivers: { hotPlug: () => ({ detach: async (_, volume) => releases && detached.push(volume) }) } },
+    { guestRecords, drivers: { hotPlug: () => ({ detach: async (_, volume) => releases && detached.push(volume) }) } },
   );
   let recorded = [{ name: "root" }, { name: "data", ...entry }];
   /** Reconciles twice, and updates the status from the host's record in between. */
@@ -105,10 +105,10 @@ function running(host, entry = {}, releases = true) {
         spec: { ...spec, volumes: names.map((name) => ({ name, storageName: "tank", size: "1Mi" })) },
         status: { nodeName: "n1", lastNodeName: "n1", vmid: 100, volumes: recorded },
       };
-      await memory.keepRunning(state.guest);
+      await guestRecords.keepRunning(state.guest);
       const remove = names.includes("data") ? [] : ["data"];
       obstacle = await volumes.change("web1", { attached: ["root", "data"], add: [], remove });
-      recorded = (await memory.complete(state.guest, true)).status.volumes;
+      recorded = (await guestRecords.complete(state.guest, true)).status.volumes;
     }
     return { obstacle, entry: recorded[1] };
   };

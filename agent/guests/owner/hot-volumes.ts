@@ -43,13 +43,13 @@ import { activateAll, type StartDisksOptions } from "./start-disks.ts";
 /** A failed hot-add or hot-removal of a volume is retried after this long, or when the Guest's spec changes. */
 const RETRY_MS = 20_000;
 /** Retry interval of a stalled volume hot-plug. Long, because each attempt interrupts synchronous replication. */
-const LEAVE_AGAIN_MS = 600_000;
+const STALLED_RETRY_MS = 600_000;
 
 export interface HotVolumesOptions extends StartDisksOptions {
   readonly drivers: Pick<Guests, "hotPlug" | "provision">;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly locks: GuestLocks;
-  readonly memory: GuestRecords;
+  readonly guestRecords: GuestRecords;
   readonly caches: {
     cluster(): Cluster | undefined;
     guest(name: string): Guest | undefined;
@@ -71,15 +71,15 @@ export class HotVolumes {
 
   /** Advances the volume changes of a running guest. Called every few seconds. @returns why a change is pending */
   async change(name: string, changes: VolumeChanges): Promise<GuestFault | undefined> {
-    const { node, caches, clock, locks, memory, storages } = this.#options;
+    const { node, caches, clock, locks, guestRecords, storages } = this.#options;
     const shown = caches.guest(name);
     if (shown?.status?.nodeName !== node) return undefined;
     const inSpec = volumesOf(shown).map((volume) => volume.name);
-    const known = await memory.complete(shown, true);
+    const known = await guestRecords.complete(shown, true);
     // Also process never-attached volumes that cannot be hot-plugged. A live migration may have left one here as a
     // read-only copy, which must be made writable.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
-    const kept = (await memory.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
+    const kept = (await guestRecords.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
     const wanted = [...inSpec, ...kept];
     const remove = changes.remove.filter((volume) => !wanted.includes(volume));
     const held = changes.remove.find((volume) => kept.includes(volume) && !inSpec.includes(volume));
@@ -101,7 +101,7 @@ export class HotVolumes {
     const request = { operation: "VolumeChange" } as const;
     using lock = locks.tryAcquire(name, request);
     if (lock === undefined) return preparing(locks.whyBusy(name, request));
-    await memory.keepRunning(shown, (volumes) => volumes.map(place));
+    await guestRecords.keepRunning(shown, (volumes) => volumes.map(place));
     const faults: (GuestFault | undefined)[] = [];
     for (const volume of remove)
       faults.push(await this.#attempt(shown, volume, "removed", () => this.#remove(shown, volume)));
@@ -110,7 +110,7 @@ export class HotVolumes {
     const fault = faults.find((each) => each !== undefined);
     const awaitsCopies = faults.every((each) => each === undefined || each.reason === "WaitingForCopy");
     if (fault === undefined) this.#stuck.delete(name);
-    else this.#stuck.set(name, { state, until: awaitsCopies ? Infinity : clock.elapsedMs() + LEAVE_AGAIN_MS, fault });
+    else this.#stuck.set(name, { state, until: awaitsCopies ? Infinity : clock.elapsedMs() + STALLED_RETRY_MS, fault });
     return fault;
   }
 
@@ -147,14 +147,16 @@ export class HotVolumes {
 
   /** Advances the hot-plug of a volume: creates its disk, waits until it is replicated, then attaches it. */
   async #add(shown: Guest, volume: string, { add }: VolumeChanges): Promise<GuestFault | undefined> {
-    const { host, namespace, node, drivers, memory, storages } = this.#options;
-    let known = await memory.complete(shown, true);
+    const { host, namespace, node, drivers, guestRecords, storages } = this.#options;
+    let known = await guestRecords.complete(shown, true);
     if (entryOf(known, volume) === undefined || unusedVolumes(known).has(volume)) {
       known = await this.#prepare(known, volume);
       if (!add.includes(volume)) return undefined;
       const job = this.#jobWithout(known, volume);
       if (job !== undefined) return waitsFor(job, volume);
-      await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? { ...it, unused: false } : it)));
+      await guestRecords.keepRunning(shown, (all) =>
+        all.map((it) => (it.name === volume ? { ...it, unused: false } : it)),
+      );
     }
     if (detachedOn(known, volume) === node) {
       // Stamp the disk that is being reattached with the guest's current run number. Snapshots get a stamp only if all
@@ -162,7 +164,7 @@ export class HotVolumes {
       await this.#stamp(known, volume);
       const job = this.#jobWithout(known, volume);
       if (job !== undefined) return waitsFor(job, volume);
-      await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? following(it) : it)));
+      await guestRecords.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? following(it) : it)));
     }
     const isLocal = storages.of(entryOf(known, volume)?.storageName ?? "")?.shared !== true;
     const elsewhere = [known, shown].find((guest) => isLocal && !isNewestOn(node, guest, volume));
@@ -179,7 +181,7 @@ export class HotVolumes {
 
   /** Creates or activates the local disk of a never-used volume. @returns the Guest with that volume in its status */
   async #prepare(guest: Guest, volume: string): Promise<Guest> {
-    const { namespace, caches, memory, storages } = this.#options;
+    const { namespace, caches, guestRecords, storages } = this.#options;
     const definition = guestDefinition(guest, namespace);
     const ref = definition.volumes.find((each) => each.volume === volume);
     const spec = volumesOf(guest).find(({ name }) => name === volume);
@@ -198,7 +200,7 @@ export class HotVolumes {
       await activateAll([{ ...ref, guest: guest.metadata.uid ?? "" }], guest, this.#options);
     else await this.#create(next, volume, state?.exists === true);
     await this.#stamp(next, volume);
-    await memory.keepRunning(guest, withEntry);
+    await guestRecords.keepRunning(guest, withEntry);
     return next;
   }
 

@@ -16,7 +16,7 @@ import type { StartDisksOptions } from "./start-disks.ts";
 export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers"> {
   readonly drivers: Pick<Guests, "states">;
   readonly locks: GuestLocks;
-  readonly memory: GuestRecords;
+  readonly guestRecords: GuestRecords;
   /** Records in Guest.status that this node has the newest disks. Returns the run number; a new one if `changes`. */
   readonly holds: (guest: Guest, changes: boolean) => Promise<number | undefined>;
   readonly guest: (name: string) => Guest | undefined;
@@ -51,7 +51,7 @@ export function stoppedGuests(
   collaborators: Collaborators<StoppedGuestsOptions>,
 ): StoppedGuests {
   const options = { ...context, ...collaborators };
-  const { node, namespace, drivers, locks, memory, storages } = options;
+  const { node, namespace, drivers, locks, guestRecords, storages } = options;
   const requireStopped = async (name: string) => {
     if (!(await runsHere(drivers, guestDefinition(knownGuest(options, name), namespace)))) return;
     throw new QuorateError(
@@ -87,7 +87,7 @@ export function stoppedGuests(
         await options.clock.sleep(CACHE_MS);
         await beginRun(name);
       });
-      await memory.hardware.endGeneration(knownGuest(options, name)).then(work);
+      await guestRecords.hardware.endGeneration(knownGuest(options, name)).then(work);
     },
   };
 }

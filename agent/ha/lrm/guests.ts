@@ -40,7 +40,7 @@ export function substituteResource(guest: Guest): AnyResource {
 }
 
 /** One HAResource per guest: the real object, or a stand-in derived from the Guest if it is not under HA. */
-export function commanded(guests: readonly Guest[], resources: readonly HAResource[]): AnyResource[] {
+export function effectiveResources(guests: readonly Guest[], resources: readonly HAResource[]): AnyResource[] {
   return resourcesOf({ guests, resources }).map((each) => (each.guest ? substituteResource(each.guest) : each));
 }
 

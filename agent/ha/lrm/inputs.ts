@@ -16,7 +16,7 @@ import type { GuestWatch } from "../../guests/drivers/index.ts";
 import type { LiveMigrations } from "../../guests/migration/index.ts";
 import type { ShutdownWatch } from "../shutdown/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
-import { boundHere, commanded, guestsHere } from "./guests.ts";
+import { boundHere, effectiveResources, guestsHere } from "./guests.ts";
 import type { LrmInputs } from "./lrm-options.ts";
 
 export interface LrmInputSources {
@@ -42,7 +42,7 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
   const incoming = moves?.incoming() ?? [];
   const here = guestsHere(
     node,
-    commanded(caches.guests(), caches.resources()),
+    effectiveResources(caches.guests(), caches.resources()),
     new Map(caches.guests().map((guest) => [guest.metadata.name, guest])),
     running,
     guests.here(),
@@ -54,7 +54,7 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
     // The Lease lists a guest that is migrating here before it has a process, so that no other node starts it.
     processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
     ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
-    receives: incoming.some(isUnderHa),
+    hasIncomingMigration: incoming.some(isUnderHa),
     storeWentBack: findCondition(cluster, STORE_WENT_BACK)?.status === "True",
     storeReadable: caches.readable,
     watchdog: {

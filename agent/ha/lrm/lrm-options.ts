@@ -19,7 +19,7 @@ export interface LrmInputs {
   readonly processes: RunningGuests;
   /** The state of this host's live migrations, serialized for the Lease's annotation. */
   readonly moves?: string;
-  readonly receives?: boolean;
+  readonly hasIncomingMigration?: boolean;
   /** The controllers are reconciling the objects with the hosts after an etcd restore. No operation may start. */
   readonly storeWentBack: boolean;
   /** The watch caches are up to date. */

@@ -127,7 +127,7 @@ export class Lrm {
         ...(inputs.bound === undefined ? {} : { bound: inputs.bound }),
         strays: inputs.strays,
         ...(inputs.undecided === undefined ? {} : { undecided: inputs.undecided }),
-        ...(inputs.receives && { receives: true }),
+        ...(inputs.hasIncomingMigration && { hasIncomingMigration: true }),
         work: this.#options.work.view,
         disarmed: inputs.disarmed,
         maintenance: inputs.maintenance,

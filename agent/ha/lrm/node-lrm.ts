@@ -17,7 +17,7 @@ import { type Ledger, Witnesses } from "../ledger/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { barrier } from "./barrier.ts";
 import { BootFile } from "./boot-file.ts";
-import { commanded, knownResults } from "./guests.ts";
+import { effectiveResources, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
 import { Lrm } from "./lrm.ts";
 import type { CommandResult, LrmInputs, LrmOptions } from "./lrm-options.ts";
@@ -123,7 +123,7 @@ export class NodeLrm {
         return { fenceMs: fenceDelay?.milliseconds, silenceMs: silenceDelay?.milliseconds };
       },
       leaseMs,
-      knownResults: knownResults(node, commanded(caches.guests(), caches.resources())),
+      knownResults: knownResults(node, effectiveResources(caches.guests(), caches.resources())),
     });
   }
 
@@ -226,7 +226,7 @@ function straySupervisor(
     clock,
     log,
     read: (name) => client.get(HA_RESOURCES, { namespace, name }),
-    isPresent: async () => {
+    isApiCurrent: async () => {
       await lease.read();
       const { verdict, wentBackSince } = lease.observation;
       return wentBackSince === undefined && verdict !== "missing";

@@ -266,7 +266,7 @@ describe("StraySupervisor", () => {
       clock: this.clock,
       log: pino({ level: "silent" }),
       read: async () => resource(this.status),
-      isPresent: async () => this.present,
+      isApiCurrent: async () => this.present,
       end: async (name) => {
         if (this.fails) throw new Error("it does not end");
         this.ended.push(name);

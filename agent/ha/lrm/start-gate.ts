@@ -136,7 +136,7 @@ export class StartGate {
       command,
       own,
       leases,
-      unheard: this.#silentNodes(leases),
+      silentNodes: this.#silentNodes(leases),
       object: object === undefined ? undefined : factOf(object),
       ...(before === undefined ? {} : { before: factOf(before) }),
       resource: inForce && { state, node: place, command: asked?.uid ?? "", onBoot },

@@ -7,7 +7,7 @@ export interface StraySupervisorOptions extends Pick<NodeContext, "node" | "cloc
   /** Reads the guest's HAResource from the API server, bypassing the cache. */
   readonly read: (guest: string) => Promise<HAResource | undefined>;
   /** Reads this node's Lease, bypassing the cache. True if it exists and shows no etcd restore. */
-  readonly isPresent: () => Promise<boolean>;
+  readonly isApiCurrent: () => Promise<boolean>;
   /** Kills the guest on this host. Resolves when it has verifiably stopped. */
   readonly end: (guest: string, signal: AbortSignal) => Promise<void>;
   readonly onEnd: (guest: string, node: string, failure?: string) => void;
@@ -23,7 +23,7 @@ const RETRY_MS = 2_000;
  */
 export class StraySupervisor {
   readonly #options: StraySupervisorOptions;
-  readonly #tried = new Map<string, { since?: number; at: number; runs: boolean }>();
+  readonly #tried = new Map<string, { since?: number; at: number; isInProgress: boolean }>();
   readonly #abort = new AbortController();
 
   constructor(options: StraySupervisorOptions) {
@@ -33,11 +33,12 @@ export class StraySupervisor {
   /** Checks in the background each guest that runs here but belongs elsewhere, and kills it if it runs there too. */
   reconcile(strays: readonly string[], expire: (why: string) => Promise<void>): void {
     const now = this.#options.clock.elapsedMs();
-    for (const [name, { runs }] of this.#tried) if (!runs && !strays.includes(name)) this.#tried.delete(name);
+    for (const [name, { isInProgress }] of this.#tried)
+      if (!isInProgress && !strays.includes(name)) this.#tried.delete(name);
     for (const name of strays) {
       const tried = this.#tried.get(name);
-      if (tried?.runs === true || (tried !== undefined && now - tried.at < RETRY_MS)) continue;
-      this.#tried.set(name, { ...tried, at: now, runs: true });
+      if (tried?.isInProgress === true || (tried !== undefined && now - tried.at < RETRY_MS)) continue;
+      this.#tried.set(name, { ...tried, at: now, isInProgress: true });
       void this.#tryToEnd(name, expire);
     }
   }
@@ -47,14 +48,14 @@ export class StraySupervisor {
   }
 
   async #tryToEnd(name: string, expire: (why: string) => Promise<void>): Promise<void> {
-    const { node, clock, log, read, isPresent, end, onEnd } = this.#options;
+    const { node, clock, log, read, isApiCurrent, end, onEnd } = this.#options;
     let since = this.#tried.get(name)?.since;
     let other: string | undefined;
     try {
       const status = (await read(name))?.status;
       // After an etcd restore, the HAResource could name the wrong node, and the guest's only instance would be killed.
       // So trust the HAResource only if this node's Lease, read after it, shows no restore.
-      if (await isPresent()) other = runsForCertainOn(node, factOf(status));
+      if (await isApiCurrent()) other = runsForCertainOn(node, factOf(status));
       if (other === undefined) since = undefined;
       else {
         since ??= clock.elapsedMs();
@@ -67,7 +68,7 @@ export class StraySupervisor {
       log.error({ guest: name }, `a guest that may run on another node too could not be checked: ${message}`);
       if (other !== undefined) onEnd(name, other, message);
     }
-    this.#tried.set(name, { ...(since === undefined ? {} : { since }), at: clock.elapsedMs(), runs: false });
+    this.#tried.set(name, { ...(since === undefined ? {} : { since }), at: clock.elapsedMs(), isInProgress: false });
     if (other !== undefined && since !== undefined && clock.elapsedMs() - since >= END_WITHIN_MS)
       await expire(`guest "${name}" runs on ${other} too and can't be ended here`);
   }

@@ -123,7 +123,7 @@ async function send(parts: BackupParts, backup: Backup, signal: AbortSignal): Pr
         disks: source.disks,
         manifests: manifestsOf(parts, guest),
         folder: `${STATE}/staging/${spec.guestName}`,
-        memory: `${STATE}/last/${namespace}.${spec.guestName}.${spec.storeName}`,
+        lastBackupFile: `${STATE}/last/${namespace}.${spec.guestName}.${spec.storeName}`,
         bytesPerSecond: spec.bandwidth === undefined ? undefined : bytesOf(spec.bandwidth),
         trustedSinceMs: trustedSinceMs(store),
         confirm: async () => {

@@ -13,7 +13,7 @@ import {
 import type { Restic } from "./restic.ts";
 import { findParent, type Saved, type SaveOrder, snapshot, writeFiles } from "./save.ts";
 
-export interface FilesOrder extends Omit<SaveOrder, "disks" | "memory"> {
+export interface FilesOrder extends Omit<SaveOrder, "disks" | "lastBackupFile"> {
   /** The container's volumes to back up. `path` is the root folder of each one's snapshot. */
   readonly fileSystems: readonly { readonly name: string; readonly path: string; readonly sizeBytes: number }[];
   readonly isPrivileged: boolean;

@@ -170,7 +170,7 @@ class History {
         ],
         manifests: {},
         folder: "/run/stage",
-        memory: `/run/last-${volume.vmid}`,
+        lastBackupFile: `/run/last-${volume.vmid}`,
         batchBytes: 4 * MIB,
       });
     return this.#store(node)(work, program === undefined ? {} : { program }).finally(() =>

@@ -43,7 +43,7 @@ export interface SaveOrder {
   /** A staging folder on the host, used by this backup only. */
   readonly folder: string;
   /** A host file that caches the id and index of the guest's last backup in this store. It saves two restic calls. */
-  readonly memory: string;
+  readonly lastBackupFile: string;
   readonly bytesPerSecond?: number | undefined;
   /** How much disk data to copy to the staging folder per upload. Default: 1/4 of the free space, at most 16 GiB. */
   readonly batchBytes?: number;
@@ -101,9 +101,12 @@ export async function save(restic: Restic, order: SaveOrder): Promise<Saved> {
   }
 }
 
-async function remembered({ host }: Restic, { memory, trustedSinceMs }: SaveOrder): Promise<Parent | undefined> {
+async function remembered(
+  { host }: Restic,
+  { lastBackupFile, trustedSinceMs }: SaveOrder,
+): Promise<Parent | undefined> {
   if (trustedSinceMs !== undefined) return undefined;
-  const [id, text] = (await host.readFile(memory))?.toString().split("\n") ?? [];
+  const [id, text] = (await host.readFile(lastBackupFile))?.toString().split("\n") ?? [];
   return id === undefined || text === undefined ? undefined : { id, index: parseIndex(text, id) };
 }
 
@@ -191,7 +194,7 @@ async function saveOn(restic: Restic, order: SaveOrder, volumes: Volume[], first
       needsReadBack = false;
     }
     if (!isLast) continue;
-    await host.writeFileAtomic(order.memory, `${parent.id}\n${JSON.stringify(index)}`, { mode: 0o600 });
+    await host.writeFileAtomic(order.lastBackupFile, `${parent.id}\n${JSON.stringify(index)}`, { mode: 0o600 });
     return { id: parent.id, diskBytes, readBytes, addedBytes };
   }
 }

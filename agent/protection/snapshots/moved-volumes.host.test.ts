@@ -86,7 +86,7 @@ describe("a moved volume", { skip: btrfsMissing() }, () => {
     running = new GuestSnapshots(parts).run(signal);
     points = new RecoveryPoints(
       { ...parts, events: { event: () => {} } },
-      { hasNoRecoveryPoints: () => false, standbys: () => [], retainedMs: () => 0, news: () => passes },
+      { hasNoRecoveryPoints: () => false, standbys: () => [], retainedMs: () => 0, rescanTriggers: () => passes },
     );
     await site.write(0);
     atSnapshot = digest();

@@ -110,7 +110,7 @@ export class VolumeRun {
     const steps = stepsOf(this.plan, newest, now, this.#planned.target);
     this.#made = { newest, now, steps };
     await this.#baseTracker.holdBase(name);
-    if (this.#isMarked) await this.#baseTracker.begins(now, this.#base, steps, whole);
+    if (this.#recordsBase) await this.#baseTracker.begins(now, this.#base, steps, whole);
   }
 
   /** Sends the streams that bring the target up to the newly taken snapshot. */
@@ -120,7 +120,7 @@ export class VolumeRun {
     const meter = new ProgressMeter(this.ref.volume, clock, bytesAfter(this.#base, now), parts.onProgress);
     let bytes = 0;
     for (const [i, step] of steps.entries()) {
-      const marks = step.to === newest && this.#isMarked ? this.#baseTracker.marksFor(now, newest) : undefined;
+      const marks = step.to === newest && this.#recordsBase ? this.#baseTracker.marksFor(now, newest) : undefined;
       const stream = (how: SendStep) => this.#stream(how, marks, meter);
       // Put a ZFS hold on a snapshot that Quorate did not take: once sent, it may be the only incremental base.
       if (step.isForeign) await this.#baseTracker.holdBase(step.to.name);
@@ -261,7 +261,7 @@ export class VolumeRun {
   /** The snapshots to prune on source and target after a successful replication run. */
   async old(source: VolumeState, copy: VolumeState): Promise<ReturnType<typeof planCleanup>> {
     const { parts, request, retention, others } = this.#context;
-    if (!this.#isMarked) return planMirrorCleanup(request.job, source, copy, retention, others);
+    if (!this.#recordsBase) return planMirrorCleanup(request.job, source, copy, retention, others);
     const here = this.#baseTracker.afterArrival(source, this.#begun().newest);
     return planCleanup(
       request.job,
@@ -299,7 +299,7 @@ export class VolumeRun {
     const gone = new Set(unused.map(({ name }) => name));
     for (const name of kept) gone.delete(name);
     const left = source.versions.filter(({ name }) => !gone.has(name));
-    if (this.#isMarked) await this.#baseTracker.arrived(left, newest);
+    if (this.#recordsBase) await this.#baseTracker.arrived(left, newest);
     const ofOthers = source.versions.filter((snapshot) => snapshot.job === undefined && snapshot.holds > 0);
     await this.#baseTracker.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
   }
@@ -318,7 +318,7 @@ export class VolumeRun {
   }
 
   /** Whether the source records the target node's incremental base in `Snapshot.newestOn`. Mirror runs do not. */
-  get #isMarked(): boolean {
+  get #recordsBase(): boolean {
     return this.#context.request.mirror === undefined;
   }
 

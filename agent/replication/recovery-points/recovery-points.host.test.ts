@@ -108,7 +108,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
         hasNoRecoveryPoints: () => false,
         standbys: () => [],
         retainedMs: () => 0,
-        news: () => "",
+        rescanTriggers: () => "",
         finalSync: async () => void sent.push(await read(disk)),
         stopped: {
           whileStopped: (_guest, _name, work) =>

@@ -44,7 +44,7 @@ export interface RecoveryPointsOptions extends PromoteParts, Pick<NodeContext, "
   readonly events: Pick<EventRecorder, "event">;
   readonly caches: Pick<NodeCaches, "cluster" | "isAdopted" | "guests" | "jobs" | "readable" | "self">;
   /** Returns a value that changes whenever a recovery point may have been created. */
-  readonly news: () => unknown;
+  readonly rescanTriggers: () => unknown;
   /** Whether a storage is known to have no recovery points, so that the periodic check can skip it. */
   readonly hasNoRecoveryPoints: (storage: string) => boolean;
   /** The Guest uids with which the volumes are tagged that this site receives as a mirror's standby. */
@@ -96,7 +96,7 @@ export class RecoveryPoints {
    * quorum, but reads the storages only after a change, and every ten minutes.
    */
   async reconcile(signal: AbortSignal): Promise<void> {
-    const { caches, storages, clock, log, news, node } = this.#options;
+    const { caches, storages, clock, log, rescanTriggers, node } = this.#options;
     this.#watched.start().catch(() => undefined);
     const [spec, self] = [caches.cluster()?.spec, caches.self()];
     if (spec === undefined || self === undefined || !caches.isAdopted() || !this.#watched.synced) return;
@@ -108,7 +108,7 @@ export class RecoveryPoints {
       [...this.#readers()],
       spec.storages,
       spec.recoveryPoints,
-      news(),
+      rescanTriggers(),
       this.#options.standbys(),
     ]);
     if (!caches.readable || (!this.#again.isDue(what) && clock.elapsedMs() < this.#retryAt)) return;

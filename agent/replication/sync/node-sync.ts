@@ -73,8 +73,9 @@ export class NodeSync {
   }
 
   /** Before a guest starts here, turns its synchronous copy into its disks, if `status.synchronous` is InSync. */
-  async promote(guest: string): Promise<void> {
-    if (this.#cloned.has(guest) || (await this.#parts.syncCopies.all()).has(guest)) await this.#target.promote(guest);
+  async applyClones(guest: string): Promise<void> {
+    if (this.#cloned.has(guest) || (await this.#parts.syncCopies.all()).has(guest))
+      await this.#target.applyClones(guest);
   }
 
   /** Sends a snapshot to the synchronous target before the guest changes nodes, which ends synchronous replication. */

@@ -104,7 +104,7 @@ export class Target {
    * Turns the synchronous copy into the guest's disks, if `Guest.status.synchronous` shows it as InSync. The caller
    * must ensure that the guest runs nowhere, and that no replication run arrives meanwhile.
    */
-  async promote(name: string): Promise<void> {
+  async applyClones(name: string): Promise<void> {
     const { node, namespace, caches, client, log } = this.#parts;
     await this.#mutex.run(name, async () => {
       const cluster = await client.get(CLUSTERS, { namespace, name: caches.cluster()?.metadata.name ?? "" });
@@ -113,7 +113,7 @@ export class Target {
       if (guest.status?.nodeName !== node) throw new QuorateError("WrongNode", `Guest "${name}" has left ${node}`);
       const volumes = await this.#inspect(copy.volumes);
       const stamp = this.#stampFor(guest, copy, volumes);
-      if (stamp !== undefined) await this.#promote({ ...copy, use: "Start" }, stamp);
+      if (stamp !== undefined) await this.#applyClones({ ...copy, use: "Start" }, stamp);
       else await this.#end({ guest, copy }, volumes);
       log.info({ guest: name, isConfirmed: copy.isConfirmed, stamp }, "the synchronous session has ended here");
     });
@@ -197,12 +197,12 @@ export class Target {
     return remove.some(({ vmid, uid }) => vmid === first?.id.vmid && uid === first.guest);
   }
 
-  /** The stored state of the guest's synchronous copy, if its data are here. Finishes an interrupted `#promote`. */
+  /** The stored state of the guest's synchronous copy, if its data are here. Finishes an interrupted `#applyClones`. */
   async #stored(name: string): Promise<SyncCopy | undefined> {
     const copy = (await this.#parts.syncCopies.all()).get(name);
     const { state } = (await this.#clones.observe()).find(({ id }) => id === copy?.id) ?? {};
     if (state === "Exported" || state === "Closed" || copy?.isPromoted) return copy;
-    return copy?.use && (await this.#promoted(copy));
+    return copy?.use && (await this.#recordApplied(copy));
   }
 
   /**
@@ -222,13 +222,13 @@ export class Target {
   }
 
   /** Applies the synchronous writes to the copies, and makes them the guest's disks. @throws QuorateError NoSpace */
-  async #promote(found: SyncCopy, stamp: Stamp): Promise<SyncCopy> {
+  async #applyClones(found: SyncCopy, stamp: Stamp): Promise<SyncCopy> {
     const { clock, log, report, syncCopies } = this.#parts;
     if (this.#awaitsSpace(found)) throw noSpace(this.#parts, found);
     const copy = { ...found, bases: basesOf(await this.#inspect(found.volumes)) };
     await syncCopies.set(copy.guest, copy);
     try {
-      await this.#clones.promote(copy, () => stamp);
+      await this.#clones.applyClones(copy, () => stamp);
     } catch (error) {
       const { reason, message } = classify(error);
       if (reason === "NoSpace") {
@@ -240,7 +240,7 @@ export class Target {
       if (reason !== "DataMissing") throw error;
       log.error({ guest: copy.guest }, `the synchronous copy is lost: ${message}`);
     }
-    return this.#promoted(copy);
+    return this.#recordApplied(copy);
   }
 
   #awaitsSpace({ guest }: SyncCopy): boolean {
@@ -248,7 +248,7 @@ export class Target {
     return clock.elapsedMs() - (syncCopies.noSpaceAt.get(guest) ?? -Infinity) < AFTER_NO_SPACE_MS;
   }
 
-  async #promoted(copy: SyncCopy): Promise<SyncCopy> {
+  async #recordApplied(copy: SyncCopy): Promise<SyncCopy> {
     const promoted = { ...copy, isConfirmed: false, isPromoted: true } as const;
     await this.#removeClones(copy.guest);
     await this.#parts.syncCopies.set(copy.guest, promoted);
@@ -276,7 +276,7 @@ export class Target {
     // reusing their stamp would rank these old writes as the newest data.
     const stamp = { run: copy.run, sequence: 1, dataTime: rfc3339(copy.askedWallMs) };
     if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
-    else copy = await this.#promote(copy, stamp);
+    else copy = await this.#applyClones(copy, stamp);
     for (const ref of copy.volumes) {
       const storage = storages.of(ref.storage)?.replication;
       await storage?.finishRecoveryPoint(ref);

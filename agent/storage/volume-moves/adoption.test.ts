@@ -24,7 +24,7 @@ function adopted(disks, wanted = "tank") {
   const parts = {
     node: "n1",
     client: { get: async () => guest },
-    memory: { complete: async () => guest },
+    guestRecords: { complete: async () => guest },
     storages: { of: (name) => driverOf(disks[name]) },
     caches: { cluster: () => ({ spec: { storages } }) },
     inventory: { disksOf: () => [] },

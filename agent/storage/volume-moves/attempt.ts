@@ -125,7 +125,9 @@ export class Attempt {
     for (const { to } of pairs) await adoptLeftover(parts, guest, to);
     // If a disk is already on the target storage, keep it as a recovery point: it may hold writes lost in a failover.
     for (const { to } of pairs) if ((await driverOf(parts, to).inspect([to]))[0]?.exists) await retire(parts, to);
-    await (isRunning ? parts.memory.keepRunning(guest) : parts.memory.keep(await parts.memory.complete(guest, false)));
+    await (isRunning
+      ? parts.guestRecords.keepRunning(guest)
+      : parts.guestRecords.keep(await parts.guestRecords.complete(guest, false)));
     const run = guest.status?.run?.number ?? 0;
     const countOf = (volume: string) => guest.status?.volumes?.find((each) => each.name === volume)?.moveCount ?? 0;
     return this.#journals.set({

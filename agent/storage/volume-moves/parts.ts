@@ -19,7 +19,7 @@ export interface MoveParts
   readonly storages: Pick<Storages, "of" | "replicatedVolumes">;
   readonly drivers: Pick<Guests, "quiesce" | "states" | "switcher">;
   readonly guests: Pick<GuestWatch, "latest" | "reportNow" | "running">;
-  readonly memory: GuestRecords;
+  readonly guestRecords: GuestRecords;
   readonly inventory: Pick<Inventory, "disksOf">;
   readonly slots: TransferSlots;
   readonly replication: Pick<NodeReplication, "sendMoved">;

@@ -9,7 +9,7 @@ import { driverOf, type MoveParts, retire, storageInStatus } from "./parts.ts";
  * journal. Resumes the guest if that is already safe. Needs no API server.
  */
 export async function decide(parts: MoveParts, journals: Journals, found: Journal): Promise<Journal> {
-  const { drivers, copier, memory } = parts;
+  const { drivers, copier, guestRecords } = parts;
   const { process, mirrorId } = found;
   let journal = found;
   const hasMirrors = mirrorId !== undefined && (journal.phase === "Copying" || journal.phase === "Switching");
@@ -20,7 +20,7 @@ export async function decide(parts: MoveParts, journals: Journals, found: Journa
     if (isSwitched) await Promise.all(journal.disks.map((disk) => copier.flush(disk)));
     journal = await journals.set({ ...journal, phase: isSwitched ? "Switched" : "Copying" });
   }
-  if (journal.phase === "Switched") await memory.moved(process.name, journal.moved);
+  if (journal.phase === "Switched") await guestRecords.moved(process.name, journal.moved);
   // After a move from shared storage, the guest stays paused until its status names the new storage. Until then, a
   // failover would use the old disk, and silently lose the new writes.
   if (journal.phase === "Copying" || !journal.isFromShared) await resume(parts, journal);

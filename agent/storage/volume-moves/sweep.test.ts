@@ -32,7 +32,11 @@ test("a second storage with the same dataset is no target of a move, and is not 
     recoveryPoints: { retire: async () => retired.push(storage) },
   });
   const parts = {
-    ...{ client: { get: async () => guest }, memory: { complete: async () => guest }, storages: { of: driverOf } },
+    ...{
+      client: { get: async () => guest },
+      guestRecords: { complete: async () => guest },
+      storages: { of: driverOf },
+    },
     ...{ caches: { cluster: () => cluster }, clock: { wallMs: () => 0 }, log: { info() {} }, onRetired() {} },
   };
   await sweep(parts, guest);

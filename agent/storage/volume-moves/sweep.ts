@@ -18,12 +18,12 @@ export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): 
 }
 
 export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<void> {
-  const { client, namespace, node, caches, memory, storages, log } = parts;
+  const { client, namespace, node, caches, guestRecords, storages, log } = parts;
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
   // Add the volume moves that an etcd restore erased from the Guest's status, using this host's state file.
-  const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
+  const [guest, isOwner] = [await guestRecords.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
   // If the Guest was recreated, label its leftover disks on the moves' target storages with its new UID. Otherwise they
   // would count as another guest's, and block the volume moves.

@@ -100,7 +100,7 @@ export class VolumeMoves {
   }
 
   async #reconcile(guest: Guest, signal: AbortSignal): Promise<void> {
-    const { guests, locks, memory, moveReports } = this.#parts;
+    const { guests, locks, guestRecords, moveReports } = this.#parts;
     const { name, generation } = guest.metadata;
     const moves = volumeMoves(guest);
     if (moves.length === 0) return this.#cancel(name);
@@ -113,7 +113,7 @@ export class VolumeMoves {
     }
     const isRunning = guests.running(name);
     const isKnown =
-      isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await memory.complete(guest, isRunning)));
+      isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await guestRecords.complete(guest, isRunning)));
     if (!isKnown || this.#isBusy(name)) return;
     const fingerprint = JSON.stringify([moves, generation, isRunning]);
     // Synchronous replication does not count as busy: it gives up the guest's lock when a volume move requests it.

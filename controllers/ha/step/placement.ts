@@ -94,7 +94,7 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
   const allowed = onlineClasses(id, record, purpose, world);
   const open = (nodes: readonly string[]): readonly string[] =>
     keepApart(id, purpose === "retry" ? nodes.filter((node) => !record.triedNodes.includes(node)) : nodes, world);
-  const least = isSent(id, record, purpose, world)
+  const least = sourceSendsNewest(id, record, purpose, world)
     ? []
     : open(allowed.flatMap(({ nodes }) => nodes)).map((node) => rankOn(id, node, world));
   const isNewest = (node: string) => least.every((rank) => rankOn(id, node, world) >= rank);
@@ -157,13 +157,13 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   const data = dataOn(id, node, world);
   if (data === undefined || data.is === "Newest") return undefined;
   if (data.is === "NoStorage" || data.is === "StorageFailed") return data.is;
-  if (isSent(id, record, purpose, world)) return undefined;
+  if (sourceSendsNewest(id, record, purpose, world)) return undefined;
   if (data.is !== "Older") return data.is;
   return data.time >= oldestData || node === forcedTo ? undefined : "DataTooOld";
 }
 
 /** Whether the guest's current node would send the newest data to a new node. False in a failover. */
-function isSent(id: string, { node }: Placed, purpose: Purpose, world: World): boolean {
+function sourceSendsNewest(id: string, { node }: Placed, purpose: Purpose, world: World): boolean {
   return purpose !== "recover" && hasNewest(id, node, world);
 }
 

@@ -153,7 +153,7 @@ describe("synchronous replication to ZFS in the kernel", onKernelZfs, () => {
         if (round > 1 && round === rounds) await cutPowerOfTarget(format);
         await source.guests.stop(guest, { timeoutSeconds: 0 });
         await source.guests.sync.leave(KEY, session.id, false);
-        const content = await ask("promote", session);
+        const content = await ask("applyClones", session);
         writeFileSync(disk, gunzipSync(Buffer.from(content, "base64")));
         const found = await sqliteRecordsIn(disk);
         console.log(`    ${format} ${round}: ${client.acknowledged} acknowledged, ${found} found`);

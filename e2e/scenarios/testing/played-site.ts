@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { NodeCaches } from "../../../agent/caches.ts";
 import { guestParts } from "../../../agent/guest-parts.ts";
-import type { GuestProcess, Suspects } from "../../../agent/guests/drivers/driver.ts";
+import type { CandidateGuests, GuestProcess } from "../../../agent/guests/drivers/driver.ts";
 import { FakeDriver } from "../../../agent/guests/drivers/testing/fake-driver.ts";
 import { Ledger } from "../../../agent/ha/ledger/index.ts";
 import { type HostParts, type LrmHooks, nodeContext } from "../../../agent/host-parts.ts";
@@ -58,10 +58,10 @@ class PlayedGuests extends FakeDriver {
     this.#namespace = namespace;
   }
 
-  override async suspects(guests: readonly Guest[], _: string, node: string): Promise<Suspects> {
+  override async findCandidates(guests: readonly Guest[], _: string, node: string): Promise<CandidateGuests> {
     const ofKind = guests.filter(({ spec }) => (spec.container === undefined ? "QEMU" : "LXC") === this.name);
     const ours = ofKind.filter(({ metadata, status }) => status?.nodeName === node || this.started.has(metadata.name));
-    return { ask: ours.map(({ metadata }) => this.#processOf(metadata.name)), nameless: [] };
+    return { ask: ours.map(({ metadata }) => this.#processOf(metadata.name)), withoutObject: [] };
   }
 
   override async running(): Promise<GuestProcess[]> {

@@ -224,7 +224,7 @@ async function planOf({ client, namespace }: Context, input: Input, own: Partial
     userData: parsed("userData", "--user-data", userDataOf),
     guestAgent: true,
     ha: input.text("start") === "ha",
-    runs: input.text("start") === "run",
+    alwaysRuns: input.text("start") === "run",
     copies: input.count("copies") ?? 0,
   };
   const request = { ...given, ...own } as Request;
@@ -241,6 +241,6 @@ async function planOf({ client, namespace }: Context, input: Input, own: Partial
       ...overriddenFields(request.userData ?? "", request),
       ...(isStartedAnyway ? [`an HAPolicy selects ${name}, so HA may start it`] : []),
     ],
-    path: `guests/${name}${iso !== undefined && (starts || request.runs) ? "/screen" : ""}`,
+    path: `guests/${name}${iso !== undefined && (starts || request.alwaysRuns) ? "/screen" : ""}`,
   };
 }

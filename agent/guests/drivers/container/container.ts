@@ -5,6 +5,7 @@ import { type Host, programsRevision, readEndNoFollow } from "../../../host/inde
 import { KeyedMutex } from "../../../runtime/index.ts";
 import type { ConsoleAccess } from "../console-access.ts";
 import type {
+  CandidateGuests,
   GuestDetails,
   GuestDriver,
   GuestProcess,
@@ -12,7 +13,6 @@ import type {
   ReconcileOptions,
   StartOptions,
   StopOptions,
-  Suspects,
   VolumeContent,
 } from "../driver.ts";
 import { pollUntil, removeIdleShapers } from "../machine/index.ts";
@@ -74,12 +74,12 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
   }
 
   /** Lists this host's running containers, even those whose Guest was recreated as a machine or a service. */
-  async suspects(guests: readonly Guest[], namespace: string): Promise<Suspects> {
+  async findCandidates(guests: readonly Guest[], namespace: string): Promise<CandidateGuests> {
     const running = (await this.running()).filter((guest) => guest.namespace === namespace);
     const known = new Set(guests.map(({ metadata }) => metadata.name));
     return {
       ask: running.filter(({ name }) => known.has(name)),
-      nameless: running.map(({ name }) => name).filter((name) => !known.has(name)),
+      withoutObject: running.map(({ name }) => name).filter((name) => !known.has(name)),
     };
   }
 

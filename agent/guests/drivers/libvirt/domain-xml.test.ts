@@ -19,7 +19,7 @@ function guestWith(machine = {}, spec = {}) {
 function filled(devices: string, guest = guestWith(), os = "") {
   const domain = parseDomain("a.xml", `<domain><uuid>${UUID}</uuid>${os}<devices>${devices}</devices></domain>`);
   const disks = [{ volume: "vda", path: "/dev/zvol/tank/vm-100-vda", direct: true, device: [230, 0] }];
-  const setup = { disks, media: {}, accelerator: "KVM", permit: "/run/permit" };
+  const setup = { disks, media: {}, accelerator: "KVM", permitFile: "/run/permit" };
   return { used: fillDomain(domain, guestDefinition(guest, "lab"), setup), domain };
 }
 

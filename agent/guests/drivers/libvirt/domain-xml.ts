@@ -22,7 +22,7 @@ export interface DomainSetup extends Backends {
   /** Whether disks may use QEMU I/O threads on this host. See `mayUseIoThreads`. */
   readonly ioThreads: boolean;
   /** A file without which QEMU fails to start. It keeps anyone but the agent from starting the domain. */
-  readonly permit: string;
+  readonly permitFile: string;
   readonly uefi?: Uefi | undefined;
   /** A slightly larger memory size that avoids a QEMU live migration bug. See `paddedMemory`. */
   readonly paddedBytes?: number | undefined;
@@ -50,8 +50,8 @@ export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup):
   domain.set("on_poweroff", {}, "destroy");
   // Disable suspend-to-RAM by default: a suspended guest ignores the power button, and cannot be shut down.
   domain.ensure("pm").ensure("suspend-to-mem").attributes.enabled ??= "no";
-  const permit = new Tag("entry", { name: "opt/dev.quorate/permit", file: setup.permit });
-  domain.add("sysinfo", { type: "fwcfg" }, permit);
+  const permitFile = new Tag("entry", { name: "opt/dev.quorate/permit", file: setup.permitFile });
+  domain.add("sysinfo", { type: "fwcfg" }, permitFile);
   if (spec.cpuModel === "host")
     domain.set("cpu", { mode: setup.accelerator === "KVM" ? "host-passthrough" : "maximum" });
   else if (spec.cpuModel !== undefined) domain.set("cpu", {}, new Tag("model", {}, spec.cpuModel));

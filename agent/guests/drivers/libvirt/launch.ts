@@ -51,7 +51,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
   options.signal?.throwIfAborted();
   await host.writeFileAtomic(permitFileOf(guest), "1", { mode: 0o644, untilReset: true });
   try {
-    await domain.create(xml, options.replica !== undefined);
+    await domain.create(xml, options.incoming !== undefined);
   } catch (cause) {
     if (!(cause instanceof Refusal)) throw cause;
     const remedy = /already (defined|exists) with uuid/.test(cause.message)
@@ -70,7 +70,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
 
 async function planDomain(
   guest: DomainGuest,
-  { disks, media = {}, replica }: LaunchOptions,
+  { disks, media = {}, incoming }: LaunchOptions,
   { host, support }: LaunchParts,
 ): Promise<{ xml: string; started: Started }> {
   const { name, spec } = guest;
@@ -86,13 +86,14 @@ async function planDomain(
     media,
     accelerator,
     ioThreads,
-    permit: permitFileOf(guest),
+    permitFile: permitFileOf(guest),
     uefi: await support.uefi(name, spec),
-    isIncoming: replica !== undefined,
-    paddedBytes: replica === undefined ? padded : replica.memoryBytes % 2 ** 20 === 0 ? undefined : replica.memoryBytes,
+    isIncoming: incoming !== undefined,
+    paddedBytes:
+      incoming === undefined ? padded : incoming.memoryBytes % 2 ** 20 === 0 ? undefined : incoming.memoryBytes,
   });
   const xmlDigest = digestOf(text);
-  if (replica !== undefined && (xmlDigest !== spec.started?.xmlDigest || hostDevices.length > 0))
+  if (incoming !== undefined && (xmlDigest !== spec.started?.xmlDigest || hostDevices.length > 0))
     throw new QuorateError(
       "LiveUnavailable",
       `guest "${name}" was started with another ${spec.xml} than the target has; move it with a restart`,

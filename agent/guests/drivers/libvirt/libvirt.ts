@@ -2,7 +2,7 @@ import type { Guest } from "../../../../crds/index.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
 import { connectNoFollow } from "../../../host/index.ts";
 import type { ConsoleAccess } from "../console-access.ts";
-import type { GuestDriver, GuestKey, GuestProcess, GuestStatus, StopOptions, Suspects } from "../driver.ts";
+import type { CandidateGuests, GuestDriver, GuestKey, GuestProcess, GuestStatus, StopOptions } from "../driver.ts";
 import { processLoad, type UnitLoad } from "../load.ts";
 import {
   type Inspection,
@@ -17,7 +17,7 @@ import { hasOtherXml, launchDomain } from "./launch.ts";
 import { Domain } from "./libvirtd.ts";
 import { type Block, describeDomain, nodesOf } from "./live.ts";
 import { DomainMonitors, folderOf } from "./monitors.ts";
-import { type DomainGuest, type DomainSpec, domainProcess, ofSpec } from "./shape.ts";
+import { type DomainGuest, type DomainSpec, domainProcess, withoutHotFields } from "./shape.ts";
 import { permitFileOf, pidOf, readRecord, removeRecord, tracedGuests, unitOfProcess } from "./traces.ts";
 
 const TIMEOUT_MS = 15_000;
@@ -48,7 +48,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
   }
 
   /** Lists this host's running and failed libvirt domains. A running one counts even if its Guest changed drivers. */
-  async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+  async findCandidates(guests: readonly Guest[], namespace: string, node: string): Promise<CandidateGuests> {
     const ofCluster = (keys: GuestKey[]) => keys.filter((key) => key.namespace === namespace).map(({ name }) => name);
     const [started, running] = [ofCluster(await tracedGuests(this.host, "Records")), ofCluster(await this.running())];
     const failed = await this.faults.failed(namespace);
@@ -61,7 +61,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
           (started.includes(name) || (status?.nodeName === node && failed.includes(name)))),
     );
     const ask = asked.map(({ metadata: { name } }) => domainProcess({ namespace, name }));
-    return { ask, nameless: running.filter((name) => !ask.some((each) => each.name === name)) };
+    return { ask, withoutObject: running.filter((name) => !ask.some((each) => each.name === name)) };
   }
 
   states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
@@ -91,10 +91,10 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return this.runStates.bounded(key, ask, () => this.pidOf(key));
   }
 
-  protected async isStarted(guest: DomainGuest, { replica }: LaunchOptions): Promise<boolean> {
+  protected async isStarted(guest: DomainGuest, { incoming }: LaunchOptions): Promise<boolean> {
     if (await this.isGone(guest)) return false;
     const { state, message = state } = await this.state(guest);
-    if (replica === undefined && (state === "Running" || state === "Paused")) return true;
+    if (incoming === undefined && (state === "Running" || state === "Paused")) return true;
     throw new QuorateError("Locked", `guest "${guest.name}" has a process on this host: ${message}`);
   }
 
@@ -146,7 +146,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     const xml = (await hasOtherXml(host, started)) ? ["machine.xml"] : [];
     return {
       started,
-      pendingChanges: [...pendingChanges(ofSpec(started), ofSpec(guest)), ...xml],
+      pendingChanges: [...pendingChanges(withoutHotFields(started), withoutHotFields(guest)), ...xml],
       cards: macAddresses.map((macAddress) => ({ macAddress })),
       blockNodes: async () => nodesOf(guest, (await monitors.command(guest, "query-block")) as Block[]),
     };

@@ -39,7 +39,7 @@ function isClone({ metadata: { name }, spec: { source = {} } }: Guest): boolean 
 }
 
 /** Strips the fields that can change without a restart from a libvirt guest's definition. */
-export function ofSpec(guest: DomainGuest): DomainGuest {
+export function withoutHotFields(guest: DomainGuest): DomainGuest {
   const {
     isClone: _clone,
     mayUseHost: _host,

@@ -161,7 +161,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     if (await this.isStarted(guest, options)) return;
     await this.#cleanUp(guest);
     await Promise.all([this.quiesce.forget(guest), this.faults.forget(guest)]);
-    await markMigration(this.host, guest, options.replica && "Target");
+    await markMigration(this.host, guest, options.incoming && "Target");
     try {
       await this.launch(guest, options);
     } catch (error) {

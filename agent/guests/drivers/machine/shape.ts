@@ -49,7 +49,7 @@ export function bootVolumes(guest: Machine): VolumeDefinition[] {
 }
 
 /** The runtime properties of a migrating machine that the target's QEMU must replicate, beyond its definition. */
-export interface Replica {
+export interface IncomingMachine {
   readonly accelerator: MachineAccelerator;
   readonly memoryBytes: number;
   /** The MTU that each virtual network card advertises to the guest, by network name. */
@@ -58,7 +58,7 @@ export interface Replica {
 
 export interface LaunchOptions extends StartOptions {
   /** If set, the machine waits for an incoming migration instead of booting. */
-  readonly replica?: Replica;
+  readonly incoming?: IncomingMachine;
 }
 
 /** The block node name of a volume, CD or seed disk. It uses bus and slot, as QEMU allows only 31 characters. */

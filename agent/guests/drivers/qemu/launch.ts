@@ -8,10 +8,10 @@ import type {
   GuestUser,
   GuestUsers,
   HostConfinement,
+  IncomingMachine,
   LaunchOptions,
   Machine,
   MachineSupport,
-  Replica,
   Tpms,
 } from "../machine/index.ts";
 import { checkDefinition, makeRuntimeFolder, paddedMemory, plug, requireBridge, tapsOf } from "../machine/index.ts";
@@ -51,7 +51,7 @@ export async function launchMachine(
   const guest: Machine = {
     ...given,
     tapNumbers: undefined,
-    ...(options.replica === undefined && { followsSpec: true }),
+    ...(options.incoming === undefined && { followsSpec: true }),
   };
   const { host, confinement, users, tpms } = parts;
   const { emulator, setup } = await chooseSetup(guest, options, parts);
@@ -101,8 +101,8 @@ async function chooseSetup(
   const { offer, ioUring, ioThreads, vhostNet } = await support.require(guest.name, guest.spec);
   const uefi = await support.uefi(guest.name, guest.spec);
   const facts = { own: offer, others: otherNodes(), uefiVariablesBytes: uefi?.variablesBytes, newUuid: randomUUID };
-  const { replica } = options;
-  const hardware = (replica && guest.spec.hardware) ?? planHardware(guest, facts);
+  const { incoming } = options;
+  const hardware = (incoming && guest.spec.hardware) ?? planHardware(guest, facts);
   const lacking = lackingHardware(offer, hardware);
   if (lacking !== undefined) throw new QuorateError("StartFailed", `guest "${guest.name}": this node ${lacking}`);
   for (const file of kernelFiles(guest))
@@ -112,30 +112,35 @@ async function chooseSetup(
         `guest "${guest.name}": no ${file} on this node; put it there on every node`,
       );
   const taps = await Promise.all(tapsOf(guest).map(async (tap) => ({ ...tap, mtu: await requireBridge(host, tap) })));
-  if (replica !== undefined) requireSame(guest, replica, offer.accelerator, taps);
+  if (incoming !== undefined) requireSame(guest, incoming, offer.accelerator, taps);
   const disks: Disk[] = [];
   for (const disk of options.disks)
     disks.push(disk.device ? { ...disk, path: await makeDeviceNode(host, guest.vmid, "b", disk.device) } : disk);
   const { emulator, accelerator } = offer;
   const backends = { hardware, disks, media: options.media ?? {}, ioUring, ioThreads, vhostNet };
   const same = {
-    taps: taps.map((tap) => ({ ...tap, mtu: replica?.mtus[tap.name] ?? tap.mtu })),
-    memoryBytes: replica?.memoryBytes ?? paddedMemory(guest, accelerator, offer.version),
-    isIncoming: replica !== undefined,
+    taps: taps.map((tap) => ({ ...tap, mtu: incoming?.mtus[tap.name] ?? tap.mtu })),
+    memoryBytes: incoming?.memoryBytes ?? paddedMemory(guest, accelerator, offer.version),
+    isIncoming: incoming !== undefined,
   };
   return { emulator, setup: { ...backends, ...same, accelerator, translationBufferMiB, uefi } };
 }
 
 /** Refuses an incoming migration (LiveUnavailable) if this host has another accelerator or a smaller bridge MTU. */
-function requireSame(guest: Machine, replica: Replica, accelerator: MachineAccelerator, taps: Setup["taps"]): void {
+function requireSame(
+  guest: Machine,
+  incoming: IncomingMachine,
+  accelerator: MachineAccelerator,
+  taps: Setup["taps"],
+): void {
   const refuse = (why: string) =>
     new QuorateError("LiveUnavailable", `guest "${guest.name}" ${why}, or move it with a restart`);
-  if (replica.accelerator !== accelerator)
-    throw refuse(`runs with ${replica.accelerator}, but this node has ${accelerator}; choose another node`);
-  const narrow = taps.find(({ name, mtu }) => mtu < (replica.mtus[name] ?? 0));
+  if (incoming.accelerator !== accelerator)
+    throw refuse(`runs with ${incoming.accelerator}, but this node has ${accelerator}; choose another node`);
+  const narrow = taps.find(({ name, mtu }) => mtu < (incoming.mtus[name] ?? 0));
   if (narrow !== undefined)
     throw refuse(
-      `has an MTU of ${replica.mtus[narrow.name]}, but bridge ${narrow.bridge} of this node has ${narrow.mtu}; raise it`,
+      `has an MTU of ${incoming.mtus[narrow.name]}, but bridge ${narrow.bridge} of this node has ${narrow.mtu}; raise it`,
     );
 }
 

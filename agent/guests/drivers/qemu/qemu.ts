@@ -1,6 +1,6 @@
 import type { Guest, NodeMachines } from "../../../../crds/index.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
-import type { GuestDriver, GuestKey, GuestProcess, GuestStatus, ReconcileOptions, Suspects } from "../driver.ts";
+import type { CandidateGuests, GuestDriver, GuestKey, GuestProcess, GuestStatus, ReconcileOptions } from "../driver.ts";
 import {
   type Changes,
   GuestUsers,
@@ -88,7 +88,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
   }
 
   /** Lists the machines whose state must be polled: all that run on this host, and this node's failed ones. */
-  async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+  async findCandidates(guests: readonly Guest[], namespace: string, node: string): Promise<CandidateGuests> {
     const running = (await this.running()).filter((key) => key.namespace === namespace).map((key) => key.name);
     const known = new Set(guests.map(({ metadata }) => metadata.name));
     const failed = new Set(await this.faults.failed(namespace));
@@ -98,7 +98,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     const names = new Set([...running.filter((name) => known.has(name)), ...own.map(({ metadata }) => metadata.name)]);
     return {
       ask: [...names].map((name) => machineProcess({ namespace, name })),
-      nameless: running.filter((name) => !known.has(name)),
+      withoutObject: running.filter((name) => !known.has(name)),
     };
   }
 
@@ -113,7 +113,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
   protected async isStarted(guest: Machine, options: LaunchOptions): Promise<boolean> {
     const { active } = await this.#units.status(guest.unit);
     if (active === "inactive" || active === "failed") return false;
-    if (active !== "active" || options.replica !== undefined)
+    if (active !== "active" || options.incoming !== undefined)
       throw new QuorateError("Locked", `guest "${guest.name}" is ${active} on this host`);
     await this.#untilAnswering(guest, options);
     return true;
@@ -195,7 +195,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     return this.runStates.bounded(guest, ask, async () => pid);
   }
 
-  async #untilAnswering(guest: Machine, { signal, replica }: LaunchOptions): Promise<void> {
+  async #untilAnswering(guest: Machine, { signal, incoming }: LaunchOptions): Promise<void> {
     let last = "";
     const answers = async () => {
       const unit = await this.#units.status(guest.unit);
@@ -208,7 +208,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
       }
       const { state, message } = await this.#stateOf(guest, unit);
       last = message ?? state;
-      return replica ? state === "Starting" && unit.active === "active" : state === "Running" || state === "Paused";
+      return incoming ? state === "Starting" && unit.active === "active" : state === "Running" || state === "Paused";
     };
     if (await pollUntil(this.clock, answers, START_WITHIN_MS, signal)) return;
     throw new QuorateError(

@@ -4,13 +4,13 @@ import { classify, QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
 import { PATHS } from "../../../runtime/index.ts";
 import type {
+  CandidateGuests,
   GuestDriver,
   GuestFault,
   GuestProcess,
   GuestStatus,
   StartOptions,
   StopOptions,
-  Suspects,
 } from "../driver.ts";
 import { invalid } from "../names.ts";
 import { UNIT_FAILED, UNIT_IS_ALIAS, unitEnabled } from "../unit-faults.ts";
@@ -57,7 +57,7 @@ export class ServiceDriver implements GuestDriver {
   }
 
   /** Lists this node's services, and strays: units that ran here although their Guest is now elsewhere or deleted. */
-  async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+  async findCandidates(guests: readonly Guest[], namespace: string, node: string): Promise<CandidateGuests> {
     const marked = await markedServices(this.#host);
     const known = new Set(marked);
     const ask = guests.flatMap(({ metadata: { name }, spec: { service }, status }): GuestProcess[] => {
@@ -67,7 +67,7 @@ export class ServiceDriver implements GuestDriver {
     const claimed = new Set(guests.map(({ spec }) => spec.service?.unit));
     const unclaimed = marked.filter((unit) => !claimed.has(unit));
     const strays = unclaimed.length === 0 ? [] : await this.#running(unclaimed);
-    return { ask, nameless: strays.filter((guest) => guest.namespace === namespace).map(({ name }) => name) };
+    return { ask, withoutObject: strays.filter((guest) => guest.namespace === namespace).map(({ name }) => name) };
   }
 
   async running(): Promise<GuestProcess[]> {

@@ -1,5 +1,5 @@
 import type { Guest } from "../../../../crds/index.ts";
-import type { GuestDriver, GuestProcess, GuestStatus, StartOptions, Suspects } from "../driver.ts";
+import type { CandidateGuests, GuestDriver, GuestProcess, GuestStatus, StartOptions } from "../driver.ts";
 import { serviceProcess } from "../service/index.ts";
 
 /** A fake service driver that only tracks in memory which guests are started. */
@@ -21,13 +21,13 @@ export class FakeDriver implements GuestDriver {
     this.started.delete(name);
   }
 
-  async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+  async findCandidates(guests: readonly Guest[], namespace: string, node: string): Promise<CandidateGuests> {
     const known = new Set(guests.map(({ metadata }) => metadata.name));
     const ask = guests.flatMap(({ metadata: { name }, spec: { service }, status }): GuestProcess[] => {
       const isOurs = service !== undefined && (status?.nodeName === node || this.started.has(name));
       return isOurs ? [serviceProcess({ namespace, name }, service.unit)] : [];
     });
-    return { ask, nameless: [...this.started].filter((name) => !known.has(name)) };
+    return { ask, withoutObject: [...this.started].filter((name) => !known.has(name)) };
   }
 
   async running(): Promise<GuestProcess[]> {

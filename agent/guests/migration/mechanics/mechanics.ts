@@ -4,7 +4,7 @@ import type { Collaborators, ContextOf } from "../../../context.ts";
 import type { Channel } from "../../../peer/index.ts";
 import { KeyedMutex, mapSettled } from "../../../runtime/index.ts";
 import { stampOfRun, stampOfSalvaged, type VolumeRef } from "../../../storage/drivers/index.ts";
-import type { Answer, Mechanics, Move, Needs, Offer, Request, Route, SendOptions, Sent } from "../types.ts";
+import type { Answer, Mechanics, MigrationRequest, Move, Needs, Offer, Route, SendOptions, Sent } from "../types.ts";
 import { ArrivingDisks } from "./arriving-disks.ts";
 import { needsOf, offerFor } from "./facts.ts";
 import { incomingOf, knownGuest, type LiveParts, type Setup } from "./parts.ts";
@@ -53,7 +53,7 @@ export class HostMechanics implements Mechanics {
     return offerFor(this.#options, guest);
   }
 
-  async ask(request: Request, route: Route, signal: AbortSignal): Promise<void> {
+  async ask(request: MigrationRequest, route: Route, signal: AbortSignal): Promise<void> {
     const { guest, uid } = request.move;
     const sending = this.#sending.get(guest);
     let channel = sending?.idle;

@@ -39,23 +39,23 @@ export class OwnerWithFakeDisks extends GuestOwner {
     const { twinsOf = () => undefined, holds = nothing } = options;
     const [locks, storages] = [new GuestLocks(clock), new UsableStorages()];
     const context = { node, namespace, host, clock, log, locks, storages, caches: { isAdopted: () => true, twinsOf } };
-    const memory = new GuestRecords(host, namespace);
+    const guestRecords = new GuestRecords(host, namespace);
     super(context, {
       drivers,
       guest,
       holds,
       inventory,
-      memory,
+      guestRecords,
       permit,
       checks: new StartChecks(context, { sources: { requireDisks: nothing }, mirrors: undefined, inventory }),
       departures: new Departures(context, { slots: new TransferSlots(() => 4), record: () => undefined }),
       health: { startEnded: () => {} },
       media: { of: async () => ({}) },
       replication: options,
-      sync: { promote: nothing },
+      sync: { applyClones: nothing },
     });
     this.storages = storages;
     this.locks = locks;
-    this.stopped = stoppedGuests(context, { drivers, guest, holds, memory });
+    this.stopped = stoppedGuests(context, { drivers, guest, holds, guestRecords });
   }
 }

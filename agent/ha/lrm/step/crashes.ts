@@ -6,30 +6,30 @@ import { isOnDemand } from "../../../../crds/index.ts";
 import { named } from "../../../../lib/named.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
-import type { LrmGuestView, LrmRuns } from "./types.ts";
+import type { CrashCount, LrmGuestView } from "./types.ts";
 import { mayAct, type World } from "./world.ts";
 
 export function countCrashes(world: World): readonly Change[] {
   const { view, state } = world;
   // Count no crashes during a shutdown, disarmed HA or a loss of quorum: a deliberate stop would look like one.
   if (view.shutdown !== undefined || view.disarmed || state.isolation !== undefined)
-    return [{ state: { runs: undefined } }];
+    return [{ state: { crashCounts: undefined } }];
   const changes: Change[] = [];
-  const runs: Record<string, LrmRuns> = {};
+  const crashCounts: Record<string, CrashCount> = {};
   for (const [id, guest] of Object.entries(view.guests)) {
     if (guest.state !== "Started" || guest.node !== view.node || isOnDemand(guest.withoutHa)) continue;
     const { uid } = guest.command;
-    const known = named(state.runs ?? {}, id);
+    const known = named(state.crashCounts ?? {}, id);
     const before = known?.uid === uid ? known : { uid, crashes: 0, isOpen: false };
     const work = named(view.work, id);
     const hasStarted = work === undefined ? guest.running === true : work.action === "start" && work.outcome === "Ok";
     const hasEnded = before.isOpen && work === undefined && guest.running === false;
     if (hasEnded && guest.failure !== undefined && mayAct(world)) {
-      runs[id] = { uid, crashes: before.crashes + 1, isOpen: false };
+      crashCounts[id] = { uid, crashes: before.crashes + 1, isOpen: false };
       changes.push(crashed(id, guest, before.crashes + 1, guest.failure, world));
-    } else runs[id] = { uid, crashes: guest.isStable ? 0 : before.crashes, isOpen: before.isOpen || hasStarted };
+    } else crashCounts[id] = { uid, crashes: guest.isStable ? 0 : before.crashes, isOpen: before.isOpen || hasStarted };
   }
-  return [...changes, { state: { runs: Object.keys(runs).length === 0 ? undefined : runs } }];
+  return [...changes, { state: { crashCounts: Object.keys(crashCounts).length === 0 ? undefined : crashCounts } }];
 }
 
 function crashed(id: string, guest: LrmGuestView, crashes: number, message: string, world: World): Change {

@@ -124,7 +124,7 @@ export function releaseWhenDue(world: World): readonly Change[] | undefined {
   const { view, state, parameters, policy } = world;
   if (!holdsLease(world) || !view.quorate) return undefined;
   if (view.disarmed) {
-    const mayClose = !guardedWorkRuns(world) && !view.receives && guards(world) && crmKnows(world);
+    const mayClose = !guardedWorkRuns(world) && !view.hasIncomingMigration && guards(world) && crmKnows(world);
     return mayClose ? release("disarm", world) : [];
   }
   if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;

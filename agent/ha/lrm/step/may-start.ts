@@ -20,7 +20,7 @@ export interface StartFacts {
   /** The Leases of all nodes of the cluster, including this one. */
   readonly leases: readonly LeaseFact[];
   /** Corosync members whose Lease may be from an etcd backup: it was not renewed since this agent began renewing. */
-  readonly unheard?: readonly string[];
+  readonly silentNodes?: readonly string[];
   readonly object: GuestFact | undefined;
   /** The Guest as read before its disks were prepared for this start. If it has changed, the start is refused. */
   readonly before?: GuestFact;
@@ -111,9 +111,9 @@ function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | unde
 }
 
 /** Refuses guest starts until the other nodes renew their Leases: a Lease from an etcd backup may omit a guest. */
-function refuseUntilNodesReport({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
-  if (unheard.length === 0) return undefined;
-  return no("NotHeardYet", `${unheard.join(", ")} has not renewed its Lease since ${node} began to renew its own`);
+function refuseUntilNodesReport({ node, silentNodes = [] }: StartFacts): StartVerdict | undefined {
+  if (silentNodes.length === 0) return undefined;
+  return no("NotHeardYet", `${silentNodes.join(", ")} has not renewed its Lease since ${node} began to renew its own`);
 }
 
 function isSame(a: GuestFact, b: GuestFact): boolean {

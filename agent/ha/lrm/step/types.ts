@@ -85,7 +85,7 @@ export interface LrmWork {
 }
 
 /** Counts a guest's crashes under one start command. */
-export interface LrmRuns {
+export interface CrashCount {
   readonly uid: string;
   /** Crashes in a row. The count is reset once the guest has stayed up long enough. */
   readonly crashes: number;
@@ -140,7 +140,7 @@ export interface LrmView {
   /** HA guests that run here although the CRM has not yet chosen their node. They cause no StrayGuest warning. */
   readonly undecided?: readonly string[];
   /** An HA guest is migrating here live, and may resume at any moment. The watchdog must stay armed. */
-  readonly receives?: boolean;
+  readonly hasIncomingMigration?: boolean;
   /** Each guest's current start, stop or move. A finished one stays until the `forgetWork` effect removes it. */
   readonly work: Readonly<Record<string, LrmWork>>;
   /** The Cluster's `spec.ha.disarm` is set and the CRM has agreed, so the agent closes the watchdog. */
@@ -171,7 +171,7 @@ export interface LrmState {
   /** By guest: how many starts have failed on this node since its last successful one. */
   readonly startRetries: Readonly<Record<string, number>>;
   /** Crash counters, by guest. */
-  readonly runs?: Readonly<Record<string, LrmRuns>>;
+  readonly crashCounts?: Readonly<Record<string, CrashCount>>;
   /** The retry backoff of each mirrored guest that may not start at this site yet. */
   readonly held?: Readonly<Record<string, { readonly since: Milliseconds; readonly until: Milliseconds }>>;
   readonly idleRounds: number;

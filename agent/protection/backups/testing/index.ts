@@ -75,7 +75,7 @@ export async function testDisk(host: Host, config: ClusterStorage, sizeBytes: nu
         name: `web-${count}`,
         timeMs: 1.8e12 + count * 1000,
       };
-      const order = { label, disks, manifests: {}, folder: `${work}/stage`, memory: `${work}/last`, ...more };
+      const order = { label, disks, manifests: {}, folder: `${work}/stage`, lastBackupFile: `${work}/last`, ...more };
       return save(restic, order).finally(() => snapshots.close(VOLUME, "test"));
     },
     /** @returns the digest of the restored disk */

@@ -44,7 +44,7 @@ async function roundTrip(folder: FolderStore): Promise<void> {
     const label = { namespace: "lab", guest: "web", uid: "u", name, timeMs: Date.now() };
     const disks = [{ name: "root", path: "/tmp/disk", version: name, changesSince }];
     return inStore(folder, (it) =>
-      save(it, { label, disks, manifests: {}, folder: "/tmp/stage", memory: "/tmp/last" }),
+      save(it, { label, disks, manifests: {}, folder: "/tmp/stage", lastBackupFile: "/tmp/last" }),
     );
   };
   const first = await backUp("first");

@@ -141,7 +141,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
     const stateOf = async (side) => (await side.observe())[0]?.state;
     const becomes = (state) => until(state, async () => (await stateOf(n1.source)) === state);
     const runState = async () => (await qmp("query-status")).status;
-    const promote = () => n2.target.promote(session, () => STAMP);
+    const applyClones = () => n2.target.applyClones(session, () => STAMP);
 
     async function signal(node, unit, name) {
       const { mainPid } = await new HostUnits(node.host).status(unit);
@@ -202,7 +202,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
 
       const snapshots = async () => (await n2.pool.inspect(guest.volumes)).map((of) => of.versions.map(({ id }) => id));
       const had = await snapshots();
-      await promote();
+      await applyClones();
       for (const { stamp } of await n2.pool.inspect(guest.volumes)) assert.deepEqual(stamp, STAMP);
       await n2.target.discard(session);
       await assertHasAll(n2);
@@ -216,7 +216,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await start();
       await join();
       await writes();
-      await n2.target.promote(session, () => ({ ...STAMP, sequence: 1 }));
+      await n2.target.applyClones(session, () => ({ ...STAMP, sequence: 1 }));
       await n2.target.discard(session);
       for (const { id, versions } of await n2.pool.inspect(guest.volumes))
         await n2.pool.replication.rollBackWithRecoveryPoint(id, `${vmid}-1`, versions.at(-1), Date.now(), true);
@@ -233,7 +233,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await run(n1, n2);
       for (const request of ["write -zu 28M 4M", "write -P 0 21M 1M", "discard 22M 1M"]) await io(request);
       await n1.drivers.stop(guest, { timeoutSeconds: 0 });
-      await promote();
+      await applyClones();
       await assertEqualDisks();
       assert.equal((await contentsOn(n2))[2][22 << 20], 1);
       for (const { id, versions } of await n1.pool.inspect(guest.volumes))
@@ -261,7 +261,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await leaves();
       await join();
       await writes();
-      await promote();
+      await applyClones();
       await until("the pause", async () => (await runState()) === "io-error");
       await assertHasAll(n2);
     });
@@ -292,7 +292,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await n1.source.leave(session);
       t.diagnostic(`left after ${Date.now() - leftAt} ms`);
       await Promise.all([leaves(), snapshot]);
-      await promote();
+      await applyClones();
       await assertHasAll(n2, count);
     });
 
@@ -309,7 +309,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await leaves();
       await n2.sh(`rm ${POOL}/filler; sync -f ${POOL}`);
       await until("free space", () =>
-        promote().then(
+        applyClones().then(
           () => true,
           () => false,
         ),
@@ -324,8 +324,8 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
         await join();
         await writes();
         await n1.drivers.stop(guest, { timeoutSeconds: 0 });
-        died = await diesAfter(n, n2, promote);
-        await ((await stateOf(n2.target)) === "Promoting" && n % 2 ? n2.target.discard(session) : promote());
+        died = await diesAfter(n, n2, applyClones);
+        await ((await stateOf(n2.target)) === "Promoting" && n % 2 ? n2.target.discard(session) : applyClones());
         await assertHasAll(n2);
       }
     });
@@ -454,7 +454,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await n1.source.release("web1");
       await writes();
       await n1.drivers.stop(guest, { timeoutSeconds: 0 });
-      await promote();
+      await applyClones();
       await assertEqualDisks();
       await assertHasAll(n2);
     });

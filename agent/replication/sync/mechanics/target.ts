@@ -54,7 +54,7 @@ export class HostSyncTarget implements SyncTarget {
     });
   }
 
-  promote({ guest, id }: Session, stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void> {
+  applyClones({ guest, id }: Session, stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void> {
     return this.#with(guest, async (journal) => {
       if (journal?.id !== id || journal.state === "Incomplete")
         throw new QuorateError("DataMissing", `guest "${guest}" has no synchronous copy ${id} on this host`);

@@ -100,7 +100,8 @@ export interface TargetStatus extends Session {
    * - `Incomplete`: they are being created or removed.
    * - `Exported`: the source can write. Only the source knows whether they are in sync.
    * - `Closed`: the export has ended permanently. After a reboot, they have each write that the guest flushed.
-   * - `Promoting`: they are becoming the guest's disks. It must not start until `promote` or `discard` has succeeded.
+   * - `Promoting`: they are becoming the guest's disks. It must not start until `applyClones` or `discard` has
+   * succeeded.
    * - `Promoted`: the guest's disks here have their content. `discard` removes the clones.
    */
   readonly state: "Incomplete" | "Exported" | "Closed" | "Promoting" | "Promoted";
@@ -122,7 +123,7 @@ export interface SyncTarget {
    * @param stampOf returns the stamp for the disk that a copy becomes
    * @throws QuorateError DataMissing if this host lacks the synchronous copy; StaleData if a volume is not a copy
    */
-  promote(session: Session, stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void>;
-  /** Removes the session's disk clones and NBD export, if any. First completes an interrupted `promote`. */
+  applyClones(session: Session, stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void>;
+  /** Removes the session's disk clones and NBD export, if any. First completes an interrupted `applyClones`. */
   discard(session: Session): Promise<void>;
 }

@@ -135,7 +135,7 @@ export class LiveMachines {
   async receive(machine: RunningMachine, local: readonly VolumeId[], options: LaunchOptions): Promise<MigrationTarget> {
     const { host, start } = this.#parts;
     await acceptReturningConnections(host);
-    await start(machine.definition, { ...options, replica: machine });
+    await start(machine.definition, { ...options, incoming: machine });
     const target = new MigrationTarget(host, await this.#connect(machine.definition), machine);
     await target.listen(local).catch((error: unknown) => {
       target[Symbol.dispose]();

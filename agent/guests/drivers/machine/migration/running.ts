@@ -5,10 +5,10 @@
 import { stateVolumes } from "../../../../../crds/index.ts";
 import type { VolumeId } from "../../../../storage/drivers/index.ts";
 import { losesPages } from "../definition.ts";
-import { type BlockNodes, type Machine, nodeName, type Replica, UEFI_VARIABLES_NODE } from "../shape.ts";
+import { type BlockNodes, type IncomingMachine, type Machine, nodeName, UEFI_VARIABLES_NODE } from "../shape.ts";
 import type { MigrationMonitor } from "./monitor.ts";
 
-export interface RunningMachine extends Replica {
+export interface RunningMachine extends IncomingMachine {
   readonly definition: Machine;
   /** The version of the running QEMU, which may be older than the installed one. */
   readonly version: string;

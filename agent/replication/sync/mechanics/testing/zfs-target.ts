@@ -33,8 +33,8 @@ const REQUESTS = {
     return run(n1, n2);
   },
   prepare: (session: Session) => n2.target.prepare(session, { disks: [ref], others: [], address: "127.0.0.1" }),
-  async promote(session: Session) {
-    await n2.target.promote(session, () => ({ run: 1, sequence: 1, dataTime: "2026-01-01T00:00:00Z" }));
+  async applyClones(session: Session) {
+    await n2.target.applyClones(session, () => ({ run: 1, sequence: 1, dataTime: "2026-01-01T00:00:00Z" }));
     await n2.target.discard(session);
     return contentOn(n2);
   },

@@ -74,7 +74,7 @@ await new HostUnits(host).kill(guest.unit, "SIGKILL");
 await n1.drivers.stop(guest, { timeoutSeconds: 0 });
 await n1.source.leave(second);
 const acknowledged = await printed("#");
-await n2.target.promote(second, () => ({ run: 1, sequence: 1, dataTime: "2026-01-01T00:00:00Z" }));
+await n2.target.applyClones(second, () => ({ run: 1, sequence: 1, dataTime: "2026-01-01T00:00:00Z" }));
 await n2.target.discard(second);
 await start(n2);
 process.stdout.write(`${acknowledged} acknowledged, ${await printed("*")} found\n`);
