@@ -242,16 +242,17 @@ export const SETTINGS: readonly Motif[] = [
 
 /**
  * Restores etcd during a control plane outage. Some, all or no hosts reboot meanwhile. Often, all hosts that stayed up
- * reconnect to the API server much later than the rebooted ones.
+ * reconnect to the API server much later than the rebooted ones. The guest's new host, usually `$copy`, has the most
+ * evidence of the restore, so it is often the only host that reboots, or the only one that stays up.
  * @param off hosts that are off already, and boot after the etcd restore
  */
 const restore =
   (...off: string[]): Motif =>
   ({ random, nodes }) => {
-    const [seconds, one] = [random.int(2, 20), random.pick(nodes.slice(0, 2))];
+    const [seconds, one] = [random.int(2, 20), random.pick(random.chance(0.75) ? nodes.slice(1, 2) : nodes)];
     const except = (some: readonly string[]) => nodes.filter((node) => !some.includes(node));
-    const groups = [[], nodes, nodes, nodes, [one], [one], except([one]), random.some(nodes, 0.5)];
-    const rebooted = [...off, ...random.pick(groups)];
+    const group = random.chance(0.8) ? random.pick([nodes, [one], except([one])]) : random.some(nodes, 0.3);
+    const rebooted = [...off, ...group];
     const delayed = random.pick([[], except(rebooted), except(rebooted), random.some(nodes, 0.4)]);
     const api: Fault = (node, up) => ({ op: "api.reach", nodes: [node], controllers: false, alone: true, up });
     const hosts = nodes.flatMap((node): Step[] => {
@@ -273,6 +274,7 @@ const failover: Motif = () => [
 
 /** Fault sequences: etcd is backed up, the guest changes its node, and etcd is restored to the outdated state. */
 export const RESTORES = [
+  later(followed(once("store.backup"), on("$copy", move)), restore()),
   later(followed(once("store.backup"), change), restore(), restore(), restore(), once("store.restore")),
   later(followed(once("store.backup"), failover), restore("$host")),
 ];

@@ -21,7 +21,8 @@ export const FEATURES = {
   failingGuests: 0.15,
   withoutHa: 0.25,
   ageLimits: 0.35,
-  lateMirrors: 0.7,
+  lateMirrors: 0.6,
+  dailyJobs: 0.25,
 };
 export type Features = Readonly<Record<keyof typeof FEATURES, boolean>>;
 
@@ -108,7 +109,7 @@ function randomGuest(random: Random, has: Features) {
 function randomDisks(random: Random, has: Features, others: readonly string[], isMachine: boolean) {
   // Sometimes make all the guest's ReplicationJobs daily, to test failovers to old data. A single frequent job would
   // prevent that, because a failover takes the newest copy.
-  const schedules = random.chance(0.4) ? SCHEDULES.slice(-1) : SCHEDULES;
+  const schedules = has.dailyJobs || random.chance(0.2) ? SCHEDULES.slice(-1) : SCHEDULES;
   const job = () => randomJob(random, has.sync && isMachine, schedules);
   const jobs = random.some(others, 0.85).slice(0, 3);
   return {

@@ -25,8 +25,8 @@ const promote = once("promote", ({ random }) => ({ site: "$standby", all: random
 function disaster(restoresEtcd: boolean): Motif {
   return ({ random, nodes }) => {
     const seconds = random.between(35, 70);
-    const fault = random.chance(0.85) ? sitePower : siteApi;
-    const lost = random.chance(restoresEtcd ? 0.7 : 0.2) ? ["$host"] : random.some(nodes, 0.15);
+    const fault = random.chance(restoresEtcd ? 0.95 : 0.85) ? sitePower : siteApi;
+    const lost = random.chance(restoresEtcd ? 0.8 : 0.2) ? ["$host"] : random.some(nodes, 0.15);
     const stayOff = lost.map((node) => power(node, false));
     const cut: Step[] = [
       [0, link(false)],

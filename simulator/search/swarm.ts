@@ -43,15 +43,19 @@ const FOCUS = {
 export type Kind = keyof typeof FOCUS;
 export const KINDS = Object.keys(FOCUS) as Kind[];
 
+/** The features with which neither a backup of etcd nor a guest's local copies show that the guest is mirrored. */
+const UNRECORDED_MIRRORS = { lateMirrors: true, dailyJobs: true };
+
 /** Generates a random scenario. The same arguments always give the same one. */
 export function randomPlan(kind: Kind, seed: number, index: number): Plan {
   const random = new Random(seed, index, KINDS.indexOf(kind));
   const { fixed, openings } = FOCUS[kind];
   const features = Object.entries(FEATURES).map(([name, share]) => [name, random.chance(share)]);
-  const has: Features = { ...Object.fromEntries(features), ...fixed };
+  const opening = random.pick(openings);
+  const favoured = opening === SITE_RESTORES && random.chance(0.6) && UNRECORDED_MIRRORS;
+  const has: Features = { ...Object.fromEntries(features), ...favoured, ...fixed };
   const setup = randomSetup(random, has);
   const all = Object.entries(FAULTS).flatMap(([needs, kinds]) => (has[needs as keyof Features] === false ? [] : kinds));
-  const opening = random.pick(openings);
   const swarm = [opening, ...Array.from({ length: random.int(1, 3) }, () => random.pick(all))];
   const isCrowded = random.chance(has.disks ? 0.15 : 0.6);
   const episodes = isCrowded ? random.int(5, has.disks ? 10 : 40) : random.int(2, 4);
