@@ -46,6 +46,18 @@ test("an edit of the votes does not excuse a late fence", async () => {
   assert.deepEqual([kind, because], ["late-fence", undefined]);
 });
 
+test("a fence that waits for a broken device is counted under its exemption", async () => {
+  const steps = {
+    10: [{ op: "fence.device", node: "n1", works: false, only: true }],
+    12: [{ op: "node.power", node: "n1", on: false }],
+  };
+  const late = (await play({}, steps, 65)).filter(({ kind }) => kind === "late-fence");
+  assert.deepEqual(
+    late.map(({ because }) => because),
+    [EXEMPTIONS["device-required"].because],
+  );
+});
+
 test("a guest is exempt as unguarded only until it has run under an armed watchdog", async () => {
   const setup = { nodes, services: { s100: { node: "n1" } } };
   const steps = [[{ op: "disarm", mode: "freeze" }]];

@@ -43,10 +43,40 @@ const PROGRESS =
 
 export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "fault-within-deadline": {
-    rules: /^(data\.(unused|wrong-report)|status\.(not-fresh|forecast-false|snapshot-gone))/,
-    because: "a host or the controllers had a fault, and the deadline counts from its end",
+    rules: /^(data\.(unused|wrong-report|held-back)|status\.|late-fence|loss\.|progress\.)/,
+    because: "a host, a link or the controllers had a fault, and the deadline counts from its end",
     see: "concepts/fencing.md#how-it-works",
     applies: ({ details }) => details.hadFault === true,
+  },
+  "fencing-suspended": {
+    rules: /^(late-fence|progress\.host-without-agent)/,
+    because: "HA is disarmed, quorum is overridden, or the timings are unsafe",
+    see: "internals/fencing-protocol.md#the-controllers",
+    applies: ({ details }) => details.isSuspended === true,
+  },
+  "device-required": {
+    rules: /^late-fence/,
+    because: "only its fence device may fence this host",
+    see: "concepts/fencing.md#fence-devices",
+    applies: ({ details }) => details.needsDevice === true,
+  },
+  "isolated-running": {
+    rules: /^late-fence/,
+    because: "the isolated host renews its Lease, and keeps its guests by policy or because it has their only data",
+    see: "concepts/fencing.md#isolated-hosts",
+    applies: ({ details }) => details.keepsGuests === true,
+  },
+  "isolated-stopping": {
+    rules: /^late-fence/,
+    because: "the isolated host is within its time limit to stop its guests and send their last writes",
+    see: "concepts/fencing.md#isolated-hosts",
+    applies: ({ details }) => details.isStopping === true,
+  },
+  "isolated-at-restore": {
+    rules: /^reset\.needless/,
+    because: "the host has no quorum, and its restored Lease may hide a fence",
+    see: "how-to/disaster-recovery.md#etcd-was-restored",
+    applies: ({ details }) => details.hadRestoredLease === true,
   },
   unguarded: {
     rules: /^(late-fence|data\.unused|progress\.host-without-agent)/,

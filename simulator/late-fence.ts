@@ -1,7 +1,7 @@
 /**
  * Checks that a host outside the corosync majority loses its Lease within the Cluster's `status.timings.recoveryBound`.
- * The deadline runs only while the controllers have a leader and the majority's agents reach the API server. An
- * isolated host is exempt if its guests are meant to keep running.
+ * The deadline runs only while the controllers have a leader and the majority's agents reach the API server. A fence
+ * that is late for another documented cause is reported with that cause, which exemptions.ts then excuses.
  *
  * The check reads the simulated hosts, not the CRM's state, so that a CRM bug cannot hide itself.
  */
@@ -11,7 +11,6 @@ import {
   CLUSTERS,
   findCondition,
   HA_RESOURCES,
-  type IsolationPolicy,
   isAdopted,
   MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
@@ -23,6 +22,7 @@ import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";
 import type { Disks, Writer } from "./disks/disks.ts";
+import type { Details } from "./exemptions.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Judge } from "./judge.ts";
@@ -55,6 +55,7 @@ export interface WatchedWorld {
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
   /** The controllers' current leader. */
   readonly leader: ControllersPod | undefined;
+  isMember(node: string): boolean;
 }
 
 interface Wait {
@@ -72,9 +73,14 @@ interface Majority {
   readonly ground: string;
 }
 
+/** The causes for which the CRM is not expected to fence a host by timeout. */
+type Obstacles = Readonly<Record<"isSuspended" | "needsDevice" | "keepsGuests", boolean>>;
+
 export class LateFence {
   readonly #world: WatchedWorld;
   readonly #waits = new Map<string, Wait>();
+  /** By host: since when it has held its Lease outside the corosync majority, in virtual milliseconds. */
+  readonly #lostSince = new Map<string, number>();
   #rings = "";
   #ringsSince = 0;
   #isStale = true;
@@ -113,12 +119,13 @@ export class LateFence {
     const byMembership =
       (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + 2 * RESOLUTION;
     for (const host of nodes.values()) {
+      this.#reportExcused(host, UNTIMED_MS + Math.max(bySilence, byMembership) + 2 * RESOLUTION);
       const ground =
         majority === undefined || majority.members.has(host.name) ? undefined : this.#ground(host, majority);
       const wait = this.#waits.get(host.name);
       if (wait?.ground === ground) continue;
       if (ground === undefined) {
-        if (majority?.members.has(host.name) === false) this.#world.judge.check("late-fence", host.name);
+        if (!this.#holdsLease(host)) this.#world.judge.check("late-fence", host.name);
         this.#waits.delete(host.name);
         continue;
       }
@@ -128,6 +135,18 @@ export class LateFence {
       this.#waits.set(host.name, next);
       time.after(bound + RESOLUTION, () => this.#judge(host.name, next));
     }
+  }
+
+  /** Reports a host that has been lost for `limitMs`, while a fault or an obstacle has postponed its deadline. */
+  #reportExcused(host: SimulatedNode, limitMs: number): void {
+    const { time } = this.#world;
+    if (!this.#holdsLease(host) || this.#world.isMember(host.name)) return void this.#lostSince.delete(host.name);
+    const since = this.#lostSince.get(host.name) ?? time.now;
+    this.#lostSince.set(host.name, since);
+    const wait = this.#waits.get(host.name);
+    if (time.now - since <= limitMs || (wait !== undefined && time.now >= wait.since + wait.bound)) return;
+    const obstacles = this.#obstacles(host);
+    this.#report(host.name, { ...obstacles, hadFault: !Object.values(obstacles).includes(true) });
   }
 
   /** Records when the membership of the corosync majority last changed. Other partitions do not affect its agents. */
@@ -147,14 +166,8 @@ export class LateFence {
   #majority(): Majority | undefined {
     const { api, corosync, leader, nodes } = this.#world;
     const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
-    // With unsafe token or watchdog timeouts, the Cluster's status promises no fencing deadline.
-    if (cluster?.status?.timings?.recoveryBound === undefined) return undefined;
     // The CRM fences nothing for a recreated Cluster until a user confirms that it may take over the hosts.
-    if (!isAdopted(cluster)) return undefined;
-    const { quorumOverride, ha } = cluster?.spec ?? {};
-    const isOverridden = quorumOverride !== undefined || findCondition(cluster, "QuorumOverridden")?.status === "True";
-    const isDisarmed = ha?.disarm !== undefined || findCondition(cluster, ARMED)?.reason?.startsWith("Disarm") === true;
-    if (leader?.runs !== true || !leader.link.isGood || isOverridden || isDisarmed) return undefined;
+    if (cluster === undefined || !isAdopted(cluster) || leader?.runs !== true || !leader.link.isGood) return undefined;
     for (const ring of corosync.rings()) {
       const witnesses = ring.members.flatMap((name) => {
         const host = nodes.get(name);
@@ -186,17 +199,31 @@ export class LateFence {
    */
   #ground(host: SimulatedNode, majority: { ground: string }): string | undefined {
     const lease = this.#lease(host);
-    const node = this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name });
-    const isHeld = lease !== undefined && leaseHolder(lease).startsWith(`${host.name}/`);
-    const { status } = this.#world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER }) ?? {};
-    // A quorum override may keep the host quorate alone, so its watchdog need not reset it: expect no fence.
-    const isOverridden = status?.config?.overrideRisk?.nodeNames?.includes(host.name) === true;
-    const livesByLease = this.#speaks(host);
-    if (!isHeld || isOverridden || node?.spec.fencing.mode === "Hardware") return undefined;
-    if (livesByLease && this.#isolation === "RunOn") return undefined;
-    if (livesByLease && this.#hasOnlyData(host.name)) return undefined;
+    if (!lease || !this.#holdsLease(host) || Object.values(this.#obstacles(host)).includes(true)) return undefined;
     // Restart the fencing deadline when a frozen host resumes (`wokeUp`): it may report a stale corosync membership.
-    return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${livesByLease}`;
+    return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${this.#speaks(host)}`;
+  }
+
+  /** Whether the host holds its Lease, from this boot or an earlier one. */
+  #holdsLease(host: SimulatedNode): boolean {
+    const lease = this.#lease(host);
+    return lease !== undefined && leaseHolder(lease).startsWith(`${host.name}/`);
+  }
+
+  #obstacles(host: SimulatedNode): Obstacles {
+    const { api } = this.#world;
+    const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
+    const { spec, status } = cluster ?? {};
+    const isOverridden =
+      spec?.quorumOverride !== undefined ||
+      findCondition(cluster, "QuorumOverridden")?.status === "True" ||
+      status?.config?.overrideRisk?.nodeNames?.includes(host.name) === true;
+    const isDisarmed = spec?.ha.disarm !== undefined || findCondition(cluster, ARMED)?.reason?.startsWith("Disarm");
+    return {
+      isSuspended: isOverridden || isDisarmed || status?.timings?.recoveryBound === undefined,
+      needsDevice: api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name })?.spec.fencing.mode === "Hardware",
+      keepsGuests: this.#speaks(host) && (spec?.ha.isolation === "RunOn" || this.#hasOnlyData(host.name)),
+    };
   }
 
   /** Whether none of the node's running guests has usable data on another host. An isolated node then keeps them up. */
@@ -209,10 +236,6 @@ export class LateFence {
     const running = [...guests.runningOn(node)].map((name) => disks.writers.get(name));
     const isOnlyHere = (guest: Writer | undefined) => guest && !pools.some((pool) => pool.startable(guest.volumes));
     return running.length > 0 && running.every(isOnlyHere);
-  }
-
-  get #isolation(): IsolationPolicy | undefined {
-    return this.#world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.isolation;
   }
 
   #reportsContact(host: SimulatedNode): boolean {
@@ -246,20 +269,21 @@ export class LateFence {
   #judge(node: string, wait: Wait): void {
     this.#compare();
     if (this.#waits.get(node) !== wait) return;
-    const { api, time, judge } = this.#world;
-    if (this.#sendsLast(node, wait) || this.#awaitsReset(node, wait))
-      return void time.after(RESOLUTION, () => this.#judge(node, wait));
+    const isStopping = this.#sendsLast(node, wait) || this.#awaitsReset(node, wait);
+    if (isStopping) this.#world.time.after(RESOLUTION, () => this.#judge(node, wait));
+    const [since, bound] = [wait.since / 1000, wait.bound / 1000];
+    this.#report(node, { gone_since: since, bound_seconds: bound, due: since + bound, isStopping });
+  }
+
+  /** Reports a late fence, if a guest waits for it. */
+  #report(node: string, details: Details): void {
+    const { api, judge } = this.#world;
     const waiting = api.all(HA_RESOURCES).filter(({ spec, status }) => {
       const waits = status?.nodeName === node && WAITING.has(status.state ?? "");
       return waits && spec.state === "Started";
     });
     if (waiting.length === 0) return;
-    judge.check("late-fence", node, {
-      guests: waiting.map(({ metadata }) => metadata.name),
-      gone_since: wait.since / 1000,
-      bound_seconds: wait.bound / 1000,
-      due: (wait.since + wait.bound) / 1000,
-    });
+    judge.check("late-fence", node, { guests: waiting.map(({ metadata }) => metadata.name), ...details });
   }
 }
 

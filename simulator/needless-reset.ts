@@ -23,6 +23,8 @@ export class NeedlessReset {
   readonly #wellSince = new Map<string, number>();
   /** By host and boot: the highest uptime that its Lease has shown. A lower one reveals an etcd restore. */
   readonly #beats = new Map<string, number>();
+  /** By host: when it last had a restored Lease and no quorum, in virtual milliseconds. */
+  readonly #restoredAt = new Map<string, number>();
   #checkedAt = Number.NEGATIVE_INFINITY;
 
   constructor(world: Watched) {
@@ -35,6 +37,7 @@ export class NeedlessReset {
     if (time.now - this.#checkedAt < RESOLUTION) return;
     this.#checkedAt = time.now;
     for (const host of nodes.values()) {
+      this.#noteRestore(host);
       if (!this.#isWell(host)) this.#wellSince.delete(host.name);
       else if (!this.#wellSince.has(host.name)) this.#wellSince.set(host.name, time.now);
     }
@@ -47,7 +50,9 @@ export class NeedlessReset {
     const { leaseAge, watchdog } = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.status?.timings ?? {};
     const limit = (leaseAge?.milliseconds ?? Infinity) + (watchdog?.milliseconds ?? Infinity) + SETTLES;
     const isNeedless = time.now - since > limit && this.#isWell(host);
-    judge.check("reset.needless", host.name, isNeedless && { well_since: since / 1000 });
+    this.#noteRestore(host);
+    const hadRestoredLease = time.now - (this.#restoredAt.get(host.name) ?? -Infinity) <= limit + RESOLUTION;
+    judge.check("reset.needless", host.name, isNeedless && { well_since: since / 1000, hadRestoredLease });
   }
 
   #isWell(host: SimulatedNode): boolean {
@@ -57,11 +62,17 @@ export class NeedlessReset {
     if (api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.isolation === "Reset") return false;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return false;
-    // A reset without quorum is justified after an etcd restore: the restored Lease may hide that the host was fenced.
-    if (this.#isFromBackup(host, lease) && !this.#world.corosync.membership(host.name).quorate) return false;
     // If the agent told the keeper to let the watchdog expire, the reset is intentional.
     const state = host.disk.read(STATE_PATH);
     return state === undefined || (JSON.parse(state.toString()) as StoredState).expiring !== true;
+  }
+
+  #noteRestore(host: SimulatedNode): void {
+    const { api, corosync, time } = this.#world;
+    const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
+    if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return;
+    if (this.#isFromBackup(host, lease) && !corosync.membership(host.name).quorate)
+      this.#restoredAt.set(host.name, time.now);
   }
 
   #isFromBackup({ name, bootId }: SimulatedNode, { metadata: { annotations } }: Lease): boolean {

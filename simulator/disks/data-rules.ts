@@ -97,8 +97,8 @@ export class DataRules implements DiskObserver {
     for (const guest of this.#world.disks.writers.values()) {
       this.#requireRunning(guest);
       for (const wrong of this.#reports.compare(guest)) this.#judge.check("data.wrong-report", guest.name, wrong);
-      const late = heldBack(guest, this.#world, this.health);
-      this.#judge.check("data.held-back", guest.name, late);
+      for (const late of heldBack(guest, this.#world, this.health))
+        this.#judge.check("data.held-back", guest.name, late);
       const end = this.#ends.get(guest);
       if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }

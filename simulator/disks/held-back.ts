@@ -9,7 +9,8 @@ import { missingSpan } from "./records.ts";
 /** How far a copy may lag beyond its ReplicationJob's interval before that is a violation. */
 const LATE_MS = 25_000;
 
-export function heldBack(guest: Writer, { api, disks, guests, time }: Stage, health: Health) {
+/** For each such transfer: the details of the delay, or false if the copy is on time. */
+export function* heldBack(guest: Writer, { api, disks, guests, time }: Stage, health: Health) {
   const key = { namespace: NAMESPACE, name: guest.name };
   for (const { vmid, volume, from, to, since } of disks.transfers.streams) {
     const isAwaited = !guest.removed.has(volume) && !guest.volumes.some((id) => id.volume === volume);
@@ -22,9 +23,9 @@ export function heldBack(guest: Writer, { api, disks, guests, time }: Stage, hea
       .find((each) => each.spec.guestName === guest.name && each.status?.targetNodeName === to && isActiveJob(each));
     const ms = (job?.spec.intervalSeconds ?? Infinity) * 1000 + LATE_MS;
     const copy = disks.at(to).startable(guest.volumes);
-    if (copy === undefined || time.now - since <= ms || !health.getsDifferences(to, ms)) continue;
+    if (copy === undefined || time.now - since <= ms) continue;
     const lostMs = missingSpan(copy.content, guest.newest);
-    if (lostMs > ms && health.serves(from, ms) && health.serves(to, ms)) return { node: to, volume, lostMs };
+    const hadFault = !health.getsDifferences(to, ms) || !health.serves(from, ms) || !health.serves(to, ms);
+    yield lostMs > ms && { node: to, volume, lostMs, hadFault };
   }
-  return undefined;
 }

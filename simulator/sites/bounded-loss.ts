@@ -2,7 +2,7 @@
  * Checks that no operation, such as a backup, makes a running guest's copy lag by more than the `intervalSeconds` of
  * its ReplicationJob or Mirror, plus `GRACE_MS`. The lag is read from the simulated disks.
  *
- * A fault or slow link between guest and copy suspends the check until the copy advances, because retries back off.
+ * A fault or slow link between guest and copy excuses a lag until the copy advances, because retries back off.
  */
 import { HA_RESOURCES, MIGRATIONS, MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
@@ -32,9 +32,11 @@ interface PathState {
   /** When a fault last affected replication to this copy, in virtual milliseconds. */
   faultAt: number;
   idleAt: number;
+  /** When a move last blocked replication by sending over a slow link, in virtual milliseconds. */
+  blockedAt?: number;
   copyAt: number;
-  /** Whether the copy's lag is being checked. After a fault, that resumes only once the copy has advanced. */
-  isChecked: boolean;
+  /** Whether the copy has advanced since the last fault. */
+  hasAdvanced: boolean;
 }
 
 export class BoundedLoss {
@@ -53,24 +55,22 @@ export class BoundedLoss {
       const cluster = this.#sites.primaryOf(guest.name);
       const source = boundNode(cluster, guest.name);
       for (const path of source === undefined ? [] : this.#paths(cluster, guest.name, source)) {
-        const state = this.#states.get(path.name) ?? { faultAt: 0, idleAt: time.now, copyAt: 0, isChecked: false };
+        const state = this.#states.get(path.name) ?? { faultAt: 0, idleAt: time.now, copyAt: 0, hasAdvanced: false };
         states.set(path.name, state);
         const copyAt = Math.max(...this.#copies(guest, path).map((content) => content?.at ?? 0));
-        if (!this.#works(cluster, source ?? "", path)) Object.assign(state, { faultAt: time.now, isChecked: false });
-        else state.isChecked ||= copyAt > state.faultAt;
+        if (!this.#works(cluster, source ?? "", path)) Object.assign(state, { faultAt: time.now, hasAdvanced: false });
+        else state.hasAdvanced ||= copyAt > state.faultAt;
         // After a live migration, the source's disks revert to their last snapshot. That restarts the lag measurement.
         const isRolledBack = copyAt < state.copyAt;
         state.copyAt = copyAt;
-        if (
-          isRolledBack ||
-          !guests.runsOn(guest.name, source ?? "") ||
-          guests.hangs(guest.name, source ?? "") ||
-          this.#hasSlowFinalSync(cluster, guest)
-        )
+        if (isRolledBack || !guests.runsOn(guest.name, source ?? "") || guests.hangs(guest.name, source ?? ""))
           state.idleAt = time.now;
-        const delayMs = Math.min(this.#lagMs(guest, path), time.now - Math.max(state.idleAt, state.faultAt));
+        if (this.#hasSlowFinalSync(cluster, guest)) state.blockedAt = time.now;
+        const hadFault =
+          !state.hasAdvanced || time.now - Math.max(state.faultAt, state.blockedAt ?? 0) <= limitMs(path);
+        const delayMs = Math.min(this.#lagMs(guest, path), time.now - state.idleAt);
         const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs, isRenumbered: path.isRenumbered };
-        if (state.isChecked) cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late);
+        cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late && { ...late, hadFault });
       }
     }
     this.#states = states;

@@ -52,6 +52,9 @@ interface Finding {
 
 interface Stall extends Finding {
   readonly kind: keyof typeof LIMITS_MS;
+  /** Whether a part that the guest's recovery needs has a fault. The deadline counts from the end of that fault. */
+  readonly hasFault: boolean;
+  readonly isSuspended?: boolean;
 }
 
 export class Progress {
@@ -66,8 +69,8 @@ export class Progress {
    * primary.
    */
   readonly #guardable = new Set<string | undefined>();
-  /** When each guest's current downtime began, in virtual milliseconds. The key is `<invariant name> <guest>`. */
-  #stalledSince = new Map<string, number>();
+  /** By `<invariant> <guest>`: when the downtime began, and when its deadline did, in virtual milliseconds. */
+  #stalledSince = new Map<string, readonly [number, number]>();
   #faultAt = 0;
 
   constructor(sites: Sites, copies: BoundedLoss) {
@@ -92,11 +95,14 @@ export class Progress {
       ...this.#withoutAgent(cluster),
       ...this.#waiting(cluster),
     ]);
-    const stalledSince = new Map<string, number>();
-    for (const { kind, cluster, guest, shown } of stalls) {
-      const since = this.#stalledSince.get(`${kind} ${guest}`) ?? time.now;
-      stalledSince.set(`${kind} ${guest}`, since);
-      cluster.judge.check(kind, guest, time.now - since > LIMITS_MS[kind] && { ...shown, since: since / 1000 });
+    const stalledSince = new Map<string, readonly [number, number]>();
+    for (const { kind, cluster, guest, shown, hasFault, isSuspended } of stalls) {
+      const [since, earlier] = this.#stalledSince.get(`${kind} ${guest}`) ?? [time.now, time.now];
+      const dueSince = hasFault || isSuspended ? time.now : earlier;
+      stalledSince.set(`${kind} ${guest}`, [since, dueSince]);
+      const hadFault = !isSuspended && time.now - dueSince <= LIMITS_MS[kind];
+      const details = { ...shown, since: since / 1000, hadFault, isSuspended };
+      cluster.judge.check(kind, guest, time.now - since > LIMITS_MS[kind] && details);
     }
     this.#stalledSince = stalledSince;
   }
@@ -105,8 +111,9 @@ export class Progress {
     const failureOf = FAILURES[type.plural];
     const message = after && failureOf?.(after as never);
     if (message === undefined || (before && failureOf?.(before as never)) === message) return;
-    if (/time(d )?out/i.test(message) && this.#sites.time.now - this.#faultAt > AFTERMATH_MS)
-      cluster.judge.check("progress.timed-out", after?.metadata.name ?? "", { message });
+    const hadFault = this.#sites.time.now - this.#faultAt <= AFTERMATH_MS;
+    if (/time(d )?out/i.test(message))
+      cluster.judge.check("progress.timed-out", after?.metadata.name ?? "", { message, hadFault });
   }
 
   /** Reports what is still unfinished after all faults are repaired and the recovery time has passed. */
@@ -152,21 +159,23 @@ export class Progress {
     const others = names.filter((node) => node !== host.name);
     const isArmed = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.disarm === undefined;
     const isReady = (node: string) => isHealthy(cluster, node) && !cluster.host(node).isInMaintenance(api);
-    if (!isArmed || !hasControllers(cluster) || others.length < 2 || !others.every(isReady)) return [];
+    const hasFault = !hasControllers(cluster) || others.length < 2 || !others.every(isReady);
     return resources.flatMap(({ metadata: { name: guest, uid }, spec }): Stall[] => {
       const here = newestOn(cluster, guest, others);
       const hasData = spec.maxDataAgeSeconds === undefined && here >= 0 && !cluster.isFarBehindPeer(guest, here);
       const isDown = spec.state === "Started" && cluster.isPrimary(guest) && guests.nodesOf(guest).length === 0;
       const waits = isDown && hasData && boundNode(cluster, guest) === host.name;
       const shown = { node: host.name, hadAgent: this.#guardable.has(uid) };
-      return waits ? [{ kind: "progress.host-without-agent", cluster, guest, shown }] : [];
+      return waits
+        ? [{ kind: "progress.host-without-agent", cluster, guest, shown, hasFault, isSuspended: !isArmed }]
+        : [];
     });
   }
 
   #waiting(cluster: World): Stall[] {
     const sites = this.#sites;
     const { guests, time } = sites;
-    if (this.#faultAt === time.now) return [];
+    const hasFault = this.#faultAt === time.now;
     // A hung guest may delay a promotion, because the old primary needs the whole stop timeout to stop it.
     const isTimingOut = (guest: string, node: string) =>
       guests.hangs(guest, node) && sites.record(sites.peerOf(cluster), guest)?.status?.phase === "Stopping";
@@ -178,7 +187,13 @@ export class Progress {
       const running = spec.type === "Planned" ? open.filter(runsAtPeer) : [];
       return open
         .filter((guest) => running.length > 0 && hasArrived(guest) && !this.#stopped.has(guest))
-        .map((guest) => ({ kind: "progress.promotion-downtime" as const, cluster, guest, shown: { running } }));
+        .map((guest) => ({
+          kind: "progress.promotion-downtime" as const,
+          cluster,
+          guest,
+          shown: { running },
+          hasFault,
+        }));
     });
   }
 }
