@@ -1,5 +1,5 @@
 /**
- * Connections between agents: identity, TLS, framing, listeners, channels and the messages of transfers. Requests
+ * Connections between agents: identity, TLS, framing, listeners, channels and the messages on them. Requests
  * always use mutual TLS; only the bulk data of an `Insecure` transfer is unencrypted.
  */
 export { written } from "./batches.ts";
@@ -29,6 +29,16 @@ export { answerToHello, commonWireFormat, helloOf, isOldAnswer, supportsReuse, w
 export { commonName, peerNode, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 export { Listeners } from "./listeners.ts";
 export { ALIVE_EVERY_MS, DEFAULT_PORT, IDLE_MS, messageIn, refusal, resultIn, SILENCE_MS } from "./messages.ts";
+export { type MigrationRequest, type Move, type Needs, parseMigrationRequest } from "./migration-messages.ts";
+export {
+  callBackRequest,
+  type GuestReport,
+  linkEnvelope,
+  linkOpening,
+  pollRequest,
+  pollResponse,
+  transferIntroduction,
+} from "./mirror-messages.ts";
 export { listenForNbd, type NbdEndpoint, NbdProbe, nbdEndpoint, PSK_USER, scratchExportOf } from "./nbd.ts";
 export { followInvitation, PlainStreams } from "./plain-streams.ts";
 export {
@@ -44,6 +54,7 @@ export {
 } from "./protocol.ts";
 export { type Limit, RateLimit } from "./rate-limit.ts";
 export { SocketReader } from "./socket-reader.ts";
+export { SYNC_CHANNEL, type SyncExport, syncRequest } from "./sync-messages.ts";
 export { limitUnproven, UNPROVEN_LIMIT } from "./unauthenticated.ts";
 export { VERSION_1 } from "./version-1.ts";
 export { VERSION_2 } from "./version-2.ts";

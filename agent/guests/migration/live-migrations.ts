@@ -1,11 +1,11 @@
 import type { MoveReport, MoveReports } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
+import { parseMigrationRequest } from "../../peer/index.ts";
 import type { GuestLocks } from "../../runtime/index.ts";
 import { StartRefused } from "../drivers/index.ts";
 import type { MigrationMark } from "./marks.ts";
 import { isHandoverRecorded, type MoveParts } from "./parts.ts";
-import { parseMigrationRequest } from "./requests.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
 

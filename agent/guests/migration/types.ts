@@ -3,34 +3,9 @@
  * `Mechanics` only handles data and processes, and never resumes a guest on its own.
  */
 import type { Guest } from "../../../crds/index.ts";
+import type { MigrationRequest, Move, Needs } from "../../peer/index.ts";
 
-/** One attempt to migrate one guest. A retry is a new `Move`. */
-export interface Move {
-  readonly guest: string;
-  /** The uid of the CRM command that requests the migration. */
-  readonly uid: string;
-  readonly source: string;
-  readonly target: string;
-  /** The guest's run number (its count of starts) on the target. Higher than on the source. */
-  readonly run: number;
-}
-
-/** What a running guest requires of a live migration's target. */
-export interface Needs {
-  /** QEMU's versioned machine type, such as pc-q35-7.2. */
-  readonly machineType: string;
-  /** The version of the QEMU that runs the guest, such as 7.2.22. */
-  readonly qemuVersion: string;
-  readonly accelerator: string;
-  /** The CPU features that the guest sees, or its named CPU model and flags. */
-  readonly cpuFeatures: readonly string[];
-  /** The CPU vendor that the migration's target must have. Absent if any is acceptable. */
-  readonly cpuVendor?: string | undefined;
-  readonly bridges: readonly string[];
-  readonly memoryBytes: number;
-  /** The guest's local volumes, with their used bytes. */
-  readonly volumes: readonly { readonly name: string; readonly storageName: string; readonly bytes: number }[];
-}
+export type { MigrationRequest, Move, Needs };
 
 /** The capabilities and free resources of a migration's target, to compare with what the guest needs. */
 export interface Offer {
@@ -70,15 +45,6 @@ export interface Progress {
   /** Bytes sent plus the estimated remainder. */
   readonly total: number;
 }
-
-/** A request from a migration's source to its target. Sent as JSON, and validated by `parseMigrationRequest`. */
-export type MigrationRequest =
-  | { readonly op: "check"; readonly move: Move; readonly needs: Needs }
-  /** Asks the target to start a receiving QEMU. `setup` describes the machine, and is opaque to the protocol. */
-  | { readonly op: "prepare"; readonly move: Move; readonly setup: unknown }
-  /** Asks the target to confirm that it has all data. `seconds`: from the last snapshot until the guest paused. */
-  | { readonly op: "complete"; readonly move: Move; readonly seconds?: number | undefined }
-  | { readonly op: "handOver" | "abort"; readonly move: Move };
 
 export interface SendOptions {
   readonly limits: Limits;

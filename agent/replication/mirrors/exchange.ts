@@ -15,19 +15,8 @@ import {
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { ConflictError, create, execute, rfc3339 } from "../../../lib/kube/index.ts";
 import { RemoteClock } from "../../../lib/remote-clock.ts";
-import {
-  boolean,
-  list,
-  longText,
-  number,
-  type Of,
-  optional,
-  patchStatus,
-  record,
-  text,
-  textThat,
-} from "../../runtime/index.ts";
-import { checkedLabel, checkedUid } from "../../storage/drivers/index.ts";
+import { type GuestReport, pollRequest, pollResponse } from "../../peer/index.ts";
+import { type Of, patchStatus } from "../../runtime/index.ts";
 import type { Link } from "./link/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { replacing } from "./status.ts";
@@ -35,58 +24,8 @@ import { withVmid } from "./volumes.ts";
 
 /** Limit on the GuestMirror states in one response: half the maximum message size. The rest follow in later polls. */
 const PAGE_BYTES = 2 * 1024 * 1024;
-const LONGEST_DEFINITION = 262_144;
 /** The maximum number of GuestMirrors that one peer can create at this site. */
 const MOST_GUESTS = 1024;
-
-const retention = record({ last: number, grid: optional(text) });
-/** The schema of a GuestMirror's state as sent to the peer. It checks only types; the API server checks values. */
-const statement = record({
-  role: optional(text),
-  phase: optional(text),
-  epoch: number,
-  running: optional(boolean),
-  request: optional(text),
-  snapshotName: optional(text),
-  mirrorName: optional(text),
-  nodeName: optional(text),
-  refusal: optional(text),
-  dataTime: optional(text),
-  catchUp: optional(boolean),
-  caughtUp: optional(text),
-  obstacle: optional(text),
-  settings: optional(
-    record({
-      schedule: text,
-      timeZone: text,
-      intervalSeconds: optional(number),
-      bandwidth: optional(text),
-      suspend: boolean,
-      runNow: optional(text),
-      afterRestart: text,
-      setAside: optional(boolean),
-      retention: record({ source: retention, target: retention }),
-    }),
-  ),
-  definition: optional(longText(LONGEST_DEFINITION)),
-});
-const guestReport = record({
-  name: textThat((value) => checkedLabel("guest name", value) === value),
-  id: textThat((value) => checkedUid(value) === value),
-  /** A hash of the responding site's GuestMirror state, to skip resending it. Absent if there is no state yet. */
-  digest: optional(text),
-  /** The site's state of this mirrored guest. Omitted if the requester already has it, or the response is full. */
-  statement: optional(statement),
-});
-/**
- * A request for the peer's GuestMirror states.
- * - `known`: hashes of the states that the requester already has.
- * - `ended`: the `spec.id` of GuestMirrors that the peer no longer lists, to ask whether their guests still run there.
- */
-const question = record({ known: list(text), ended: optional(list(text)) });
-const answer = record({ guests: list(guestReport), running: optional(list(text)), time: optional(text) });
-
-type GuestReport = Of<typeof guestReport>;
 
 /** Exchanges the state of GuestMirrors (role, phase, epoch) with one peer; see docs/internals/mirror-protocol.md. */
 export class Exchange {
@@ -105,9 +44,9 @@ export class Exchange {
   }
 
   /** Answers a peer's poll with this site's GuestMirror states. Bypasses the cache, so none predates the request. */
-  async answer(body: unknown): Promise<Of<typeof answer>> {
+  async answer(body: unknown): Promise<Of<typeof pollResponse>> {
     const { client, namespace, caches, clock } = this.#parts;
-    const asked = question(body, "question");
+    const asked = pollRequest(body, "question");
     const known = new Set(asked.known);
     // List Promotions before GuestMirrors, so that a promotion that takes effect in between is not missed.
     const { items: promotions } = await client.list(PROMOTIONS, { namespace });
@@ -145,7 +84,7 @@ export class Exchange {
     );
     const ended = before.flatMap(({ metadata, spec }) => (this.#lastReports.has(metadata.name) ? [] : spec.id));
     const askedAt = this.peerClock.elapsedMs();
-    const { guests, running = [], time } = answer(await link.ask("statements", { known, ended }), "answer");
+    const { guests, running = [], time } = pollResponse(await link.ask("statements", { known, ended }), "answer");
     this.peerClock.observe(time, askedAt);
     const earlier = this.#lastReports;
     const complete = ({ statement, ...one }: GuestReport): GuestReport => {

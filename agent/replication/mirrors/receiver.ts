@@ -1,8 +1,8 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { hostClock } from "../../../lib/remote-clock.ts";
-import { messageIn, SILENCE_MS } from "../../peer/index.ts";
-import { KeyedMutex, number, record, text } from "../../runtime/index.ts";
+import { messageIn, SILENCE_MS, transferIntroduction } from "../../peer/index.ts";
+import { KeyedMutex } from "../../runtime/index.ts";
 import {
   asStamp,
   inspectVolumes,
@@ -34,8 +34,6 @@ import type { MirrorParts } from "./parts.ts";
 import { Quota } from "./quota.ts";
 import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "./volumes.ts";
 
-/** A peer's first message on a transfer connection. It names the only guest that the connection may access. */
-const introduction = record({ name: text, id: text, epoch: number, vmid: number });
 /** The placeholder that a peer sees instead of this site's node names. */
 const OTHER_NODE = "standby";
 
@@ -69,7 +67,7 @@ export class Receiver {
 
   async serve({ peer, connection }: Secured): Promise<void> {
     const next = async () => messageIn(await connection.reader.next(SILENCE_MS));
-    const sender = { ...introduction(await next(), "introduction"), peer };
+    const sender = { ...transferIntroduction(await next(), "introduction"), peer };
     await serveRequests(connection, await next(), this.requests(sender, { connection }));
   }
 

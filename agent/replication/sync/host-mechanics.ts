@@ -1,11 +1,7 @@
 /** Connects synchronous replication to a real host's QEMU and storages, and to the other node's agent. */
-import { record, text } from "../../runtime/index.ts";
+import { SYNC_CHANNEL, syncRequest } from "../../peer/index.ts";
 import { HostSyncSource, HostSyncTarget, type SyncExport } from "./mechanics/index.ts";
 import type { SyncMechanics, SyncParts } from "./parts.ts";
-
-const REQUEST = record({ guest: text, id: text });
-/** Synchronous replication opens a migration channel to the target's agent under this name. Older agents reject it. */
-const CHANNEL = "synchronous";
 
 export function hostMechanics(parts: SyncParts): SyncMechanics {
   const { replication } = parts;
@@ -13,7 +9,10 @@ export function hostMechanics(parts: SyncParts): SyncMechanics {
     source: new HostSyncSource(parts),
     target: new HostSyncTarget(parts),
     async ask(guest, target, id, signal) {
-      const channel = await (await replication.clientFor(guest, target, {})).channel({ migration: CHANNEL }, signal);
+      const channel = await (await replication.clientFor(guest, target, {})).channel(
+        { migration: SYNC_CHANNEL },
+        signal,
+      );
       const close = () => channel.close();
       signal.addEventListener("abort", close);
       try {
@@ -26,8 +25,8 @@ export function hostMechanics(parts: SyncParts): SyncMechanics {
     },
     serve(prepare) {
       replication.serveChannel(
-        CHANNEL,
-        async (from) => (channel) => channel.answer(async (request) => prepare(from, REQUEST(request, "request"))),
+        SYNC_CHANNEL,
+        async (from) => (channel) => channel.answer(async (request) => prepare(from, syncRequest(request, "request"))),
       );
     },
   };

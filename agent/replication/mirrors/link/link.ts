@@ -1,17 +1,10 @@
 import { classify, QuorateError } from "../../../../lib/errors.ts";
-import { messageIn, refusal, resultIn, SILENCE_MS } from "../../../peer/index.ts";
-import { number, optional, record, text } from "../../../runtime/index.ts";
+import { linkEnvelope, messageIn, refusal, resultIn, SILENCE_MS } from "../../../peer/index.ts";
 import type { Secured } from "./gate.ts";
 
 const ANSWER_WITHIN_MS = 30_000;
 /** Limit on a peer's concurrent requests, each of which may cause a request to the API server. */
 const MOST_OPEN_QUESTIONS = 32;
-
-/**
- * A message between sites. `ask` numbers a request, and `answer` repeats that number in the response. A message with
- * neither is from a later release, and is ignored.
- */
-const envelope = record({ ask: optional(number), answer: optional(number), op: optional(text) });
 
 /** Handles a peer's request. @param body not validated yet */
 export type Answerer = (link: Link, op: string, body: unknown) => Promise<unknown>;
@@ -65,7 +58,7 @@ export class Link {
   async #read(answerer: Answerer): Promise<never> {
     for (;;) {
       const message = messageIn(await this.#connection.reader.next(SILENCE_MS));
-      const { ask, answer, op = "" } = envelope(message, "message");
+      const { ask, answer, op = "" } = linkEnvelope(message, "message");
       if (answer !== undefined) this.#waiting.get(answer)?.resolve(message);
       if (ask === undefined) continue;
       if (++this.#answering > MOST_OPEN_QUESTIONS)

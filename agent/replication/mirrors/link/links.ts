@@ -1,7 +1,13 @@
 import { randomUUID } from "node:crypto";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
-import { type Connection, messageIn, refusal, type TlsIdentity } from "../../../peer/index.ts";
-import { number, optional, record, text } from "../../../runtime/index.ts";
+import {
+  type Connection,
+  callBackRequest,
+  linkOpening,
+  messageIn,
+  refusal,
+  type TlsIdentity,
+} from "../../../peer/index.ts";
 import { Gate, type GateOptions, type Secured } from "./gate.ts";
 import { type Answerer, Link } from "./link.ts";
 import type { Peer } from "./trust.ts";
@@ -16,13 +22,6 @@ const DIAL_AGAIN_MS = 2_000;
 const LINK_POLL_MS = 100;
 /** A peer that closes a connection this soon after the TLS handshake is assumed to reject this agent's certificate. */
 const REFUSED_WITHIN_MS = 2_000;
-
-/**
- * The dialling side's first message. `purpose` is `Link` for requests, `Send` to send volumes, or `Receive` when it
- * calls back to receive volumes.
- */
-const opening = record({ version: number, purpose: text, call: optional(text) });
-const calling = record({ call: text });
 
 export interface LinksOptions extends Omit<GateOptions, "accept"> {
   readonly answer: Answerer;
@@ -195,14 +194,17 @@ export class Links {
     if (op !== "call") return this.#options.answer(link, op, body);
     if (link.address === undefined)
       throw new QuorateError("ProtocolError", "only the side that has dialled calls back");
-    void this.#receive(await this.#dial(link, { purpose: "Receive", ...calling(body, "call") }));
+    void this.#receive(await this.#dial(link, { purpose: "Receive", ...callBackRequest(body, "call") }));
     return {};
   };
 
   async #accepted(secured: Secured): Promise<void> {
     const { peer, node, connection } = secured;
     try {
-      const { version, purpose, call } = opening(messageIn(await connection.reader.next(OPENING_WITHIN_MS)), "opening");
+      const { version, purpose, call } = linkOpening(
+        messageIn(await connection.reader.next(OPENING_WITHIN_MS)),
+        "opening",
+      );
       const caller = this.#calls.get(call ?? "");
       if (version !== VERSION)
         throw new QuorateError("NoCommonProtocol", `the peer speaks version ${VERSION}, not ${version}; update it`);

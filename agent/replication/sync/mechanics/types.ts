@@ -3,6 +3,8 @@
  * Their state survives an agent restart, and all methods except `join` and `prepare` are idempotent.
  * For each guest, a host has at most one outgoing and one incoming session.
  */
+
+import type { SyncExport } from "../../../peer/index.ts";
 import type { Stamp, VolumeRef, VolumeState } from "../../../storage/drivers/index.ts";
 
 /** One uninterrupted period of synchronous replication, from one QEMU process to one target node. */
@@ -12,15 +14,7 @@ export interface Session {
   readonly id: string;
 }
 
-/** The target's NBD export for synchronous writes. It has a secret: send it only over TLS, and never log it. */
-export interface SyncExport {
-  readonly address: string;
-  readonly port: number;
-  /** The pre-shared TLS key for the target's NBD export. */
-  readonly key: string;
-  /** By volume name: the id of the snapshot that the target cloned to receive the synchronous writes. */
-  readonly versions: Readonly<Record<string, string>>;
-}
+export type { SyncExport };
 
 export interface JoinOptions {
   /** The disks to replicate synchronously, without UEFI variables and TPM state. Each must be attached in QEMU. */
