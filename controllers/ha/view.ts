@@ -14,8 +14,6 @@ import {
   mustStop,
   nobodyStays,
   parseRequest,
-  resolveGroup,
-  resolveRule,
   resourcesOf,
   restartForMove,
   STABLE_AFTER_MS,
@@ -24,24 +22,21 @@ import {
   withoutHa,
 } from "../../crds/index.ts";
 import { leaseHolder } from "../../lib/kube/index.ts";
-import { named } from "../../lib/named.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";
 import { insistsOnLive, LiveMigrationView } from "./live-moves.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
+import { groupsOf, policyOf, rulesOf } from "./placement-view.ts";
 import { isQueued } from "./queued.ts";
 import { guestsIn } from "./running.ts";
 import type {
   AgentMode,
   CrmView,
   FenceVerdict,
-  Group,
   GuestRequest,
   GuestView,
-  HaPolicy,
   Milliseconds,
   NodeView,
-  Rule,
 } from "./step/index.ts";
 
 /** A node's membership, liveness and fence verdict, derived from the Leases. Times are on the CRM's monotonic clock. */
@@ -110,9 +105,9 @@ export function crmView(input: ViewInput): CrmView {
     nodes: Object.fromEntries(nodes),
     guests: guestViews(input, runningOn(input, moves), moves),
     withoutGuest: withoutGuest(objects),
-    groups: groups(objects),
-    rules: rules(objects),
-    policy: policy(objects),
+    groups: groupsOf(objects),
+    rules: rulesOf(objects),
+    policy: policyOf(objects),
     requests: input.requests,
     ...(liveOnly.length > 0 && { liveOnly: new Set(liveOnly) }),
   };
@@ -324,81 +319,4 @@ function guestView(resource: HAResource, guest: Guest, owner: string, spentUid: 
 /** Converts a Guest's lock to the kebab case that `crmStep` uses: `SnapshotDelete` becomes `snapshot-delete`. */
 export function lockOf(lock: string): string {
   return lock.replace(/(?<=[a-z])(?=[A-Z])/g, "-").toLowerCase();
-}
-
-function groups(objects: ClusterObjects): Record<string, Group> {
-  return Object.fromEntries(
-    objects.groups.map((group) => {
-      const { nodes, enforcement, failback } = resolveGroup(group, objects).spec;
-      const made = { nodes: priorities(nodes), restricted: enforcement === "Required", failback: failback !== "Never" };
-      return [group.metadata.name, made];
-    }),
-  );
-}
-
-function rules(objects: ClusterObjects): Rule[] {
-  return objects.rules.flatMap((rule): Rule[] => {
-    const id = rule.metadata.name;
-    const disabled = !rule.spec.enabled;
-    const { nodeAffinity, guestAffinity, spread } = resolveRule(rule, objects).spec;
-    if (nodeAffinity !== undefined) {
-      return [
-        {
-          id,
-          kind: "prefer-nodes",
-          guests: nodeAffinity.guestNames,
-          nodes: priorities(nodeAffinity.nodes),
-          strict: nodeAffinity.enforcement === "Required",
-          disabled,
-        },
-      ];
-    }
-    if (spread !== undefined) {
-      const places = placesOf(objects.nodes, spread.topologyKey);
-      return [{ id, kind: "spread", guests: spread.guestNames, places, maxSkew: spread.maxSkew, disabled }];
-    }
-    if (guestAffinity === undefined) return [];
-    return [
-      {
-        id,
-        kind: guestAffinity.affinity === "Together" ? "keep-together" : "keep-apart",
-        guests: guestAffinity.guestNames,
-        disabled,
-      },
-    ];
-  });
-}
-
-/** Node -> its topology domain. Nodes without the label share one. Without a `topologyKey`, each node is its own. */
-function placesOf(nodes: readonly ClusterNode[], topologyKey: string | undefined): Record<string, string> {
-  return Object.fromEntries(
-    nodes.map(({ metadata: { name, labels } }) => [
-      name,
-      topologyKey === undefined ? name : (named(labels ?? {}, topologyKey) ?? ""),
-    ]),
-  );
-}
-
-function priorities(nodes: readonly { name: string; priority: number }[]): Record<string, number> {
-  return Object.fromEntries(nodes.map((node) => [node.name, node.priority]));
-}
-
-function policy(objects: ClusterObjects): HaPolicy {
-  const { scheduler, disarm } = objects.cluster.spec.ha;
-  const auto = scheduler.autoRebalance;
-  return {
-    scheduler: ({ Basic: "basic", Static: "static", Dynamic: "dynamic" } as const)[scheduler.mode],
-    rebalanceOnStart: scheduler.rebalanceOnStart,
-    ...(auto === undefined
-      ? {}
-      : {
-          autoRebalance: {
-            method: auto.method === "TOPSIS" ? "topsis" : "bruteforce",
-            threshold: auto.thresholdPercent / 100,
-            holdRounds: auto.holdRounds,
-            margin: auto.marginPercent / 100,
-          },
-        }),
-    ...(disarm === undefined ? {} : { disarm }),
-  };
 }

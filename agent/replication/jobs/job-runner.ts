@@ -1,69 +1,28 @@
-import { isDeepStrictEqual } from "node:util";
 import {
-  bytesOf,
   CLOCK_AHEAD,
   findCondition,
   type Guest,
-  nodeOfDisk,
   pendingVolumes,
   REPLICATION_JOBS,
   type ReplicationJob,
 } from "../../../crds/index.ts";
-import { classify, QuorateError } from "../../../lib/errors.ts";
-import { counter, gauge, type KubeClient, rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
+import { gauge, TaskRunner } from "../../../lib/kube/index.ts";
 import {
   type GuestLock,
   type LockRequest,
   patchStatus,
   type TransferKind,
   type TransferSlots,
-  writeStatus,
 } from "../../runtime/index.ts";
-import type { Retention } from "./cleanup-plan.ts";
 import { FirstCopies, type Sender } from "./first-copies.ts";
 import { IntervalScheduler } from "./interval-scheduler.ts";
-import {
-  type AgentJobStatus,
-  correction,
-  describesOtherTarget,
-  failed,
-  nodesOf,
-  running,
-  succeeded,
-  targetOf,
-  withLog,
-  withVolumes,
-} from "./job-status.ts";
-import { ProgressReporter } from "./progress-reporter.ts";
-import { type RemovalOptions, Removals } from "./removal.ts";
-import type { ReplicationParts, ReplicationRequest, ReplicationResult } from "./request.ts";
-import { replicate } from "./run.ts";
-import type { ReplicationTarget } from "./target.ts";
+import { JobExecutor, type JobExecutorOptions } from "./job-executor.ts";
+import { correction, describesOtherTarget, targetOf } from "./job-status.ts";
+import { Removals } from "./removal.ts";
 
-export interface JobRunnerOptions extends RemovalOptions {
-  readonly client: KubeClient;
+export interface JobRunnerOptions extends JobExecutorOptions {
   readonly slots: TransferSlots;
-  /** Builds the dependencies of a replication run to `target`. Throws if that node has no usable endpoint. */
-  readonly parts: (
-    target: string,
-    guest: Guest,
-  ) => Promise<
-    Omit<ReplicationParts, "record" | "onProgress" | "clock" | "target"> & {
-      readonly target: ReplicationTarget;
-    }
-  >;
 }
-
-const runs = counter("quorate_replication_runs_total", "Runs of the jobs that send from this node.", [
-  "namespace",
-  "replicationjob",
-  "outcome",
-  "reason",
-]);
-const sentBytes = counter("quorate_replication_sent_bytes_total", "Bytes that good runs have sent from this node.", [
-  "namespace",
-  "replicationjob",
-]);
 
 const queued = gauge(
   "quorate_replication_queued_runs",
@@ -71,33 +30,18 @@ const queued = gauge(
   ["namespace"],
 );
 
-interface RunMode {
-  /** Whether the replication run sends the last writes of a guest that has just stopped on this node. */
-  readonly isFinalSync: boolean;
-  readonly skipsUnchanged: boolean;
-  readonly onRecorded: (() => void) | undefined;
-}
-
-/** Jobs with a shorter interval than this do not freeze the guest's file systems. */
-export const FREEZES_FROM_SECONDS = 60;
 /** How long after a `tick` queued jobs may start. Ticks need quorum, so this halts the queue when quorum is lost. */
 const TICK_HOLDS_MS = 2_000;
-/** The delay before a job runs again if the outcome of its last run never appears in its status. */
-const UNWRITTEN_MS = 300_000;
 
 /** Runs the replication jobs of this node's guests, on schedule or on a user's request. */
 export class JobRunner {
   readonly #options: JobRunnerOptions;
   /** Allows each job one task at a time: a replication run, or the removal of its copies. */
   readonly #tasks: TaskRunner;
-  /**
-   * Each job's last finished replication run, by job uid. The job does not start again until the watch cache shows that
-   * run or `until` has passed, because its stale status could make it appear due.
-   */
-  readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
   /** The `nextSyncTime` that each job had when its last run started on this node, by job name. */
   readonly #usedTimes = new Map<string, string | undefined>();
   readonly #intervals: IntervalScheduler;
+  readonly #executor: JobExecutor;
   readonly #removals: Removals;
   readonly #firstCopies: FirstCopies;
   /** The last call of `tick`, if `maxParallelRuns` left due jobs waiting. `at` is on the monotonic clock. */
@@ -118,10 +62,11 @@ export class JobRunner {
       },
     });
     this.#intervals = new IntervalScheduler(options.clock);
-    this.#firstCopies = new FirstCopies(options, (sender, signal) => this.#sendFirst(sender, signal));
+    this.#firstCopies = new FirstCopies(options, (sender, signal) => this.#executor.sendFirst(sender, signal));
+    this.#executor = new JobExecutor(options, this.#intervals, this.#firstCopies);
     this.#removals = new Removals(
       options,
-      (job, status) => this.#write(job, status),
+      (job, status) => this.#executor.write(job, status),
       async (job, guest, target, signal) => {
         const request = { job: job.status?.jobId ?? "", target, volumes: options.volumes(guest) };
         await this.runNow(request, guest, await options.parts(target, guest), signal);
@@ -199,20 +144,8 @@ export class JobRunner {
   #withPendingVolumes(): Sender[] {
     return this.#options.jobs().flatMap((job) => {
       const guest = job.spec.suspend || targetOf(job) === this.#options.node ? undefined : this.#sourceOf(job);
-      return guest && pendingVolumes(guest).size > 0 && this.#isOurs(job) ? this.#senderOf(job, guest) : [];
+      return guest && pendingVolumes(guest).size > 0 && this.#isOurs(job) ? this.#executor.senderOf(job, guest) : [];
     });
-  }
-
-  #senderOf(job: ReplicationJob, guest: Guest): Sender {
-    const { node, volumes } = this.#options;
-    return { job, guest, volumes: volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node) };
-  }
-
-  /** Sends the first copy of a volume. The volume is not attached yet, so the guest is not quiesced. */
-  async #sendFirst(sender: Sender, signal: AbortSignal): Promise<ReplicationResult> {
-    const parts = await this.#options.parts(targetOf(sender.job), sender.guest);
-    const request = { ...this.#requestOf(sender, { isFinalSync: false, skipsUnchanged: false }), skipsFreeze: true };
-    return replicate(request, { ...parts, clock: this.#options.clock, record: async () => undefined }, signal);
   }
 
   #start(job: ReplicationJob, guest: Guest, lock: GuestLock, kind: TransferKind, onRecorded?: () => void) {
@@ -224,7 +157,7 @@ export class JobRunner {
     this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
     const mode = { isFinalSync, skipsUnchanged, onRecorded };
     const run = (stop: AbortSignal) =>
-      this.#run(job, guest, AbortSignal.any([lock.signal, stop]), mode).finally(lock.release);
+      this.#executor.run(job, guest, AbortSignal.any([lock.signal, stop]), mode).finally(lock.release);
     return this.#tasks.start(job.metadata.name, "", run).done.then(() => slot?.release());
   }
 
@@ -234,51 +167,8 @@ export class JobRunner {
     await this.#tasks.idle();
   }
 
-  /**
-   * Performs one unscheduled replication run, as for a migration, without writing a ReplicationJob's status. If
-   * `request.job` is a ReplicationJob's id, that job's snapshot retention applies.
-   */
-  async runNow(
-    request: Omit<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs" | "retention">,
-    guest: Guest,
-    parts: Omit<ReplicationParts, "record">,
-    signal?: AbortSignal,
-  ): Promise<void> {
-    const [job, ...twins] = this.#options
-      .jobs()
-      .filter(({ spec, status }) => spec.guestName === guest.metadata.name && status?.jobId === request.job);
-    // Copies name their job by `status.jobId`, so a duplicate id makes their owner ambiguous.
-    if (twins.length > 0) throw new QuorateError("JobIdNotUnique", sharedId(request.job));
-    if (job !== undefined) await this.#firstCopies.cancelFor(job, request.volumes);
-    const { jobs, ...scope } = this.#retentionScope(guest);
-    const ofJob =
-      job === undefined
-        ? {}
-        : {
-            retention: retentionOf(job),
-            settings: { ...job.spec, ...request.settings },
-            ...(jobs === undefined ? {} : { jobs }),
-          };
-    const result = await replicate(
-      { ...request, ...scope, ...ofJob },
-      { ...parts, record: async () => undefined, clock: this.#options.clock },
-      signal,
-    );
-    if (result.outcome === "Failed") throw new QuorateError(result, result.message);
-  }
-
-  /** For pruning: the nodes and ReplicationJobs that may still need this guest's snapshots. */
-  #retentionScope(guest: Guest): Pick<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs"> {
-    const jobs = this.#options.jobs().filter((job) => job.spec.guestName === guest.metadata.name);
-    const ids = jobs.flatMap((job) => job.status?.jobId ?? []);
-    return {
-      source: this.#options.node,
-      nodes: this.#options.nodes(),
-      mayHave: nodesOf(jobs),
-      // Pruning deletes the snapshots of any job that is missing from `jobs`, unless the list is omitted. Omit it while
-      // a ReplicationJob has no id yet: a recreated job may regain its old id, and need its old snapshots.
-      ...(ids.length === jobs.length ? { jobs: ids } : {}),
-    };
+  runNow(...run: Parameters<JobExecutor["runNow"]>): Promise<void> {
+    return this.#executor.runNow(...run);
   }
 
   /** Whether this node runs the job: it is the source, and the job is not deleted and has a unique `status.jobId`. */
@@ -307,7 +197,9 @@ export class JobRunner {
   #isDue(job: ReplicationJob): boolean {
     if (job.status?.sourceNodeName !== this.#options.node || targetOf(job) === this.#options.node) return false;
     const isPaced = this.#firstCopies.isDue(job) || this.#intervals.isDue(job, this.#options.guest(job.spec.guestName));
-    return (isPaced || (!this.#isOutdated(job) && (isAskedFor(job) || this.#isOnTime(job)))) && this.#isOurs(job);
+    return (
+      (isPaced || (!this.#executor.isOutdated(job) && (isAskedFor(job) || this.#isOnTime(job)))) && this.#isOurs(job)
+    );
   }
 
   /** Whether the job's `nextSyncTime` has been reached, and no run has started for it yet. */
@@ -326,111 +218,10 @@ export class JobRunner {
     return status.lastAttemptTime === undefined || next > Date.parse(status.lastAttemptTime);
   }
 
-  /** Whether the cached job's status predates its last replication run, so that it could wrongly look due. */
-  #isOutdated({ metadata, status }: ReplicationJob): boolean {
-    const ended = this.#ended.get(metadata.uid);
-    if (ended === undefined) return false;
-    const isShown = Date.parse(status?.lastAttemptTime ?? "") >= Date.parse(ended.startTime);
-    if (!isShown && this.#options.clock.elapsedMs() < ended.until) return true;
-    this.#ended.delete(metadata.uid);
-    return false;
-  }
-
-  async #run(job: ReplicationJob, guest: Guest, signal: AbortSignal, mode: RunMode): Promise<void> {
-    const { clock, log, namespace } = this.#options;
-    const { name, uid } = job.metadata;
-    const startedMs = clock.wallMs();
-    const isAwaited = mode.isFinalSync || this.#firstCopies.isDue(job);
-    const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), mode.isFinalSync);
-    const begun = running(job, startedMs);
-    const base = withVolumes(job, begun, volumes);
-    // Write the status before sending, to acknowledge a user's request or to record the job's first attempt. Without
-    // `status.lastAttemptTime`, deleting the job would leave its copies behind.
-    const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
-    const { isQuiet, survey } = this.#intervals.begins(job, guest, isAnnounced || isAwaited || base !== begun);
-    if (isAnnounced) await this.#write(job, base);
-    // Record in `status.copies` that some volumes are not replicated any more. Send even if this write fails.
-    else if (base !== begun && !mode.isFinalSync) await this.#write(job, base).catch(() => undefined);
-    const display = new ProgressReporter(clock, isAnnounced, (progress) =>
-      this.#write(job, progress === undefined ? base : { ...base, progress }),
-    );
-    let written: AgentJobStatus | undefined;
-    let result: ReplicationResult;
-    try {
-      const parts = await this.#options.parts(targetOf(job), guest);
-      const request = this.#requestOf({ job, guest, volumes }, mode);
-      await this.#firstCopies.cancelFor(job, volumes);
-      result = await replicate(
-        request,
-        {
-          ...parts,
-          clock,
-          survey,
-          record: async (success, lines) => {
-            await display.end();
-            if (isQuiet && !display.wasShown) return;
-            const status = succeeded(job, base, { startedMs, finishedMs: clock.wallMs() }, success);
-            written = withLog(status, [...lines, ...notes]);
-            await this.#write(job, written);
-            mode.onRecorded?.();
-          },
-          onProgress: (progress) => display.sent(progress),
-        },
-        signal,
-      );
-      if (result.outcome === "Succeeded")
-        this.#intervals.succeeded(job, result.bytes === 0 ? request.volumes : undefined);
-    } catch (error) {
-      const { reason, class: errorClass, message } = classify(error);
-      const line = `${new Date(clock.wallMs()).toISOString()} failed: ${reason}: ${message}`;
-      result = { outcome: "Failed", reason, class: errorClass, message, log: [line] };
-    }
-    await display.end();
-    const run = { job: name, namespace, run: result.log };
-    const reason = result.outcome === "Succeeded" ? "" : result.reason;
-    runs.inc({ namespace, replicationjob: name, outcome: result.outcome, reason });
-    if (result.outcome === "Succeeded") sentBytes.inc({ namespace, replicationjob: name }, result.bytes);
-    if (result.outcome === "Succeeded" && written === undefined) return;
-    this.#ended.set(uid, { startTime: rfc3339(startedMs), until: clock.elapsedMs() + UNWRITTEN_MS });
-    let outcome = written ?? base;
-    if (result.outcome === "Succeeded") {
-      log.info({ ...run, bytes: result.bytes, snapshot: result.snapshot }, "replicated");
-    } else {
-      this.#intervals.failed(job);
-      log.warn({ ...run, reason: result.reason }, result.message);
-      outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
-    }
-    outcome = withLog(outcome, [...result.log, ...notes]);
-    // A successful run wrote the job's status before pruning. Write again only after a failure or new log lines.
-    if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
-  }
-
-  #requestOf(
-    { job, guest, volumes }: Sender,
-    { isFinalSync, skipsUnchanged }: Omit<RunMode, "onRecorded">,
-  ): ReplicationRequest {
-    const { bandwidth, intervalSeconds } = job.spec;
-    return {
-      job: job.status?.jobId ?? "",
-      target: targetOf(job),
-      volumes,
-      ...(bandwidth === undefined || isFinalSync ? {} : { bytesPerSecond: bytesOf(bandwidth) }),
-      retention: retentionOf(job),
-      settings: job.spec,
-      skipsUnchanged,
-      skipsFreeze: intervalSeconds !== undefined && intervalSeconds < FREEZES_FROM_SECONDS,
-      ...this.#retentionScope(guest),
-    };
-  }
-
   async #correct(job: ReplicationJob): Promise<void> {
     // Patch only an unchanged job: if its target node has changed again, the patch describes the wrong copy.
     const { resourceVersion } = job.metadata;
     await patchStatus(this.#options, REPLICATION_JOBS, job, correction(job), { resourceVersion });
-  }
-
-  async #write(job: ReplicationJob, status: AgentJobStatus): Promise<void> {
-    await writeStatus(this.#options, REPLICATION_JOBS, job, status);
   }
 }
 
@@ -440,17 +231,4 @@ function lockOf(job: ReplicationJob): LockRequest {
 
 function isAskedFor({ spec, status }: ReplicationJob): boolean {
   return spec.runNow !== undefined && spec.runNow !== status?.observedRunNow;
-}
-
-function sharedId(id: string): string {
-  return `two ReplicationJobs of the guest have the id ${id}, so it is not known whose copies are whose; delete one of them`;
-}
-
-export function retentionOf({ spec: { retention } }: { spec: Pick<ReplicationJob["spec"], "retention"> }): Retention {
-  return {
-    source: Math.max(1, retention.source.last),
-    target: Math.max(1, retention.target.last),
-    sourceGrid: retention.source.grid,
-    targetGrid: retention.target.grid,
-  };
 }
