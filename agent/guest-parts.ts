@@ -90,7 +90,7 @@ interface Wiring {
 }
 
 export function guestParts(wiring: Wiring): GuestParts {
-  const { context, options, lrm, substitutes } = wiring;
+  const { context, options, substitutes } = wiring;
   const { node, host, clock, log, caches } = context;
   const driving = driverParts(wiring);
   const { drivers, images, machines, media, guestRecords, syncCopies } = driving;
@@ -109,7 +109,6 @@ export function guestParts(wiring: Wiring): GuestParts {
   const checks = new StartChecks(context, { sources: snapshots.sources, mirrors, inventory });
   const owner = new GuestOwner(context, {
     checks,
-    permit: lrm.permit,
     departures,
     drivers,
     guest,

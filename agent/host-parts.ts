@@ -5,7 +5,6 @@ import { CorosyncObserver } from "./cluster/corosync/index.ts";
 import { QDevice } from "./cluster/qdevice/index.ts";
 import { ResetWatch } from "./cluster/status/index.ts";
 import type { NodeContext } from "./context.ts";
-import type { StartPermit } from "./guests/owner/index.ts";
 import { Ledger } from "./ha/ledger/index.ts";
 import { ShutdownWatch } from "./ha/shutdown/index.ts";
 import { KeeperSupervisor } from "./ha/watchdog/index.ts";
@@ -23,7 +22,6 @@ export interface LrmHooks {
   readonly announce: () => Promise<number | undefined>;
   /** When this node's Lease was last renewed. */
   readonly renewedAt: () => number | undefined;
-  readonly permit: () => StartPermit;
   /** Renews this node's Lease at once, instead of at the next heartbeat. */
   readonly renewLeaseNow: (signal: AbortSignal) => Promise<void>;
 }

@@ -1,7 +1,6 @@
 import { CLUSTERS } from "../crds/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import type { NodeContext } from "./context.ts";
-import { StartRefused } from "./guests/drivers/index.ts";
 import { NodeLrm, otherMembers, readInputs } from "./ha/lrm/index.ts";
 import { Reboots } from "./ha/shutdown/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
@@ -46,10 +45,6 @@ export class NodeAgent {
       renewLeaseNow: async (signal) => {
         if (this.#lrm === undefined) throw new QuorateError("LeaseNotHeld", "the agent does not hold its Lease yet");
         await this.#lrm.renewLeaseNow(signal);
-      },
-      permit: () => {
-        if (this.#lrm === undefined) throw new StartRefused("AgentStarts", "the agent does not decide anything yet");
-        return this.#lrm.permit;
       },
     };
     this.#parts = makeParts({ ...options, log }, hooks);

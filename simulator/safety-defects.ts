@@ -1,4 +1,6 @@
 /** Deliberate HA bugs, to test that the simulator detects them. Each disables all safeguards against one failure. */
+
+import type { StartPermit } from "../agent/guests/owner/index.ts";
 import { deriveTimings } from "../controllers/ha/step/index.ts";
 import {
   CLUSTER_NODES,
@@ -48,15 +50,17 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
   "starts-by-cache": {
     summary: "an agent starts guests by what it has watched, however late that is",
     plant: (): Seams => ({
-      starts: (options, caches) => {
+      starts: (owner, caches) => {
         caches.relist = async () => undefined;
-        const permit = () => ({
-          ...options.permit(),
+        const start = owner.start.bind(owner);
+        const byCache = (permit: StartPermit): StartPermit => ({
+          announce: (guest, signal) => permit.announce(guest, signal),
+          ended: (guest) => permit.ended(guest),
           confirm: async (guest: string) => caches.guest(guest) as Guest,
           // Skip recording the start too, or its resourceVersion check would catch this injected stale read.
           recordStart: async () => undefined,
         });
-        return { ...options, permit };
+        owner.start = (name, command, signal, permit, chosen) => start(name, command, signal, byCache(permit), chosen);
       },
     }),
   },

@@ -1,8 +1,9 @@
 /** Hooks for injecting deliberate bugs: each alters what a component of the simulated cluster reads or writes. */
 
 import type { NodeCaches } from "../agent/caches.ts";
+import type { GuestOwner } from "../agent/guests/owner/index.ts";
 import type { Host } from "../agent/host/index.ts";
-import type { HostParts, LrmHooks } from "../agent/host-parts.ts";
+import type { HostParts } from "../agent/host-parts.ts";
 import type { KeeperTransport, QuorumState } from "../agent/keeper/index.ts";
 import type { ReplicationTarget } from "../agent/replication/jobs/index.ts";
 import type { KubeApi, KubeObject, ObjectKey, ResourceType, WatchEvent } from "../lib/kube/index.ts";
@@ -14,8 +15,8 @@ export interface Seams {
   readonly randomBytes?: () => (size: number) => Buffer;
   /** Wraps the API client of a node's agent. */
   readonly agent?: (client: KubeApi, node: string) => KubeApi;
-  /** Replaces the LRM callbacks through which an agent gets permission to start a guest. */
-  readonly starts?: (lrm: LrmHooks, caches: NodeCaches) => LrmHooks;
+  /** Patches how an agent starts its guests. */
+  readonly starts?: (owner: GuestOwner, caches: NodeCaches) => void;
   /** Wraps a replication target of the agent on `source`. */
   readonly target?: (target: ReplicationTarget, source: string) => ReplicationTarget;
   /** Wraps an agent's access to its host's files and commands. */

@@ -64,12 +64,11 @@ export function agentParts(options: NodeAgentOptions, hooks: LrmHooks, simulated
   const caches = new NodeCaches(options, hooks.onChange, hooks.onGuestChange);
   const context = nodeContext(options, caches, { ZFS: (_, { name }) => storages.get(name) as MemoryStorage });
   const host = hostParts(context, options, hooks);
-  const lrm = simulated.seams.starts?.(hooks, caches) ?? hooks;
   simulated.seams.ledger?.(host.ledger);
   const shipped = guestParts({
     context,
     options,
-    lrm,
+    lrm: hooks,
     host,
     substitutes: {
       copier: new MemoryCopier(access, step),
@@ -83,6 +82,7 @@ export function agentParts(options: NodeAgentOptions, hooks: LrmHooks, simulated
       replication: (_, given) => new SimulatedReplication(context, { ...given, transport }, simulated),
     },
   });
+  simulated.seams.starts?.(shipped.owner, caches);
   const guest = withoutRealHost(shipped, simulated);
   return { context, host, guest, cluster: clusterParts(context, options, host, guest) };
 }

@@ -43,7 +43,6 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
   /** `applyClones` turns a synchronous copy on this host, if there is one, into the guest's disks. */
   readonly sync: { applyClones(name: string): Promise<void> };
   readonly checks: StartChecks;
-  readonly permit: () => StartPermit;
 }
 
 /**
@@ -69,12 +68,18 @@ export class GuestOwner {
    * @param chosen the version of the guest's data from which the CRM chose to start it
    * @throws StartRefused if the guest may not start at present; QuorateError WrongData
    */
-  async start(name: string, command: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
+  async start(
+    name: string,
+    command: string,
+    signal: AbortSignal,
+    permit: StartPermit,
+    chosen?: ChosenData,
+  ): Promise<void> {
     using _lock = await this.#options.locks.acquire(name, { operation: "Start" }, signal).catch((error: unknown) => {
       throw new StartRefused("Locked", classify(error).message);
     });
     try {
-      await this.#start(name, command, signal, chosen);
+      await this.#start(name, command, signal, permit, chosen);
       this.#options.health.startEnded(name);
     } catch (error) {
       this.#options.health.startEnded(name, error);
@@ -88,9 +93,14 @@ export class GuestOwner {
     return locks.guests().filter((name) => locks.isHeld(name, ...CHANGING));
   }
 
-  async #start(name: string, command: string, signal: AbortSignal, chosen: ChosenData | undefined): Promise<void> {
+  async #start(
+    name: string,
+    command: string,
+    signal: AbortSignal,
+    permit: StartPermit,
+    chosen: ChosenData | undefined,
+  ): Promise<void> {
     const { host, namespace, guestRecords, storages, drivers, checks } = this.#options;
-    const permit = this.#options.permit();
     checks.beforeRead(name);
     const guest = await permit.confirm(name, command);
     if (await runsHere(drivers, guestDefinition(guest, namespace))) return;

@@ -2,7 +2,12 @@
  * The checks of a guest's start, in the order in which `GuestOwner.start` runs them:
  *
  * 1. `StartChecks.beforeRead`: the Cluster object is the one that configured this host.
- * 2. `StartPermit.confirm`: quorum reads show that the command is current, and that the guest is bound here.
+ * 2. `StartPermit.confirm`, by uncached reads in `StartGate.confirm`:
+ *    - this agent holds its Lease;
+ *    - the command is current, the guest is bound here, and no other node runs it (`mayStart`);
+ *    - no host's ledger shows that an etcd restore has rolled the Guest back;
+ *    - for a start from a copy that had to wait for the ledgers, the guest's last node has not returned;
+ *    - for a mirrored guest, this site is the primary.
  * 3. `StartChecks.beforeRecords`: no older Guest has the same vmid.
  * 4. `StartChecks.beforeDisks`: the disks are not being cloned or restored, and this site may write to them.
  * 5. `StartChecks.beforeTakeOver`: the disks hold the data that the command names.

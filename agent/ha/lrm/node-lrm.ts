@@ -6,16 +6,13 @@ import {
   nodeLeaseName,
   STORE_WENT_BACK,
 } from "../../../crds/index.ts";
-import { classify } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { Quorum } from "../../cluster/corosync/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
-import { StartBar, StartRefused } from "../../guests/drivers/index.ts";
-import type { StartPermit } from "../../guests/owner/index.ts";
-import { patchStatus, sharedCall, writeStatus } from "../../runtime/index.ts";
+import { StartBar } from "../../guests/drivers/index.ts";
+import { patchStatus, writeStatus } from "../../runtime/index.ts";
 import { type Ledger, Witnesses } from "../ledger/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
-import { barrier } from "./barrier.ts";
 import { BootFile } from "./boot-file.ts";
 import { effectiveResources, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
@@ -27,6 +24,7 @@ import { OthersQuorum } from "./others-quorum.ts";
 import { RestoreWait } from "./restore-wait.ts";
 import { SelfShutdowns } from "./self-shutdowns.ts";
 import { StartGate } from "./start-gate.ts";
+import { LeaseStartPermit } from "./start-permit.ts";
 import { DEFAULT_LRM_PARAMETERS, type LrmParameters, type ReportedMode } from "./step/index.ts";
 import { StraySupervisor } from "./stray-supervisor.ts";
 import { WorkTable } from "./work.ts";
@@ -50,8 +48,6 @@ export class NodeLrm {
   readonly #work: WorkTable;
   readonly #shutdowns: SelfShutdowns;
   readonly #strays: StraySupervisor;
-  /** Keeps two nodes from starting the same guest, by recording and verifying each start through the API server. */
-  readonly permit: StartPermit;
   readonly #lease: NodeLease;
   readonly #gate: StartGate;
   readonly #witnesses: Witnesses;
@@ -64,12 +60,6 @@ export class NodeLrm {
     const { client, clock, node, namespace, log, caches, keeper, guests, moves, observe, onMode } = options;
     this.#options = options;
     this.#shutdowns = new SelfShutdowns(options.host, node);
-    this.#work = new WorkTable(new GuestOperations(options, this.#shutdowns), clock, log, (hasStarted) => {
-      const poke = () => this.poke();
-      // Wake the LRM at once after a successful start, which has already refreshed the list of running guests.
-      if (hasStarted) poke();
-      else void guests.observe().then(poke, poke);
-    });
     // A function, because the Cluster's Lease duration can change while the agent runs.
     const leaseMs = () => caches.cluster()?.status?.timings?.leaseDuration?.milliseconds ?? 10_000;
     const lease = new NodeLease({
@@ -82,7 +72,13 @@ export class NodeLrm {
     this.#witnesses = new Witnesses(options);
     const gate = new StartGate({ ...options, lease, leaseMs, witnesses: this.#witnesses });
     this.#gate = gate;
-    this.permit = this.#permitOf(gate, options);
+    const permit = new LeaseStartPermit(options, gate, this);
+    this.#work = new WorkTable(new GuestOperations(options, this.#shutdowns, permit), clock, log, (hasStarted) => {
+      const poke = () => this.poke();
+      // Wake the LRM at once after a successful start, which has already refreshed the list of running guests.
+      if (hasStarted) poke();
+      else void guests.observe().then(poke, poke);
+    });
     const strays = straySupervisor(options, lease);
     this.#strays = strays;
     const back = restoreWait(options, gate);
@@ -134,33 +130,16 @@ export class NodeLrm {
     return inputs;
   }
 
-  #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {
-    // Batch concurrent guest starts, up to `maxWorkers`, so that they share API requests. A lone start does not wait.
-    const gather = barrier(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
-    // Concurrent guest starts share one Lease renewal. Any start's AbortSignal will do: all fire when the agent stops.
-    const renew = sharedCall((signal: AbortSignal) => this.#lrm.renewLeaseNow(signal));
-    return {
-      confirm: (...asked) => gather().then(() => gate.confirm(...asked)),
-      announce: async (guest, signal) => {
-        await gather();
-        guests.expect(guest);
-        await renew(signal).catch((error: unknown) => {
-          const { reason, message } = classify(error);
-          throw new StartRefused(reason, `Guest "${guest}": its start can't be announced: ${message}`, {
-            cause: error,
-          });
-        });
-      },
-      recordStart: (guest) => guests.recordStart(guest),
-      ended: (guest) => guests.settled(guest),
-    };
-  }
-
   /** Uses the other hosts' Leases to rule out an undetected etcd restore. Called about once a second. */
   async verifyObjects(quorum: Quorum | undefined): Promise<void> {
     const isActive = quorum?.state === "Running" && quorum.quorate && this.#lease.isHeld;
     this.#witnesses.observe(isActive ? quorum.ringId : undefined);
     if (isActive) await this.#gate.verify();
+  }
+
+  /** How many concurrent guest starts wait for each other, to share API requests. A lone start does not wait. */
+  startBatchSize(): number {
+    return this.#work.starts < 2 ? 1 : parametersOf(this.#options.caches.cluster()).maxWorkers;
   }
 
   renewLeaseNow(signal: AbortSignal): Promise<void> {

@@ -4,7 +4,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
 import type { LiveMigrations } from "../../guests/migration/index.ts";
-import type { GuestOwner } from "../../guests/owner/index.ts";
+import type { GuestOwner, StartPermit } from "../../guests/owner/index.ts";
 import type { NodeSync } from "../../replication/sync/index.ts";
 import type { SelfShutdowns } from "./self-shutdowns.ts";
 
@@ -23,10 +23,12 @@ export interface OperationsParts {
 export class GuestOperations {
   readonly #parts: OperationsParts;
   readonly #shutdowns: SelfShutdowns;
+  readonly #permit: StartPermit;
 
-  constructor(parts: OperationsParts, shutdowns: SelfShutdowns) {
+  constructor(parts: OperationsParts, shutdowns: SelfShutdowns, permit: StartPermit) {
     this.#parts = parts;
     this.#shutdowns = shutdowns;
+    this.#permit = permit;
   }
 
   async start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
@@ -37,7 +39,7 @@ export class GuestOperations {
     const staysOff = this.#runsOnDemand(guest) && (await this.#hasShutDown(guest));
     this.#shutdowns.forget(guest);
     if (staysOff) throw shutDown(guest);
-    await owner.start(guest, uid, signal, chosen);
+    await owner.start(guest, uid, signal, this.#permit, chosen);
     // Publish the Guest's status at once. If that fails, the periodic status update does it.
     await guests.reportNow(guest).catch(() => undefined);
   }

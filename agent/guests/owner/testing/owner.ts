@@ -5,14 +5,12 @@ import { FakeStorages } from "../../../storage/drivers/testing/fake-storages.ts"
 import { GuestRecords } from "../../drivers/index.ts";
 import { Departures } from "../departures.ts";
 import { GuestOwner, type GuestOwnerOptions } from "../guest-owner.ts";
-import { StartChecks } from "../start-checks.ts";
+import { StartChecks, type StartPermit } from "../start-checks.ts";
 import { type StoppedGuests, stoppedGuests } from "../stopped-guests.ts";
 
-type Options = Pick<
-  GuestOwnerOptions,
-  "node" | "namespace" | "host" | "clock" | "log" | "drivers" | "guest" | "permit"
-> &
-  GuestOwnerOptions["replication"] &
+type Options = Pick<GuestOwnerOptions, "node" | "namespace" | "host" | "clock" | "log" | "drivers" | "guest"> & {
+  permit: () => StartPermit;
+} & GuestOwnerOptions["replication"] &
   Partial<Pick<GuestOwnerOptions, "holds"> & Pick<NodeContext["caches"], "twinsOf">>;
 
 const nothing = async () => undefined;
@@ -33,6 +31,7 @@ export class OwnerWithFakeDisks extends GuestOwner {
   readonly storages: FakeStorages;
   readonly locks: GuestLocks;
   readonly stopped: StoppedGuests;
+  readonly #permit: () => StartPermit;
 
   constructor(options: Options) {
     const { clock, host, log, namespace, node, drivers, guest, permit } = options;
@@ -46,7 +45,6 @@ export class OwnerWithFakeDisks extends GuestOwner {
       holds,
       inventory,
       guestRecords,
-      permit,
       checks: new StartChecks(context, { sources: { requireDisks: nothing }, mirrors: undefined, inventory }),
       departures: new Departures(context, { slots: new TransferSlots(() => 4), record: () => undefined }),
       health: { startEnded: () => {} },
@@ -57,5 +55,10 @@ export class OwnerWithFakeDisks extends GuestOwner {
     this.storages = storages;
     this.locks = locks;
     this.stopped = stoppedGuests(context, { drivers, guest, holds, guestRecords });
+    this.#permit = permit;
+  }
+
+  override start(name: string, command: string, signal: AbortSignal): Promise<void> {
+    return super.start(name, command, signal, this.#permit());
   }
 }
