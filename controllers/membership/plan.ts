@@ -8,7 +8,6 @@ import {
   type Guest,
   type HAResource,
   isLeaving,
-  type NodeMembership,
   nobodyStays,
   type ReplicationJob,
   theCluster,
@@ -18,17 +17,18 @@ import type { Qnetd } from "../qdevice/index.ts";
 import type { AgentReport } from "../runtime/index.ts";
 import { type Adoption, judgeAdoption, type Takeover } from "./adoption.ts";
 import { clusterStatus, type OverrideState, secondClusterStatus } from "./cluster-status.ts";
-import { formerNodesOf, normalize, type VotingConfig } from "./corosync-config.ts";
+import { formerNodesOf, normalize } from "./corosync-config.ts";
 import { type DesiredOutput, desiredFrom, type NodeFacts } from "./desired.ts";
 import { desiredQDevice } from "./desired-qdevice.ts";
 import type { LastingPair } from "./disconnected-pairs.ts";
 import { type NodeIds, nodeIdsOf } from "./node-ids.ts";
 import { nodeStatus, nodeStatusWithoutCluster } from "./node-status.ts";
+import { agreementOf, observeNode, runningIdsOf } from "./observations.ts";
 import type { Problem } from "./problem.ts";
 import { type RemovalFacts, removalFacts } from "./removal.ts";
-import { type Agreement, agree } from "./reports.ts";
+import type { Agreement } from "./reports.ts";
 import { type Decision, decideRollout } from "./rollout.ts";
-import { FORMING_PATIENCE_MS, type NodeObserved, type Published } from "./rollout-types.ts";
+import { FORMING_PATIENCE_MS, type Published } from "./rollout-types.ts";
 import { judgeTimings } from "./timings.ts";
 import { type WatchdogTimeouts, watchdogTimeouts } from "./watchdog-rollout.ts";
 
@@ -317,42 +317,6 @@ function overrideState({ spec: { quorumOverride } }: Cluster, wallMs: number): O
   return leftMs > 0 ? "Active" : "Expired";
 }
 
-/** The corosync node ids in use, by name. The ConfigMap overrides the agents, which may run an older corosync.conf. */
-function runningIdsOf({ agents, published }: View, agreement: Agreement | undefined): Map<string, number> {
-  const ids = new Map<string, number>();
-  const ring = [...agents.values()]
-    .map(({ membership }) => membership)
-    .find((each) => agreement?.quorate === true && each?.quorate === true && each.ringId === agreement.ringId);
-  for (const [index, name] of (ring?.names ?? []).entries()) {
-    const id = ring?.members[index];
-    if (id !== undefined && name !== "") ids.set(name, id);
-  }
-  for (const { name, nodeId } of published?.config.nodes ?? []) ids.set(name, nodeId);
-  return ids;
-}
-
-/** The membership that the agents agree on. Until a configuration is published, votes come from the ClusterNodes. */
-export function agreementOf({
-  nodes,
-  agents,
-  published,
-}: Pick<View, "nodes" | "agents" | "published">): Agreement | undefined {
-  const reports = new Map<number, NodeMembership>();
-  for (const { metadata } of nodes) {
-    const report = agents.get(metadata.name)?.membership;
-    if (report !== undefined) reports.set(report.nodeId, report);
-  }
-  return agree(reports, published?.config ?? asDeclared(nodes));
-}
-
-function asDeclared(nodes: readonly ClusterNode[]): VotingConfig {
-  return {
-    nodes: nodes.flatMap(({ metadata: { name }, spec: { votes }, status }) =>
-      status?.nodeId === undefined ? [] : [{ name, nodeId: status.nodeId, votes, addresses: [] }],
-    ),
-  };
-}
-
 function decide(view: View, { desired }: DesiredOutput, agreement: Agreement | undefined): Decision {
   if (view.obstacle !== undefined) return { step: view.obstacle.reason, reason: view.obstacle.message };
   const isAgreed = agreement?.quorate === true && agreement.byMajority;
@@ -368,34 +332,6 @@ function decide(view: View, { desired }: DesiredOutput, agreement: Agreement | u
     agentsForMs: view.agentsForMs,
     declaredForMs: view.declaredForMs,
   });
-}
-
-function observeNode(
-  { status }: ClusterNode,
-  alive: boolean,
-  membership: ReadonlySet<number> | undefined,
-): NodeObserved {
-  const { corosync, linkStatus = [] } = status ?? {};
-  const load = corosync?.lastLoad;
-  const failed = load?.outcome !== undefined && load.outcome !== "Loaded" && load.configVersion !== undefined;
-  const up = linkStatus.filter(({ address, peersUp, peersTotal, unreachedNodeIds }) => {
-    if (address === undefined || peersUp === undefined) return false;
-    // A corosync link counts as up if it reaches all current members. Non-members are ignored, as they may be off.
-    return peersUp === peersTotal || unreachedNodeIds?.every((id) => membership?.has(id) === false) === true;
-  });
-  return {
-    alive,
-    nodeCount: 1 + (linkStatus[0]?.peersTotal ?? 0),
-    members: corosync?.members ?? [],
-    running: corosync?.running ?? false,
-    version: corosync?.configVersion ?? 0,
-    ...(corosync?.keyFingerprint === undefined ? {} : { keyFingerprint: corosync.keyFingerprint }),
-    ...(corosync?.keyRevision === undefined ? {} : { keyRevision: corosync.keyRevision }),
-    ...(failed
-      ? { loadProblem: { version: load.configVersion ?? 0, message: load.message ?? load.outcome ?? "" } }
-      : {}),
-    linksUp: new Map(up.map(({ number, address }) => [number, address ?? ""])),
-  };
 }
 
 function nodeStatuses(
