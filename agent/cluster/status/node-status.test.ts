@@ -204,7 +204,8 @@ test("a watchdog that fails to arm has its own reason, with the cause", () => {
     const { reason, message } = conditions?.find(({ type }) => type === "WatchdogArmed") ?? {};
     return [reason, message];
   };
-  assert.deepEqual(of(report({ watchdog: { ...watchdog, cannotBeArmed: true } })), ["WatchdogUnavailable", "EBUSY"]);
+  assert.deepEqual(of(report({ watchdog, armingProblem: "EBUSY" })), ["WatchdogUnavailable", "EBUSY"]);
+  assert.deepEqual(of(report({ armingProblem: "no answer" })), ["WatchdogUnavailable", "no answer"]);
   assert.deepEqual(of(report({ watchdog })), ["NotArmed", "EBUSY"]);
 });
 
@@ -215,7 +216,8 @@ test("writes only conditions that the agents' policy admits, since any other blo
   const all = report({
     clientCertificate: { reason: "Valid", message: "until 2027" },
     confinement: { problem: "no namespaces" },
-    watchdog: { device: "/dev/watchdog0", armed: false, cannotBeArmed: true, message: "in use" },
+    watchdog: { device: "/dev/watchdog0", armed: false, message: "in use" },
+    armingProblem: "in use",
   });
   const written = (all.conditions ?? []).map(({ type }) => type);
   assert.ok(written.includes("GuestsConfined") && written.includes("SignInLasts"));

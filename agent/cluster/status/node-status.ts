@@ -37,8 +37,6 @@ export interface NodeFacts extends LinkFacts {
         readonly timeoutSeconds?: number;
         /** Whether the watchdog may be armed. The keeper reports false only if it is certainly closed. */
         readonly armed: boolean;
-        /** The keeper cannot arm the watchdog: its device is missing, in use or unsuitable. See `message`. */
-        readonly cannotBeArmed?: boolean;
         /** The watchdog should have reset the host during this boot, but did not. */
         readonly outlived?: boolean;
         readonly message?: string;
@@ -47,6 +45,8 @@ export interface NodeFacts extends LinkFacts {
     | undefined;
   /** Why the keeper could not be installed. The node's status shows this only while no keeper responds. */
   readonly keeperProblem?: string | undefined;
+  /** Why the watchdog cannot be armed: its device is missing, in use or unsuitable, or the keeper stays unreachable. */
+  readonly armingProblem?: string | undefined;
   /** The longest timeout that the watchdog has or is about to get. 0 if it is closed; undefined if unknown. */
   readonly longestWatchdogTimeoutSeconds: number | undefined;
   readonly transfer: { readonly address: string; readonly port: number } | undefined;
@@ -106,7 +106,7 @@ export function nodeStatus(
   const containers = facts.containers === undefined ? before?.containers : facts.containers;
   const findings = [
     linksHealthy(facts),
-    watchdogArmed(facts.watchdog),
+    watchdogArmed(facts),
     ...(facts.clientCertificate === undefined ? [] : [certificateCondition(facts.clientCertificate)]),
     ...(facts.confinement === undefined ? [] : [guestsConfined(facts.confinement)]),
     ...(machines === undefined ? [] : [accelerated(machines)]),
@@ -229,20 +229,20 @@ function isArmed(watchdog: NodeFacts["watchdog"]): boolean {
   return watchdog?.armed === true && watchdog.timeoutSeconds !== undefined && watchdog.outlived !== true;
 }
 
-function watchdogArmed(watchdog: NodeFacts["watchdog"]): Finding {
+function watchdogArmed({ watchdog, armingProblem }: NodeFacts): Finding {
   const type = "WatchdogArmed";
   if (isArmed(watchdog)) {
     const message = watchdog?.message ?? "the host resets when it has lost both quorum and its Lease";
     return { type, status: "True", reason: "Armed", message: message.slice(0, 1000) };
   }
-  const message = watchdog?.message ?? "armed as soon as a guest under HA is to run here";
-  return { type, status: "False", reason: whyNotArmed(watchdog), message };
+  const message = watchdog?.message ?? armingProblem ?? "armed as soon as a guest under HA is to run here";
+  return { type, status: "False", reason: whyNotArmed(watchdog, armingProblem !== undefined), message };
 }
 
-function whyNotArmed(watchdog: NodeFacts["watchdog"]): string {
-  if (watchdog === undefined) return "NoKeeper";
-  if (watchdog.outlived === true) return "WatchdogDidNotFire";
-  return watchdog.cannotBeArmed === true ? "WatchdogUnavailable" : "NotArmed";
+function whyNotArmed(watchdog: NodeFacts["watchdog"], cannotBeArmed: boolean): string {
+  if (watchdog?.outlived === true) return "WatchdogDidNotFire";
+  if (cannotBeArmed) return "WatchdogUnavailable";
+  return watchdog === undefined ? "NoKeeper" : "NotArmed";
 }
 
 function certificateCondition({ reason, message }: NonNullable<NodeFacts["clientCertificate"]>): Finding {

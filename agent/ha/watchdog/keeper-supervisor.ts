@@ -31,6 +31,8 @@ const DEVICE_RETRY_MS = 30_000;
 const INSTALLED_MS = 10_000;
 /** After corosync was stalled, the keeper distrusts its quorum for the consensus timeout plus this margin. */
 const SETTLE_MARGIN_MS = 500;
+/** A keeper that has not answered for this long is not merely restarting, so guests should start elsewhere. */
+const UNREACHABLE_MS = 45_000;
 
 /** Whether an arming error is permanent: the device is missing, busy or unsuitable, or its state cannot be stored. */
 function isDeviceProblem(reason: string): boolean {
@@ -46,8 +48,11 @@ export class KeeperSupervisor {
   #problem: string | undefined;
   #program: string | undefined;
   #armingProblem: string | undefined;
+  /** When arming first failed because the keeper did not answer. Its next status clears this. */
+  #unreachableSince: number | undefined;
   #noDevice: { at: number; error: QuorateError } | undefined;
   #installing: Promise<unknown> = Promise.resolve();
+  #isInstalling = false;
   #retired = false;
   #arming: Promise<unknown> = Promise.resolve();
   #leaves = false;
@@ -102,7 +107,7 @@ export class KeeperSupervisor {
     return this.#problem ?? this.#noDevice?.error.message;
   }
 
-  /** Why the watchdog could not be armed at the last try. Set only if the cause was the watchdog device. */
+  /** Why the watchdog could not be armed at the last try. Set only for a lasting fault of the device or keeper. */
   get armingProblem(): string | undefined {
     return this.#status?.armed === true ? undefined : this.#armingProblem;
   }
@@ -154,6 +159,7 @@ export class KeeperSupervisor {
       if (this.#status !== undefined && this.#problem === undefined && !this.#installed.isDue(what)) return;
       const installed = this.#serialized(() => this.#install(config));
       this.#installing = installed.catch(() => undefined);
+      this.#isInstalling = true;
       if (await installed) log.info({ version: release.version }, "keeper installed");
       else this.#installed.confirm(what);
       this.#problem = undefined;
@@ -161,6 +167,7 @@ export class KeeperSupervisor {
       this.#problem = classify(error).message;
       throw error;
     } finally {
+      this.#isInstalling = false;
       await this.#refreshStatus();
     }
   }
@@ -268,10 +275,18 @@ export class KeeperSupervisor {
       this.#armingProblem = undefined;
     } catch (error) {
       const failure = classify(error);
-      const { message } = failure;
-      this.#armingProblem = failure.class !== "transient" && isDeviceProblem(failure.reason) ? message : undefined;
+      this.#armingProblem = this.#isLasting(failure) ? failure.message : undefined;
       throw error;
     }
+  }
+
+  #isLasting({ class: kind, reason }: QuorateError): boolean {
+    if (reason !== "KeeperUnreachable") return kind !== "transient" && isDeviceProblem(reason);
+    // The first installation copies the release, which takes minutes on a slow disk.
+    if (this.#program === undefined && this.#problem === undefined) return false;
+    const now = this.#options.clock.elapsedMs();
+    this.#unreachableSince ??= now;
+    return now - this.#unreachableSince >= UNREACHABLE_MS;
   }
 
   async #arm(): Promise<void> {
@@ -281,6 +296,8 @@ export class KeeperSupervisor {
       return;
     }
     await this.#ensureDevice();
+    // Fail at once if the keeper is down: its installation can wait a minute for it, and would block the LRM that long.
+    if (this.#isInstalling) await this.#client.status();
     await this.#serialized(() => this.#announceAndArm());
   }
 
@@ -384,6 +401,7 @@ export class KeeperSupervisor {
     const before = `${this.#status?.armed} ${this.#status?.expiring}`;
     const orders = this.#orders;
     const status = await this.#client.status().catch(() => undefined);
+    if (status !== undefined) this.#unreachableSince = undefined;
     if (this.#orders === orders) this.#status = status;
     if (`${this.#status?.armed} ${this.#status?.expiring}` !== before) this.#options.onChange();
     if (this.#status !== undefined) await this.#forbidSleep(this.#status.armed);
