@@ -26,7 +26,10 @@ export interface LrmHooks {
   readonly renewLeaseNow: (signal: AbortSignal) => Promise<void>;
 }
 
-/** @param storageDrivers replaces the real drivers on a simulated host */
+/**
+ * Builds the services that all of an agent's components share.
+ * @param storageDrivers replaces the real drivers on a simulated host
+ */
 export function nodeContext(
   { node, namespace, host, client, clock, log, random }: NodeAgentOptions,
   caches: NodeCaches,

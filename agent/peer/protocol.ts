@@ -16,7 +16,7 @@ import { ANY_NODE, checkedLabel, checkedUid, isSnapshotId } from "../storage/dri
 const snapshotId = textThat(isSnapshotId);
 const uid = textThat((value) => checkedUid(value) === value);
 const label = (what: string) => textThat((value) => checkedLabel(what, value) === value);
-/** Node names are checked strictly, because they are stored in a comma-separated storage property. */
+/** The schema of a node name. It is strict, because the receiver stores such names in a comma-separated list. */
 const node = textThat((value) => value === ANY_NODE || /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/.test(value));
 
 /**

@@ -67,7 +67,7 @@ export async function applyCrmEffects(
   return leasesChanged;
 }
 
-/** @returns whether a Lease was taken or released */
+/** Executes one decision of the CRM. @returns whether a Lease was taken or released */
 async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: ApplyContext): Promise<boolean> {
   const { client, signal } = context;
   switch (effect.type) {

@@ -193,7 +193,7 @@ function isShorter(watchdog: WatchdogTimeouts | undefined, { status }: Cluster):
 
 /**
  * Plans node removals: the ReplicationJobs to delete, and the ClusterNodes whose finalizer can be removed.
- * @param held set while the Cluster does not manage its hosts yet, so that no finalizer needs to wait
+ * @param held set while the Cluster has not adopted its hosts. A deleted ClusterNode then has no host to clean up
  */
 function leaving(
   view: View,

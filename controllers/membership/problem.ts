@@ -1,4 +1,4 @@
-/** What is wrong with the objects of a cluster. It is shown in conditions. */
+/** A configuration error in a Cluster or its ClusterNodes, to be reported in their conditions. */
 export interface Problem {
   readonly reason: string;
   /** The name of the affected ClusterNode; absent if the problem concerns the Cluster. */

@@ -42,7 +42,10 @@ export interface MembershipMemory {
   readonly nextKey?: string | undefined;
   /** The key pair for recovering the corosync key from the members. Set only while that key is lost. */
   readonly keyRecipient?: Recipient | undefined;
-  /** The uids of the namespace's Clusters, joined. A recreated Cluster restarts the wait for the agents' reports. */
+  /**
+   * The uids of the namespace's Clusters, as one string. If it changes, a Cluster was recreated, and the controller
+   * waits again for the agents to report.
+   */
   readonly clusters: string;
   readonly quorum?: LastQuorumEvent;
   readonly deaf?: DisconnectedPairMemory;

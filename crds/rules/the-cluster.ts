@@ -1,4 +1,6 @@
-/** Which Cluster object a namespace belongs to: one rule for controllers, agents and the plugin. */
+/**
+ * Picks the Cluster that is in force if a namespace has several. Controllers, agents and the plugin share this rule.
+ */
 import type { Cluster } from "../types.ts";
 
 /** The key in the ConfigMap `quorate-corosync` that holds the uid of the Cluster that published it. */

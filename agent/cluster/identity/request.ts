@@ -14,7 +14,10 @@ export interface CertificateRequest {
   readonly keyPem: string;
 }
 
-/** @param addresses IP addresses to include as subject alternative names, besides the node's name */
+/**
+ * Creates a certificate request for a node's agent.
+ * @param addresses IP addresses to include as subject alternative names, besides the node's name
+ */
 export async function certificateRequest(
   node: string,
   namespace: string,

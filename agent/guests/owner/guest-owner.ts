@@ -65,7 +65,7 @@ export class GuestOwner {
    * start is recorded in this node's Lease and in the Guest, so that a later failover knows where the newest data are.
    * A running guest is left alone.
    * @param command the uid of the CRM's start command
-   * @param chosen the version of the guest's data from which the CRM chose to start it
+   * @param chosen identifies the disks or copy from which the CRM chose to start the guest
    * @throws StartRefused if the guest may not start at present; QuorateError WrongData
    */
   async start(

@@ -113,7 +113,10 @@ export class IntervalScheduler {
     if (last !== undefined) this.#last.set(uid, { ...last, hasFailed: true, idle: undefined });
   }
 
-  /** The latest batch of idle replication jobs with this interval, unless the interval has elapsed by `at`. */
+  /**
+   * Idle jobs with the same interval are checked for changes together. Returns their current batch, or undefined if its
+   * interval has elapsed by the time `at`.
+   */
   #roundAt(intervalSeconds: number, at: number): Round | undefined {
     const round = this.#rounds.get(intervalSeconds);
     return round !== undefined && at - round.beganAt < intervalSeconds * 1000 - EARLY_MS ? round : undefined;

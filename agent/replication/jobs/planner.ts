@@ -147,7 +147,10 @@ export function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeSt
   return newestCommon([...cursors, ...versions], target.versions);
 }
 
-/** Prepends a partly received snapshot to `via`, to resume its transfer, unless an older one must be sent first. */
+/**
+ * Resumes an interrupted transfer: puts its snapshot first among the snapshots to send (`via`), unless an older one
+ * must be sent before it.
+ */
 function withResumed(
   via: Snapshot[],
   source: VolumeState,

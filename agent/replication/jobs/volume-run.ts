@@ -305,8 +305,8 @@ export class VolumeRun {
   }
 
   /**
-   * Destroys old snapshots. One on which another job has a ZFS hold is left untouched, including this job's hold: the
-   * other job finds the holds that it must release by their count being above 1.
+   * Destroys old snapshots, except any on which another job has a ZFS hold. This job keeps its own hold on those too,
+   * because a job looks for holds to release only on snapshots that have more than one.
    * @returns the names of the snapshots that remain
    */
   async #discard({ versions }: VolumeState, old: readonly SnapshotRef[]): Promise<string[]> {

@@ -53,7 +53,10 @@ export interface SyncCopy extends Session, Reading {
   readonly use?: "Start" | "RecoveryPoint" | undefined;
   /** What to roll each volume back to, if applying the synchronous writes to it must be undone. */
   readonly bases?: readonly Base[];
-  /** The disk clones that received the synchronous writes were applied to the volumes, and removed. */
+  /**
+   * The clones that received the synchronous writes were applied to the volumes, and removed. The name is a stored key,
+   * and has nothing to do with a site's Promotion.
+   */
   readonly isPromoted?: true;
 }
 

@@ -69,7 +69,7 @@ export interface StorageDriver {
   readonly recoveryPoints?: RecoveryPointStorage;
   /** Receives disks during live migration. If absent, live migration requires the storage to be shared. */
   readonly incoming?: IncomingCopies;
-  /** Absent if the storage cannot be a target of synchronous replication. */
+  /** The writable clones that receive synchronous writes. Absent if the storage does not support them. */
   readonly clones?: SyncClones;
   /** Absent if the storage does not support GuestSnapshots, guest clones and FailoverTests. */
   readonly snapshots?: SnapshotAccess;

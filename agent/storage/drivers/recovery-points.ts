@@ -48,7 +48,7 @@ export interface RecoveryPointStorage {
   open(name: string): Promise<OpenRecoveryPoint>;
   /** Unmounts what `open` has mounted. Errors: `Locked` while the recovery point is in use. */
   close(name: string): Promise<void>;
-  /** Errors: `Locked` while the recovery point is in use, has a ZFS hold, or has dependent clones. */
+  /** Destroys a recovery point. Errors: `Locked` while it is in use, has a ZFS hold, or has dependent clones. */
   destroy(name: string): Promise<void>;
 }
 

@@ -36,7 +36,8 @@ export function stampOfRun(run: number, wallMs: number, continues?: number): Sta
 
 /**
  * The stamp for a copy that got writes after its last snapshot, by synchronous replication or a failed live migration.
- * @param secondsSince for how long it got them. `sequence` counts seconds, so the copy outranks that period's snapshots
+ * @param secondsSince for how long it got them. The stamp's `sequence` advances by as much, so that the copy counts as
+ * newer than any snapshot that the source took meanwhile
  */
 export function stampOfSalvaged({ run, sequence }: Stamp, dataTime: string, secondsSince = 0): Stamp {
   return { run, sequence: Math.min(sequence + secondsSince + 1, MAX_SEQUENCE), dataTime };

@@ -37,7 +37,7 @@ export interface VolumeState {
   readonly writtenBytes?: number;
   /** The storage's capabilities: `Ability` values, or unknown ones from a newer agent. */
   readonly abilities?: readonly string[];
-  /** The cursors (ZFS bookmarks) of the guest's replication jobs. */
+  /** ZFS bookmarks of snapshots that jobs have sent. Each can be an incremental base after its snapshot is gone. */
   readonly cursors?: readonly Snapshot[];
   /** An interrupted receive, whose data is not visible yet. The source can resume it with the token. */
   readonly partial?: { readonly from?: string; readonly to: string; readonly token: string };

@@ -34,7 +34,7 @@ export interface Change extends ChangeOutput {
   readonly stopTimeoutSeconds?: number | undefined;
   /** The uid of the Migration that the new command carries out. */
   readonly request?: string | undefined;
-  /** Which version of the guest's disks the new start command requires. Default: the newest. */
+  /** How recent the guest's disks must be for the new start command. Default: they hold its newest data. */
   readonly data?: ChosenData | "Any" | undefined;
   /** The node to bind the guest to. If one `crmStep` call binds it several times, only the last node is written. */
   readonly bind?: string;

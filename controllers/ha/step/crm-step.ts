@@ -141,7 +141,7 @@ function decideGuests(draft: Draft): void {
   }
 }
 
-/** @returns whether the state of any guest has changed. */
+/** Evaluates the guests' state machines. @returns whether the state of any guest has changed */
 function decideEach(draft: Draft): boolean {
   let changed = false;
   const suspended = isSuspended(draft);

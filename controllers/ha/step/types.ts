@@ -441,7 +441,9 @@ export type CrmEffect =
       readonly from: string;
       /** The guest has no HA, and should start on the new node. */
       readonly starts?: true;
-      /** Set for a Migration with `spec.force` of a guest without HA. Binding fails if the Lease of `from` changed. */
+      /**
+       * Set when a forced Migration rebinds a guest without HA. The write fails if the old node's Lease has changed.
+       */
       readonly forced?: true;
     }
   /** Bind the guest to the target of its live migration, and record its new run number. */
@@ -498,7 +500,7 @@ export interface CrmStepResult {
   readonly refused: readonly RefusedRequest[];
   /** The HARules that are not enforced, each with the reason for its status. Sorted by name. */
   readonly droppedRules: readonly DroppedRule[];
-  /** The cluster has had no HA guest for more than `idleRounds` periods of `roundLength`. */
+  /** Whether the cluster has been without HA guests for a while: `idleRounds` CRM rounds. */
   readonly idle: boolean;
 }
 

@@ -9,7 +9,7 @@ import type { Settings } from "./settings.ts";
 const NO_ADVICE = { advice: {} };
 const STATES = { started: "Started", enabled: "Started", stopped: "Stopped", disabled: "Disabled", ignored: "Ignored" };
 
-/** @returns the HAGroups, HAResources and HARules, and the set of guests under HA */
+/** Converts Proxmox VE's HA configuration to HAGroups, HAResources and HARules, and lists the guests under HA. */
 export function haOf(context: Context, guests: Guests): { manifests: Manifest[]; underHa: ReadonlySet<Guest> } {
   const named = (file: string) => {
     const sections = parseSections(file, context.files.get(file), context.notices);

@@ -19,7 +19,7 @@ export interface HostFolder {
   readonly readOnly: true | undefined;
 }
 
-/** @returns the volumes and host folders, or the reason why the container cannot be imported */
+/** Converts a container's mount points to volumes and host folders, or returns why it cannot be imported. */
 export function mountsOf(owner: Owner, storages: Storages): { volumes: Volume[]; hostFolders: HostFolder[] } | string {
   const { settings } = owner;
   const isOfStorage = (file: string) => /^[a-z][^:/]*:./i.test(file);

@@ -109,8 +109,8 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
   }
 
   /**
-   * Whether the libvirt domain is neither starting nor running. Check the permit file, which exists during a start,
-   * before the pid. Otherwise a start that completes between the two checks would be missed.
+   * Whether the libvirt domain is neither starting nor running. The agent keeps a "permit" file for the duration of a
+   * start. Check that file before the pid, or a start that completes between the two checks would be missed.
    */
   protected async isGone(key: GuestKey): Promise<boolean> {
     return (await this.host.readFile(permitFileOf(key))) === undefined && (await this.pidOf(key)) === undefined;

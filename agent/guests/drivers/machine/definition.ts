@@ -6,7 +6,7 @@ import { diskVolumes, type Machine } from "./shape.ts";
 
 const MIB = 1024 * 1024;
 
-/** @throws QuorateError InvalidDefinition */
+/** Validates a virtual machine's definition. @throws QuorateError InvalidDefinition */
 export function checkDefinition({ cpus, memoryBytes, spec }: Machine): void {
   if (!Number.isInteger(cpus) || cpus < 1 || cpus > 1024) throw invalid(`${cpus} CPUs: a machine has 1 to 1024`);
   if (!(memoryBytes >= 16 * MIB)) throw invalid(`${memoryBytes} bytes of memory: a machine needs at least 16Mi`);

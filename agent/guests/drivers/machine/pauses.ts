@@ -21,7 +21,7 @@ const RESUME_PAUSE_MS = 500;
  * The folder of marker files for machines paused for a snapshot. It is outside the guests' tmpfs, which can fill up.
  */
 const PAUSED = PATHS.paused;
-/** The content of a machine's file in `PAUSED` while a snapshot blocks its disk writes but lets it keep running. */
+/** The text of a machine's pause marker file while a snapshot blocks only its disk writes, and not its CPUs. */
 const WRITES = "writes";
 
 /** Pauses machines for snapshots. A marker file ensures that they are resumed even if the agent dies. */

@@ -63,7 +63,10 @@ export async function stallWrites(qmp: Qmp, clock: Clock): Promise<number> {
   }
 }
 
-/** The number of writes acknowledged to the guest. Snapshots taken while it is unchanged are crash-consistent. */
+/**
+ * Counts the disk writes that QEMU has acknowledged to the guest. If the count is the same before and after its disks
+ * are snapshotted one by one, the snapshots are consistent with each other.
+ */
 export async function completedWrites(qmp: Qmp): Promise<number> {
   const disks = (await qmp("query-blockstats")) as { stats: { wr_operations: number } }[];
   return disks.reduce((sum, { stats }) => sum + stats.wr_operations, 0);

@@ -215,7 +215,10 @@ function sharedFlags(model: string, { own, others }: HardwareFacts): string[] {
   return model === "host" ? [] : mitigationsIn(own.cpuFlags, ...withKvm.map((node) => node?.cpuFlags));
 }
 
-/** A node's CPU models, best first. Empty for a TCG node if this host has KVM, so that TCG cannot limit the choice. */
+/**
+ * A node's CPU models, best first. If this host has KVM, a node that only emulates CPUs (TCG) gets an empty list, so
+ * that it does not restrict the choice of a model that all nodes support.
+ */
 function cpuModelsOf({ accelerator, cpuModels }: NodeMachines, own: NodeMachines): string[] {
   return own.accelerator === "KVM" && accelerator === "TCG" ? [] : bestFirst(cpuModels);
 }

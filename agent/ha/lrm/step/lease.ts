@@ -128,7 +128,7 @@ export function releaseWhenDue(world: World): readonly Change[] | undefined {
     return mayClose ? release("disarm", world) : [];
   }
   if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;
-  // Keep the LRM active while arming the watchdog fails, so that arming is retried and the CRM learns of a success.
+  // Keep the LRM active while the watchdog cannot be armed. It then keeps trying, and the CRM sees when it works again.
   if (view.watchdog.problem !== undefined || (policy.guardsWhatMayRun && hasGuarded(world))) return undefined;
   return [{ events: [lrmEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }, ...release("idle", world)];
 }

@@ -212,7 +212,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await assertEqualDisks();
     });
 
-    test("a promoted clone can be set aside as a recovery point", async () => {
+    test("an applied clone can be set aside as a recovery point", async () => {
       await start();
       await join();
       await writes();
@@ -317,7 +317,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await assertHasAll(n2, count);
     });
 
-    test("a promotion is completed after a restart of the agent at each step", async () => {
+    test("applying the clones is completed after a restart of the agent at each step", async () => {
       for (let n = 1, died = true; died; n += kind === "btrfs" ? 1 : 4) {
         if (n > 1) await end();
         await start();

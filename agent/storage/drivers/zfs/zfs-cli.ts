@@ -56,7 +56,7 @@ const POOL_FEATURES: Readonly<Record<Ability, readonly string[]>> = {
 
 /** What this host's ZFS can do beyond zfs-fuse (pool version 23), the oldest supported implementation. */
 export interface ZfsFeatures {
-  /** One `zfs snapshot` of many datasets is one transaction. */
+  /** Whether one `zfs snapshot` command can snapshot several datasets atomically. */
   readonly atomicSnapshots: boolean;
   /** Kernel OpenZFS, not zfs-fuse: it has `receive -u -s`, `written`, `encryption` and multi-property `zfs set`. */
   readonly openZfs: boolean;

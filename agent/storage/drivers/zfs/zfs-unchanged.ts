@@ -3,7 +3,10 @@ import type { Host } from "../../../host/index.ts";
 import { type Properties, poolOf, type ZfsCli } from "./zfs-cli.ts";
 import { areEmptyAfter, committedGroups } from "./zfs-kstat.ts";
 
-/** The `refreservation` set to detect writes on zfs-fuse. It is tiny, as each snapshot needs that much free space. */
+/**
+ * The size of a `refreservation` whose space accounting reveals writes to a dataset on zfs-fuse. It is tiny, because
+ * each snapshot needs that much free space.
+ */
 const RESERVED_BYTES = 1024;
 
 interface Changes {

@@ -225,7 +225,10 @@ export class SyncMachines {
     return problem ?? { state: "Joined" };
   }
 
-  /** Records in a file that a synchronous copy is being attached. The machine's mutex excludes disk hot-plugs. */
+  /**
+   * Records in a file that a session of synchronous replication begins. Holds the machine's mutex, so that no disk is
+   * hot-plugged at the same time.
+   */
   #begin(qmp: MigrationMonitor, key: GuestKey, id: string, volumes: readonly string[]): Promise<SyncMark> {
     const { host, holds, disksOf } = this.#parts;
     return holds.betweenHolds(key, async () => {
