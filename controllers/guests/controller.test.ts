@@ -74,6 +74,11 @@ describe("a new guest", () => {
     ]);
   });
 
+  test("does not get the vmid of disks whose Guest an etcd restore has erased", () => {
+    const inventories = [{ metadata: { name: "n2" }, status: { disks: [{ vmid: 100, uid: "erased", role: "Own" }] } }];
+    assert.match(plan(snapshot([guest("web")], { inventories })).at(-1), /"vmid":101/);
+  });
+
   describe("whose vmid was reserved, and whose own write was rejected,", () => {
     const noted = (...guests: Guest[]) => {
       const [cluster] = snapshot([]).clusters;

@@ -113,14 +113,12 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
   );
   const after = guests.map((guest) => withGiven(guest, placed.get(guest.metadata.name) ?? {}));
   const before = reservedBefore(now);
-  // Disks without a Guest uid belong to another hypervisor. Skip their vmids, or the volume names would collide.
-  const ofOthers = now.inventories.flatMap(({ status }) =>
-    (status?.disks ?? []).flatMap(({ vmid, uid, role }) => (uid === undefined && role === "Own" ? vmid : [])),
-  );
+  // Skip the vmids of all existing disks. Another hypervisor may own them, or a Guest that an etcd restore erased.
+  const onDisks = new Set(now.inventories.flatMap(({ status }) => (status?.disks ?? []).map(({ vmid }) => vmid)));
   const { vmids, used } = allocateVmids(
     after,
     cluster.spec.guestIds,
-    [usedBefore(now), ...ofOthers].filter(Boolean).join(),
+    [usedBefore(now), ...onDisks].filter(Boolean).join(),
     before,
   );
   const held = new Set([...after.map(({ status }) => status?.vmid), ...vmids.values()]);
