@@ -40,3 +40,28 @@ test("a restore in place of a running guest fails before it asks for the lock", 
   const restore = { metadata: { uid: "u" }, status: { guestName: "web1" } };
   await assert.rejects(restoreInPlace(parts, restore, new AbortController().signal), { reason: "NotStopped" });
 });
+
+test("a cancelled restore in place that an etcd restore brings back is not executed", async () => {
+  const volumes = [{ name: "root", storageName: "tank", size: "1Gi" }];
+  const status = { nodeName: "n1", lastNodeName: "n1", vmid: 100, volumes };
+  const guest = {
+    metadata: { name: "web1" },
+    spec: { service: { unit: "web.service" }, resources: { memory: "1Gi" }, volumes },
+    status,
+  };
+  const conditions = [{ type: "StoreWentBack", status: "False", lastTransitionTime: "2026-11-22T00:00:00Z" }];
+  const { signal } = new AbortController();
+  const parts = {
+    node: "n1",
+    client: { get: async ({ kind }) => ({ Guest: guest, HAResource: { spec: { state: "Stopped" } } })[kind] },
+    host: { readFile: async () => undefined },
+    caches: { guest: () => guest, cluster: () => ({ status: { conditions } }) },
+    locks: { acquire: async () => ({ signal, release() {}, [Symbol.dispose]() {} }) },
+    storages: { of: () => ({}) },
+    stopped: { isAtRest: async () => true },
+  };
+  const run = (creationTimestamp: string) =>
+    restoreInPlace(parts, { metadata: { creationTimestamp }, spec: {}, status: { guestName: "web1" } }, signal);
+  await assert.rejects(run("2026-11-23T00:00:00Z"), { reason: "BackupNotFound" }, "a new one reads its backup");
+  await assert.rejects(run("2026-11-21T00:00:00Z"), { reason: "NotRestored", message: /etcd was restored/ });
+});

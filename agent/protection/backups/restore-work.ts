@@ -3,6 +3,7 @@ import {
   BACKUPS,
   type ClusterStorage,
   DRILL_LABEL,
+  findCondition,
   GUESTS,
   type Guest,
   HA_RESOURCES,
@@ -10,6 +11,7 @@ import {
   RESTORE_ANNOTATION,
   RESTORES,
   type Restore,
+  STORE_WENT_BACK,
   stableUid,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -107,6 +109,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
     if (guest === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${key.name}"`);
     requireOwnDisks(parts, guest);
+    requireNotRevived(parts, restore);
     const { spec, status } = resource ?? implicitResource(guest);
     if ((spec.state === "Started" && status?.state !== "Error") || !(await parts.stopped.isAtRest(guest))) throw runs();
     if (before !== undefined && !isSameRun(guest, before))
@@ -162,6 +165,13 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   requirePrimary(locks, key.name);
   const kept = "see kubectl quorate recovery-points for what they held";
   return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`);
+}
+
+/** Refuses a Restore from before an etcd restore: it may have been cancelled, and the guest may have run since. */
+function requireNotRevived({ caches }: BackupParts, { metadata }: Restore): void {
+  const restoredAt = findCondition(caches.cluster(), STORE_WENT_BACK)?.lastTransitionTime ?? "";
+  if (Date.parse(restoredAt) >= Date.parse(metadata.creationTimestamp ?? ""))
+    throw new QuorateError("NotRestored", "etcd was restored, so this Restore may be outdated; create a new one");
 }
 
 /** Completes an in-place Restore that was interrupted after it had replaced all disks. */
