@@ -98,6 +98,17 @@ export function isUnedited({ metadata }: RecoveryPoint): boolean {
   return metadata.generation === 1;
 }
 
+/**
+ * The content of the host file that records `expiry: Never`, or undefined to remove the file. Only a later edit ends
+ * the pin, because an etcd restore can bring back an earlier generation of the object.
+ */
+export function nextPin({ metadata, spec }: RecoveryPoint, pin: string | undefined): string | undefined {
+  const { uid, generation = 1 } = metadata;
+  if (spec.expiry === "Never") return `${uid} ${generation}`;
+  const [pinnedUid, pinnedGeneration] = pin?.split(" ") ?? [];
+  return generation > (pinnedUid === uid ? Number(pinnedGeneration) : 1) ? undefined : pin;
+}
+
 /** Why the recovery point is exempt from automatic expiry, if it is. */
 export function exemption({
   object: { spec },

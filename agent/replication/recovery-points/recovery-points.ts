@@ -33,6 +33,7 @@ import {
   guestOf,
   isUnedited,
   newObject,
+  nextPin,
   type Outcome,
   type Point,
   statusOf,
@@ -169,15 +170,16 @@ export class RecoveryPoints {
     const points: Point[] = [];
     for (const stored of recoveryPoints) {
       const found = { storage, stored, guest: guestOf(stored, caches.guests()) };
-      const wasPinned = await host.folders.isThere(pinOf(found));
+      const oldPin = (await host.readFile(pinOf(found)))?.toString();
       const object =
         objects.find(({ spec }) => spec.location.branch === stored.name) ??
-        (await client.create(RECOVERY_POINTS, newObject(found, self, wasPinned, items), {
+        (await client.create(RECOVERY_POINTS, newObject(found, self, oldPin !== undefined, items), {
           fieldManager: agentManager(node),
         }));
-      const isPinned = object.spec.expiry === "Never" || (wasPinned && isUnedited(object));
+      const pin = nextPin(object, oldPin);
+      const isPinned = pin !== undefined;
       if (!isPinned) await host.removeFile(pinOf(found));
-      else if (!wasPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
+      else if (pin !== oldPin) await host.writeFileAtomic(pinOf(found), pin, { mode: 0o600 });
       const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, stored.volume)) || (await this.#hasMoved(found));
       const isOfStandby = this.#options.standbys().includes(stored.guest ?? "");
       const retainedMs = this.#options.retainedMs(stored.volume.vmid);
