@@ -1701,6 +1701,11 @@ export interface CorosyncStatus {
    */
   qdeviceMessage?: string;
   /**
+   * The host's corosync.conf, while it is newer than the published one, as after an etcd restore. Empty if Quorate did
+   * not write it for this cluster.
+   */
+  newerConf?: string;
+  /**
    * The node is leaving, and its host may still have corosync's files or the keeper.
    */
   cleanupPending?: boolean;

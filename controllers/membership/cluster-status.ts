@@ -104,6 +104,7 @@ export function clusterStatus(input: ClusterStatusInput): ClusterStatus {
     ...(input.watchdog === undefined
       ? {}
       : configStatus(
+          existing?.config,
           published,
           timings?.publishedMilliseconds,
           publishedVotes(cluster, nodes, published),
@@ -328,6 +329,7 @@ const FORMER_NODES_LIMIT = 1024;
  * omitted: the removed nodes, and the timeouts and vote total for fencing, must not be lost.
  */
 function configStatus(
+  before: ClusterStatus["config"],
   published: Published | undefined,
   slowest: number | undefined,
   votes: number | undefined,
@@ -336,8 +338,9 @@ function configStatus(
   risk: OverrideRisk | undefined,
 ): Pick<ClusterStatus, "config"> {
   const shown = {
+    // While the ConfigMap is lost, the last version distinguishes this Cluster from a new one.
     ...(published === undefined
-      ? {}
+      ? before?.version !== undefined && before
       : {
           version: published.version,
           transport: "knet",

@@ -1,7 +1,8 @@
 /** Derives the state of corosync on the hosts from the agents' reports. Pure. */
 import type { ClusterNode, NodeMembership } from "../../crds/index.ts";
 import type { AgentReport } from "../runtime/index.ts";
-import type { VotingConfig } from "./corosync-config.ts";
+import type { CorosyncConfig, VotingConfig } from "./corosync-config.ts";
+import { parseCorosync } from "./parse-conf.ts";
 import { type Agreement, agree } from "./reports.ts";
 import type { NodeObserved, Published } from "./rollout-types.ts";
 
@@ -47,8 +48,10 @@ export function observeNode(
   { status }: ClusterNode,
   alive: boolean,
   membership: ReadonlySet<number> | undefined,
+  clusterName: string,
 ): NodeObserved {
   const { corosync, linkStatus = [] } = status ?? {};
+  const conf = status?.found?.corosyncConf ?? corosync?.newerConf;
   const load = corosync?.lastLoad;
   const failed = load?.outcome !== undefined && load.outcome !== "Loaded" && load.configVersion !== undefined;
   const up = linkStatus.filter(({ address, peersUp, peersTotal, unreachedNodeIds }) => {
@@ -58,8 +61,7 @@ export function observeNode(
   });
   return {
     alive,
-    nodeCount: 1 + (linkStatus[0]?.peersTotal ?? 0),
-    members: corosync?.members ?? [],
+    ...(conf === undefined ? {} : { config: configIn(conf, clusterName) }),
     running: corosync?.running ?? false,
     version: corosync?.configVersion ?? 0,
     ...(corosync?.keyFingerprint === undefined ? {} : { keyFingerprint: corosync.keyFingerprint }),
@@ -69,4 +71,9 @@ export function observeNode(
       : {}),
     linksUp: new Map(up.map(({ number, address }) => [number, address ?? ""])),
   };
+}
+
+function configIn(text: string, clusterName: string): CorosyncConfig | "Foreign" {
+  const config = parseCorosync(text)?.config;
+  return config?.clusterName === clusterName ? config : "Foreign";
 }

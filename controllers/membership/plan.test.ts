@@ -12,6 +12,7 @@ import {
 import { withDefaults } from "../../crds/testing/validate.ts";
 import type { AgentReport } from "../runtime/index.ts";
 import { type Plan, planMembership, type View } from "./plan.ts";
+import { renderCorosync } from "./render.ts";
 import type { Published } from "./rollout-types.ts";
 
 const created = "2026-11-21T00:00:00Z";
@@ -571,7 +572,7 @@ describe("the longest time until a host notices a cut", () => {
     const start = { ...settled(), published: undefined, obstacle: lost };
     const broken = planMembership({ ...start, clusters: [{ ...cluster(), status }] });
     assert.equal(broken.clusterStatuses.get("lab")?.config?.membershipChangeMilliseconds, 23_430);
-    assert.equal(broken.clusterStatuses.get("lab")?.config?.version, undefined);
+    assert.equal(broken.clusterStatuses.get("lab")?.config?.version, 2);
     assert.equal(shown(planMembership({ ...settled(), clusters: [refused(status)] }))[0], 23_430);
   });
 });
@@ -592,7 +593,8 @@ describe("the id of a node that left", () => {
 
   test("is in the status of the Cluster, and is given to no other when only the ConfigMap is lost", () => {
     assert.deepEqual(status.config?.formerNodes, former);
-    const nodes = [...started.nodes, fresh];
+    const found = { corosyncConf: renderCorosync(published.config, 1) };
+    const nodes = [...[1, 2, 3].map((n) => node(n, {}, { ...runs(1), found })), fresh];
     const after = planMembership({ ...started, nodes, published: undefined, clusters: [{ ...lab, status }] });
     assert.equal(after.nodeStatuses.get("n5")?.nodeId, 5);
     assert.deepEqual(after.decision.publish?.config.formerNodes, former);
@@ -986,5 +988,54 @@ describe("nodes in a namespace without a Cluster", () => {
       const { conditions: _, ...kept } = plan([{ ...node(1), status }]).nodeStatuses.get("n1") ?? {};
       assert.deepEqual(kept, status);
     }
+  });
+});
+
+describe("the hosts' corosync.conf", () => {
+  const configOf = (ids: number[], given: object = {}, votes = 1) =>
+    settled({ clusters: [cluster(given)], nodes: ids.map((n) => node(n, { votes })) }).published.config;
+  /** The decision about a ConfigMap of three nodes at version 1, while the hosts run version 9. */
+  function restored(newerConf: string | undefined, declared = [1, 2, 3]) {
+    const corosync = { running: true, configVersion: 9, newerConf };
+    const linkStatus = [{ number: 0, peersTotal: 2 }];
+    return planMembership({ ...settled(), nodes: declared.map((n) => node(n, {}, { corosync, linkStatus })) }).decision;
+  }
+
+  test("replaces a restored one that has other links, votes, nodes or no QDevice", () => {
+    const qdevice = { host: "10.6.9.9", port: 5403, algorithm: "lms", tieBreaker: "lowest", votes: 2 };
+    for (const config of [
+      configOf([1, 2, 3], { links: [{ network: "10.6.1.0/24" }] }),
+      configOf([1, 2, 3], {}, 3),
+      { ...configOf([1, 2, 3]), qdevice },
+      { ...configOf([1]), formerNodes: [2, 3].map((nodeId) => ({ name: `n${nodeId}`, nodeId })) },
+      configOf([1, 2, 3, 4, 5]),
+    ]) {
+      const { publish } = restored(renderCorosync(config, 9), [1, 2, 3, 4, 5]);
+      assert.deepEqual(publish, { version: 10, config, admitted: config.nodes.map(({ name }) => name), formed: true });
+    }
+  });
+  test("is awaited, and so is the ClusterNode of each node in it", () => {
+    assert.equal(restored(undefined).publish, undefined);
+    const { publish, step, node: awaited } = restored(renderCorosync(configOf([1, 2, 3, 4]), 9));
+    assert.deepEqual([publish, step, awaited], [undefined, "WaitForNodes", "n4"]);
+  });
+  test("is overwritten if Quorate did not write it for this cluster", () => {
+    for (const text of ["edited", renderCorosync({ ...configOf([1]), clusterName: "other" }, 9)])
+      assert.deepEqual(restored(text).publish, { ...settled().published, version: 10 });
+  });
+  test("replaces a lost one, so that the only host with an agent forms no cluster of its own", () => {
+    const config = configOf([1, 2, 3]);
+    const plan = (status: Cluster["status"], found?: object) =>
+      planMembership(
+        view({
+          clusters: [{ ...cluster(), status }],
+          nodes: [node(1, {}, { ...runs(1), found }), node(2, {}, runs(1)), node(3, {}, runs(1))],
+          agents: new Map([["n1", alive(1)]]),
+        }),
+      );
+    const first = plan({ config: { version: 1 } });
+    assert.equal(first.decision.publish?.admitted, undefined);
+    const { publish } = plan(first.clusterStatuses.get("lab"), { corosyncConf: renderCorosync(config, 1) }).decision;
+    assert.deepEqual([publish?.version, publish?.config], [2, config]);
   });
 });

@@ -115,7 +115,7 @@ export function planMembership(view: View): Plan {
     qdevice: desiredQDevice({ ...view, cluster, current: view.published?.config, qnetd: view.qnetd }),
     nextKey: view.nextKey,
   });
-  const decision = ofCluster(held ? adopting(held, takes) : decide(view, output, agreement), cluster, view);
+  const decision = ofCluster(held ? adopting(held, takes) : decide(view, cluster, output, agreement), cluster, view);
   // Compute the statuses from the corosync.conf that this reconcile is about to publish, if any.
   const published = decision.publish ?? view.published;
   const timings = judgeTimings(cluster, view.nodes, published);
@@ -317,16 +317,20 @@ function overrideState({ spec: { quorumOverride } }: Cluster, wallMs: number): O
   return leftMs > 0 ? "Active" : "Expired";
 }
 
-function decide(view: View, { desired }: DesiredOutput, agreement: Agreement | undefined): Decision {
+function decide(view: View, cluster: Cluster, { desired }: DesiredOutput, agreement: Agreement | undefined): Decision {
   if (view.obstacle !== undefined) return { step: view.obstacle.reason, reason: view.obstacle.message };
   const isAgreed = agreement?.quorate === true && agreement.byMajority;
   const membership = isAgreed ? agreement.members : undefined;
   const nodes = new Map(
-    view.nodes.map((node) => [node.metadata.name, observeNode(node, isAlive(view, node.metadata.name), membership)]),
+    view.nodes.map((node) => [
+      node.metadata.name,
+      observeNode(node, isAlive(view, node.metadata.name), membership, desired.clusterName),
+    ]),
   );
   return decideRollout(view.published, desired, {
     nodes,
     membership,
+    wasPublished: cluster.status?.config?.version !== undefined,
     publishedForMs: view.publishedForMs,
     behindForMs: view.behindForMs,
     agentsForMs: view.agentsForMs,

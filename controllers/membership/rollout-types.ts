@@ -90,6 +90,8 @@ export interface Observed {
   readonly nodes: ReadonlyMap<string, NodeObserved>;
   /** The corosync node ids of the quorate membership. Undefined unless nodes with a majority of votes report it. */
   readonly membership: ReadonlySet<number> | undefined;
+  /** The Cluster's status shows that it has published a corosync.conf before. */
+  readonly wasPublished?: boolean;
   /** How long this controller has seen the published corosync.conf unchanged. */
   readonly publishedForMs: number;
   /** How long a live member has run an outdated corosync.conf. A few seconds are normal for a returning host. */
@@ -106,10 +108,11 @@ export interface NodeObserved {
   readonly running: boolean;
   /** The configuration version that the node's corosync runs; 0 when unknown. */
   readonly version: number;
-  /** How many nodes the corosync.conf in use lists. */
-  readonly nodeCount?: number;
-  /** The ids of the nodes in this node's corosync membership. */
-  readonly members?: readonly number[];
+  /**
+   * The corosync.conf that the node runs, which it reports while the ConfigMap is older or lost. `Foreign`: the file
+   * was edited, or belongs to another cluster.
+   */
+  readonly config?: CorosyncConfig | "Foreign";
   /** The SHA-256 of the host's /etc/corosync/authkey, as its agent reported it together with `keyRevision`. */
   readonly keyFingerprint?: string;
   readonly keyRevision?: number;

@@ -36,9 +36,9 @@ export function decideRollout(published: Published | undefined, desired: Desired
 }
 
 function decide(published: Published | undefined, desired: Desired, observed: Observed): Decision {
+  const recovery = recover(published, desired, observed);
+  if (recovery !== undefined) return recovery;
   if (published === undefined) return form(desired, observed);
-  const newest = newestVersion(observed, published.admitted);
-  if (newest > published.version) return recover(published, desired, observed, newest);
   const rotation = continueRotation(published, observed);
   if (rotation !== undefined) return rotation;
   const inSync = checkSync(published, desired, observed);
@@ -85,29 +85,37 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
 }
 
 /**
- * Replaces a ConfigMap that is older than the hosts' corosync.conf, as after an etcd restore. Hosts refuse a lower
- * `config_version`, so the new one is above theirs. It must list the same nodes as theirs: dropping a node that joined
- * since would split the ring, and restoring removed nodes could end the quorum.
+ * Replaces a ConfigMap that is lost, or older than the hosts' corosync.conf, as after an etcd restore. It publishes the
+ * hosts' own file: any other could change nodes, votes and links in one step, and so end the quorum or create a second.
  */
-function recover(published: Published, desired: Desired, observed: Observed, newest: number): Decision {
-  const reason = `nodes run version ${newest}, newer than the published ${published.version}`;
+function recover(published: Published | undefined, desired: Desired, observed: Observed): Decision | undefined {
+  const names = published?.admitted ?? (observed.wasPublished ? [...observed.nodes.keys()] : []);
+  const newest = newestVersion(observed, names);
+  const known = published?.version ?? 0;
+  if (newest <= known) return undefined;
+  const reason = `nodes run version ${newest}, and the published configuration is ${published ? "older" : "lost"}`;
+  // Hosts refuse a file unless its `config_version` is above theirs.
   const version = newest + 1;
-  const reports = [...observed.nodes.values()].filter((node) => node.version === newest);
-  const ids = published.config.nodes.map(({ nodeId }) => nodeId);
-  const { members = [], nodeCount = ids.length } = reports.find(({ alive }) => alive) ?? reports[0] ?? {};
-  const hasSameNodes = nodeCount === ids.length && members.every((id) => ids.includes(id));
-  if (hasSameNodes || desired.override !== undefined) return publishing("Recover", reason, { ...published, version });
-  const nodes = desired.nodes.filter(({ name, nodeId }) => members.includes(nodeId) && isComplete(desired, name));
-  if (nodes.length < Math.max(nodeCount, members.length)) {
-    const remedy = "bring all hosts up, and apply the ClusterNodes of those that joined since the backup";
-    return { step: "WaitForNodes", reason: `${reason}, with other nodes; ${remedy}` };
+  const overwrite = published && publishing("Recover", reason, { ...published, version });
+  const usable = names.filter((name) => observed.nodes.get(name)?.config !== "Foreign");
+  const latest = newestVersion(observed, usable);
+  if (latest <= known) return overwrite;
+  const sources = usable.filter((name) => observed.nodes.get(name)?.version === latest);
+  const config = sources.map((name) => observed.nodes.get(name)?.config).find((each) => typeof each === "object");
+  if (config === undefined) {
+    const remedy = `waiting for the agent of ${sources.join(" or ")} to report its corosync.conf; start or update it`;
+    return (desired.override && overwrite) ?? { step: "WaitForAgents", reason: `${reason}; ${remedy}` };
   }
-  if (desired.settingsHeld !== undefined) return { step: "WaitForSettings", reason: desired.settingsHeld };
-  const config = successor(published.config, configOf(desired, nodes));
+  // The rollout would remove a node that has no ClusterNode. A quorum override suspends the rollout, and cannot wait.
+  const missing = config.nodes.find(({ name }) => !desired.nodes.some((node) => node.name === name))?.name;
+  if (missing !== undefined && desired.override === undefined)
+    return { step: "WaitForNodes", node: missing, reason: `${reason}; apply the ClusterNode of their node ${missing}` };
+  // A stopped node without votes may have left. If it is joining instead, the rollout admits it.
+  const admitted = config.nodes.filter(({ name, votes }) => votes > 0 || observed.nodes.get(name)?.running);
   return publishing("Recover", reason, {
     version,
-    config,
-    admitted: nodes.map(({ name }) => name).sort(),
+    config: normalize(config),
+    admitted: admitted.map(({ name }) => name).sort(),
     formed: true,
   });
 }
@@ -149,7 +157,7 @@ function form(desired: Desired, observed: Observed): Decision {
   const newest = newestVersion(observed, [...observed.nodes.keys()]);
   const recovered = newest > 0 && observed.membership !== undefined;
   const staying = desired.nodes.filter(({ leaving }) => leaving === undefined);
-  // If the ConfigMap was lost, the rebuilt corosync.conf must include every running member, ready or not.
+  // If no host has a usable file, the rebuilt corosync.conf must include every running member, ready or not.
   const isMember = ({ name, nodeId }: DesiredNode) =>
     (observed.membership?.has(nodeId) ?? false) && isComplete(desired, name);
   const isReady = (node: DesiredNode) => staying.includes(node) && node.notReady === undefined;

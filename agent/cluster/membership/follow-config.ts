@@ -9,6 +9,7 @@ import {
   applyConfig,
   CONF_PATH,
   type CorosyncStatus,
+  classifyConf,
   hasForeignConf,
   type Quorum,
   recalculateQuorum,
@@ -58,6 +59,21 @@ function parsed(text: string): unknown {
   } catch {
     return undefined;
   }
+}
+
+/** Reads the host's corosync.conf if it is newer than `published`. Empty unless Quorate wrote it for this cluster. */
+export async function readNewerConf(
+  host: Host,
+  published: Published | undefined,
+  running: CorosyncStatus["running"],
+): Promise<string | undefined> {
+  if (published === undefined || (running?.configVersion ?? 0) <= published.version) return undefined;
+  const text = (await host.readFile(CONF_PATH))?.toString() ?? "";
+  const [here, wanted] = [text, published.conf].map((each) => {
+    const conf = classifyConf(each);
+    return conf.kind === "Own" ? conf.summary?.clusterName : undefined;
+  });
+  return here !== undefined && here === wanted ? text.slice(0, 65_536) : "";
 }
 
 export interface FollowInput {

@@ -67,3 +67,22 @@ test("while a key is rotated, a member replaces the file, reloads nothing, and r
   assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint, keyRevision: 3 });
   assert.deepEqual(host.commands.slice(before), []);
 });
+
+test("a member that has rejoined reports its corosync.conf, and stays, when an etcd restore detaches it", async () => {
+  using host = new FakeHost();
+  await host.writeFileAtomic(CONF_PATH, sampleConf(9), { mode: 0o644 });
+  let version = 4;
+  const caches = {
+    self: () => ({ metadata: { name: "n1" }, spec: { detach: { confirm: "n1" } } }),
+    cluster: () => ({ metadata: { name: "lab" } }),
+    corosyncConfig: () => ({ data: { "corosync.conf": sampleConf(version), version: `${version}`, admitted: "[]" } }),
+  };
+  const corosync = { quorum: { state: "Running", quorate: true }, status: { running: { configVersion: 9 } } };
+  const guests = { observe: () => Promise.reject(new Error("it leaves")) };
+  const membership = new Membership({ node: "n1", host, clock: new ManualClock(), caches }, { corosync, guests });
+  await membership.follow();
+  assert.equal(membership.newerConf, sampleConf(9));
+  version = 9;
+  await assert.rejects(membership.follow(), /it leaves/);
+  assert.equal(membership.newerConf, undefined);
+});

@@ -6,7 +6,7 @@ import type { KeeperSupervisor } from "../../ha/watchdog/index.ts";
 import { Recheck } from "../../runtime/index.ts";
 import type { CorosyncObserver } from "../corosync/index.ts";
 import type { CorosyncKey } from "./corosync-key.ts";
-import { followConfig, readPublished } from "./follow-config.ts";
+import { followConfig, readNewerConf, readPublished } from "./follow-config.ts";
 import { mustLeave } from "./leave.ts";
 
 export interface MembershipOptions extends Pick<NodeContext, "node" | "host" | "clock" | "log" | "caches"> {
@@ -26,6 +26,7 @@ const FILES_MS = 10_000;
 export class Membership {
   readonly #options: MembershipOptions;
   #lastLoad: ConfigLoad | undefined;
+  #newerConf: string | undefined;
   #left = false;
   #keyRevision: number | undefined;
   readonly #loaded: Recheck;
@@ -38,6 +39,11 @@ export class Membership {
   /** The result of the last attempt to load the published corosync.conf on this host. */
   get lastLoad(): ConfigLoad | undefined {
     return this.#lastLoad;
+  }
+
+  /** The host's corosync.conf, while it is newer than the published one. Empty if it is not this cluster's. */
+  get newerConf(): string | undefined {
+    return this.#newerConf;
   }
 
   /** The revision of the corosync key that this agent last processed. The agent never returns to a lower one. */
@@ -66,10 +72,13 @@ export class Membership {
     const override =
       caches.cluster()?.status?.conditions?.find((each) => each.type === "QuorumOverridden")?.status === "True";
     const published = config === undefined ? undefined : readPublished(config, node, override);
+    const running = corosync.status?.running;
+    this.#newerConf = await readNewerConf(host, published, running);
+    // An etcd restore can bring back the removal of a host that has rejoined since, and whose vote is needed.
+    if (this.#newerConf && quorum.state === "Running" && quorum.quorate) return;
     const leave = mustLeave(self, caches.cluster(), published?.admitted);
     if (leave && !this.#left) await this.#prepareToLeave();
     const authkey = config !== undefined && published?.admitted ? await key.read(config, published.key) : undefined;
-    const running = corosync.status?.running;
     const quorumKey = [quorum.state, quorum.state === "Running" && quorum.nodeId];
     const runs = [running?.configVersion, running?.configuredNodes];
     const what = JSON.stringify([published, nodeId, leave, quorumKey, runs]);

@@ -78,7 +78,7 @@ describe("a node reports", { skip }, () => {
         release: "1",
         corosync: { refresh: async () => undefined, status: undefined } as unknown as CorosyncObserver,
         keeper: { status: undefined, longestTimeoutSeconds: undefined } as unknown as KeeperSupervisor,
-        membership: { lastLoad: undefined, isCleanupPending: false },
+        membership: { lastLoad: undefined, newerConf: undefined, isCleanupPending: false },
         key: async () => ({}),
         guestsHere: () => [],
         transfer: () => undefined,

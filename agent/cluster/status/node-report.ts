@@ -22,7 +22,7 @@ export interface NodeReportOptions extends Pick<NodeContext, "node" | "namespace
   readonly caches: Pick<NodeCaches, "self" | "nodes" | "isAdopted" | "guests" | "cluster">;
   readonly corosync: CorosyncObserver;
   readonly keeper: KeeperSupervisor;
-  readonly membership: Pick<Membership, "lastLoad" | "isCleanupPending">;
+  readonly membership: Pick<Membership, "lastLoad" | "newerConf" | "isCleanupPending">;
   readonly key: () => Promise<KeyStatus>;
   readonly guestsHere: () => readonly string[];
   readonly transfer: () => NodeFacts["transfer"];
@@ -141,6 +141,7 @@ export class NodeReport {
       bootId,
       corosync: corosync.status,
       lastLoad: membership.lastLoad,
+      newerConf: membership.newerConf,
       isCleanupPending: membership.isCleanupPending,
       storages: this.#options.storageFacts(),
       names: new Map(

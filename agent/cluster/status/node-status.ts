@@ -21,6 +21,7 @@ export interface NodeFacts extends LinkFacts {
   readonly mode: "DaemonSet" | "SystemdUnit";
   readonly bootId: string;
   readonly lastLoad: ConfigLoad | undefined;
+  readonly newerConf: string | undefined;
   readonly isCleanupPending: boolean;
   readonly key: KeyStatus;
   readonly addresses: readonly { interface: string; address: string }[];
@@ -144,7 +145,7 @@ export function nodeStatus(
 const CONFINED = "GuestsConfined";
 
 function corosyncStatus(
-  { corosync, lastLoad, isCleanupPending, qdevice, key }: NodeFacts,
+  { corosync, lastLoad, newerConf, isCleanupPending, qdevice, key }: NodeFacts,
   before: ClusterNodeStatus | undefined,
 ): NonNullable<ClusterNodeStatus["corosync"]> {
   const { quorum, running, version } = corosync ?? {};
@@ -166,6 +167,7 @@ function corosyncStatus(
     ...(qdevice === undefined ? {} : { qdeviceService: qdevice.service }),
     ...(qdevice?.message === undefined ? {} : { qdeviceMessage: qdevice.message }),
     ...(lastLoad === undefined ? {} : { lastLoad }),
+    ...(newerConf === undefined ? {} : { newerConf }),
     ...(isCleanupPending && { cleanupPending: true }),
     ...key,
   };

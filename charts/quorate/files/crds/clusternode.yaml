@@ -850,6 +850,12 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Why it does not run, and what to do.
+                    newerConf:
+                      type: string
+                      maxLength: 65536
+                      description: >-
+                        The host's corosync.conf, while it is newer than the published one, as after an etcd restore. Empty if Quorate did not write
+                        it for this cluster.
                     cleanupPending:
                       type: boolean
                       description: The node is leaving, and its host may still have corosync's files or the keeper.
