@@ -337,7 +337,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "cold-start": {
     about: "hosts that boot, and the creation or import of a cluster",
-    only: labs("cold-start", "import", "init"),
+    only: ["plugin/init/networks.host.test.ts", ...labs("cold-start", "import", "init")],
   },
   "own-control-plane": {
     about: "hosts that run their own Kubernetes are saturated, lose power, and reboot",

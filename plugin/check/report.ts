@@ -4,6 +4,7 @@ import type { Finding, HostCheck } from "../../agent/cluster/host-check/index.ts
 import type { ClusterLink } from "../../crds/index.ts";
 import { usageError } from "../shared/failures.ts";
 import type { Style } from "../shared/palette.ts";
+import { addressesIn, type Hosts, sharedNetworks } from "./networks.ts";
 
 export interface CheckReport {
   /** The findings per host. `ready`: no prerequisite is missing. */
@@ -24,12 +25,13 @@ export function checkReport(
   links?: readonly ClusterLink[],
   controlPlane?: Finding,
 ): CheckReport {
-  const answered = [...answers.values()].filter((answer) => typeof answer !== "string");
+  const answered = new Map([...answers].filter((each): each is [string, HostCheck] => typeof each[1] !== "string"));
+  const networks = shared(answered);
   const hosts = [...answers].map(([name, answer]) => {
     const findings: readonly Finding[] =
       typeof answer === "string"
         ? [{ check: "agent", result: "Missing", message: answer }]
-        : [...answer.findings, ...(links?.flatMap((link, index) => onLink(answer, link, index)) ?? [shared(answered)])];
+        : [...answer.findings, ...(links?.flatMap((link, index) => onLink(answer, link, index)) ?? [networks])];
     return { name, ready: findings.every(({ result }) => result !== "Missing"), findings };
   });
   return {
@@ -43,7 +45,7 @@ function onLink(host: HostCheck, { number, network, optional }: ClusterLink, ind
   const check = `link ${number ?? index}`;
   if (!ipaddr.isValidCIDR(String(network)))
     throw usageError(`${check} of the Cluster has the network "${network}"; write it as in 10.6.0.0/24`);
-  const own = addressesIn(host, network);
+  const own = addressesIn(host.addresses, network);
   if (own.length === 1) return [{ check, result: "OK", message: own.join() }];
   const choose = "set spec.links[].address of the ClusterNode";
   if (own.length > 1)
@@ -57,36 +59,16 @@ function onLink(host: HostCheck, { number, network, optional }: ClusterLink, ind
   ];
 }
 
-/** The networks in which each host has an address of its own. */
-export function sharedNetworks(all: readonly HostCheck[]): string[] {
-  return [...new Set(all[0]?.addresses.map(networkOf))].filter((network) => {
-    // Skip a network in which hosts have the same address: it is local to each host, like Docker's bridge.
-    const found = all.map((each) => addressesIn(each, network)[0]);
-    return !found.includes(undefined) && new Set(found).size === all.length;
-  });
-}
-
-function shared(all: readonly HostCheck[]): Finding {
-  const networks = sharedNetworks(all);
+function shared(all: Hosts): Finding {
+  const { networks, leftOut } = sharedNetworks(all);
   const check = "networks";
-  const who = all.length === 1 ? "it is" : "all hosts are";
+  const who = all.size === 1 ? "it is" : "all hosts are";
   if (networks.length >= 2) return { check, result: "OK", message: `${who} in ${networks.join(", ")}` };
   const message =
     networks.length === 1
       ? `${who} only in ${networks[0]}; add a second network, over another switch`
       : "the hosts share no network; give each ClusterNode its address in spec.links, and the hosts routes to each other";
-  return { check, result: "Warning", message };
-}
-
-function networkOf(address: string): string {
-  const family = address.includes(":") ? ipaddr.IPv6 : ipaddr.IPv4;
-  return `${family.networkAddressFromCIDR(address)}/${address.split("/")[1]}`;
-}
-
-export function addressesIn({ addresses }: Pick<HostCheck, "addresses">, network: string): string[] {
-  const [base, bits] = ipaddr.parseCIDR(network);
-  const own = addresses.map((address) => ipaddr.parseCIDR(address)[0]);
-  return own.filter((address) => address.kind() === base.kind() && address.match(base, bits)).map(String);
+  return { check, result: "Warning", message: [message, ...leftOut].join("; ") };
 }
 
 export function showCheck({ hosts, controlPlane }: CheckReport, { colours }: Style): string {

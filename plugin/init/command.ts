@@ -90,7 +90,7 @@ async function inspect(connection: Connection, hosts: readonly string[], choices
     if (owner !== connection.namespace)
       throw usageError(`${name} belongs to the cluster in namespace ${owner}; name the hosts of the new one`);
   }
-  const proposal = propose([...answers.values()], choices);
+  const proposal = propose(answers, choices);
   await ask(proposal.spec);
   return { names, answers, proposal };
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { objectsOf, propose } from "./proposal.ts";
 
 const hosts = (of) =>
-  [1, 2, 3].map((n) => ({ findings: [], addresses: [`10.6.0.${n}/24`, `10.6.1.${n}/24`], ...of(n) }));
+  new Map([1, 2, 3].map((n) => [`n${n}`, { findings: [], addresses: [`10.6.0.${n}/24`, `10.6.1.${n}/24`], ...of(n) }]));
 const storages = (found, choices = {}) =>
   propose(
     hosts(() => found),
@@ -26,6 +26,7 @@ test("more than two networks need a choice", () => {
     () => propose(three, {}),
     /10\.6\.0\.0\/24, 10\.6\.1\.0\/24, 10\.6\.2\.0\/24; choose two with --network/,
   );
+  assert.throws(() => propose(three, { network: ["lan"] }), /--network "lan" is no network/);
   assert.deepEqual(propose(three, { network: ["10.6.2.0/24"] }).spec.links, [{ network: "10.6.2.0/24" }]);
 });
 
@@ -65,9 +66,8 @@ test("fast failover is proposed where every host has a hardware watchdog that al
 test("a host that holds a virtual address gets its fixed one, and two fixed ones are refused", () => {
   const specs = (extra: string) => {
     const found = hosts(() => ({}));
-    found[0].addresses.unshift(extra);
-    const named = new Map(found.map((host, i) => [`n${i + 1}`, host]));
-    return objectsOf("lab", named, propose(found, {})).nodes.map(({ spec }) => spec);
+    found.get("n1").addresses.unshift(extra);
+    return objectsOf("lab", found, propose(found, {})).nodes.map(({ spec }) => spec);
   };
   assert.deepEqual(specs("10.6.1.100/32"), [{ links: [{ number: 1, address: "10.6.1.1" }] }, undefined, undefined]);
   assert.throws(() => specs("10.6.1.100/24"), /n1 has 10.6.1.100 and 10.6.1.1 in 10.6.1.0.24; .*--network/);

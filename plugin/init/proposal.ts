@@ -1,9 +1,10 @@
 /** The objects that `kubectl quorate init` proposes for the hosts that it has found. Pure. */
 import { posix } from "node:path";
+import ipaddr from "ipaddr.js";
 import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
 import { CLUSTER_NODES, CLUSTERS, type ClusterStorage, FAST_FAILOVER } from "../../crds/index.ts";
 import { isHostLocalBridge } from "../../lib/networks.ts";
-import { addressesIn, sharedNetworks } from "../check/report.ts";
+import { addressesIn, endsOf, flawOf, type Hosts, ownAddresses, sharedNetworks } from "../check/networks.ts";
 import { usageError } from "../shared/failures.ts";
 
 export interface Choices {
@@ -25,12 +26,18 @@ export interface Proposal {
 }
 
 /** Proposes a Cluster spec from the hosts' networks and pools. Throws a usage error if the user must choose by flag. */
-export function propose(hosts: readonly HostCheck[], choices: Choices): Proposal {
-  const links = (choices.network ?? networksOf(hosts)).map((network) => ({ network }));
+export function propose(byName: Hosts, choices: Choices): Proposal {
+  const hosts = [...byName.values()];
+  const { networks, leftOut } = choices.network ? { networks: choices.network, leftOut: [] } : networksOf(byName);
+  const invalid = networks.find((network) => !ipaddr.isValidCIDR(network));
+  if (invalid !== undefined) throw usageError(`--network "${invalid}" is no network; write it as in 10.6.0.0/24`);
+  const links = networks.map((network) => ({ network }));
   const storages = storagesOf(hosts, choices);
   const bridges = common(hosts, ({ bridges }) => bridges).filter((name) => !isHostLocalBridge(name));
   const isFast = failsOverFast(hosts, choices);
   const notes = [
+    ...networks.flatMap((network, number) => linkNotes(byName, network, networks.slice(0, number))),
+    ...leftOut,
     isFast &&
       "the fast failover profile tolerates shorter outages of the network; for the default one, add --failover default",
     hosts.length === 2 && "two hosts fail over only with a third vote: set spec.qdevice",
@@ -41,14 +48,14 @@ export function propose(hosts: readonly HostCheck[], choices: Choices): Proposal
   return { spec: { links, storages, ...(isFast && FAST_FAILOVER) }, notes: notes.filter((note) => note !== false) };
 }
 
-export function objectsOf(namespace: string, hosts: ReadonlyMap<string, HostCheck>, { spec }: Proposal) {
+export function objectsOf(namespace: string, hosts: Hosts, { spec }: Proposal) {
   const { apiVersion } = CLUSTERS;
   return {
     namespace: { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } },
     cluster: { apiVersion, kind: CLUSTERS.kind, metadata: { name: namespace, namespace }, spec },
-    nodes: [...hosts].map(([name, host]) => {
+    nodes: [...hosts.keys()].map((name) => {
       const links = spec.links.flatMap(({ network }, number) => {
-        const address = explicitAddress(name, host, network);
+        const address = explicitAddress(hosts, name, network);
         return address === undefined ? [] : { number, address };
       });
       return {
@@ -61,17 +68,29 @@ export function objectsOf(namespace: string, hosts: ReadonlyMap<string, HostChec
   };
 }
 
+function linkNotes(hosts: Hosts, network: string, earlier: readonly string[]): (string | false)[] {
+  const link = `link ${earlier.length} (${network})`;
+  const ends = endsOf(hosts, network).filter((end) => end.interface !== undefined);
+  const names = (some: typeof ends) => some.map(({ host }) => host).join(", ");
+  const used = [...Map.groupBy(ends, (end) => end.interface)].map(([name, some]) => `${name} on ${names(some)}`);
+  const leased = names(ends.filter(({ expires }) => expires));
+  const flaw = flawOf(hosts, network, earlier);
+  return [
+    used.length > 0 && `${link} uses ${used.join("; ")}`,
+    flaw !== undefined && `${link} is a poor choice: ${flaw}`,
+    leased !== "" && `${link} has addresses that expire, on ${leased}; make them static, or a host can lose the link`,
+  ];
+}
+
 /**
- * Chooses the address for `ClusterNode.spec.links` if the host has several in the corosync network. Skips /32 and /128
- * addresses, which kube-vip and keepalived use for the control plane's virtual IP.
+ * Chooses the address for `ClusterNode.spec.links` if the host has several in the corosync network.
  * @throws QuorateError Usage
  */
-function explicitAddress(name: string, host: HostCheck, network: string): string | undefined {
-  const all = new Set(addressesIn(host, network));
+function explicitAddress(hosts: Hosts, name: string, network: string): string | undefined {
+  const all = new Set(addressesIn(hosts.get(name)?.addresses ?? [], network));
   if (all.size <= 1) return undefined;
-  const addresses = host.addresses.filter((address) => !address.endsWith(address.includes(":") ? "/128" : "/32"));
-  const fixed = addressesIn({ addresses }, network);
-  if (fixed.length === 1) return fixed[0];
+  const own = ownAddresses(hosts, network).get(name) ?? [];
+  if (own.length === 1) return own[0]?.address.split("/")[0];
   throw usageError(
     `${name} has ${[...all].join(" and ")} in ${network}; choose another --network, or write the objects yourself, with spec.links of its ClusterNode`,
   );
@@ -88,14 +107,14 @@ function failsOverFast(hosts: readonly HostCheck[], { failover }: Choices): bool
   return failover === "fast";
 }
 
-function networksOf(hosts: readonly HostCheck[]): string[] {
-  const all = sharedNetworks(hosts).sort();
-  // Prefer IPv4 for corosync links: an additional IPv6 network usually shares the same cable, and adds no redundancy.
+function networksOf(hosts: Hosts): { networks: string[]; leftOut: string[] } {
+  const { networks: all, leftOut } = sharedNetworks(hosts);
+  // Older agents do not report cards. Their IPv6 network usually shares the cable of an IPv4 network.
   const ipv4 = all.filter((network) => !network.includes(":"));
-  const networks = ipv4.length > 0 ? ipv4 : all;
-  if (networks.length === 0)
-    throw usageError("the hosts share no network; write the objects yourself, with spec.links of each ClusterNode");
-  if (networks.length <= 2) return networks;
+  const networks = ipv4.length > 0 && [...hosts.values()].some((host) => !host.addressDetails) ? ipv4 : all;
+  const remedy = "name one with --network, or write the objects yourself, with spec.links of each ClusterNode";
+  if (networks.length === 0) throw usageError(["the hosts share no suitable network", ...leftOut, remedy].join("; "));
+  if (networks.length <= 2) return { networks, leftOut };
   throw usageError(
     `the hosts share the networks ${all.join(", ")}; choose two with --network: first the one that corosync should prefer, and if possible not that of the guests`,
   );

@@ -12,6 +12,7 @@ import { watchdogHolder } from "../../ha/watchdog/index.ts";
 import { type Host, isUnitActive, memoryUse } from "../../host/index.ts";
 import { Storages, TRIAL_REMEDY, tryStorage } from "../../storage/drivers/index.ts";
 import { CONF_PATH, classifyConf, readVersion } from "../corosync/index.ts";
+import { type AddressDetails, addressDetails } from "./interfaces.ts";
 
 export interface Finding {
   readonly check: string;
@@ -24,6 +25,8 @@ export interface HostCheck {
   readonly findings: readonly Finding[];
   /** The host's IP addresses, with prefix length. */
   readonly addresses: readonly string[];
+  /** Includes the addresses of interfaces that are down. Absent in older releases, and without iproute2. */
+  readonly addressDetails?: readonly AddressDetails[];
   /** The host's ZFS pools and their top-level datasets, as candidate storages. Older Quorate releases omit this. */
   readonly datasets?: readonly string[];
   readonly btrfsMounts?: readonly string[];
@@ -75,7 +78,9 @@ export async function checkHost(
     const [result, message] = await run().catch((error: unknown): Verdict => ["Missing", classify(error).message]);
     findings.push({ check, result, message });
   }
-  return { findings, ...resources, ...(await hardwareWatchdog(host)), ...(await configuredCluster(host)) };
+  const links = await output(host, "ip", "-json", "-details", "address");
+  const details = links ? { addressDetails: addressDetails(links) } : {};
+  return { findings, ...resources, ...details, ...(await hardwareWatchdog(host)), ...(await configuredCluster(host)) };
 }
 
 async function configuredCluster(host: Host): Promise<Pick<HostCheck, "clusterName">> {
