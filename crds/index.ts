@@ -340,3 +340,4 @@ function namespaced(
 }
 
 export { schemaOf, type ValidationRule } from "./manifests.ts";
+export { fenceTimeouts } from "./rules/fence-timeouts.ts";

@@ -121,6 +121,7 @@ export class FenceOrders {
       boot,
       ...(renewTime === undefined ? {} : { renewTime }),
       levels: levelsOf(node, objects.nodes, agents),
+      devices: node.spec.fencing.devices ?? [],
       agents,
       preferred: checkerOf(name, objects.nodes, agents),
       ...(isWritten ? { failures: written.failures } : {}),

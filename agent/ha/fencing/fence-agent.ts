@@ -1,4 +1,4 @@
-import type { FenceDevice } from "../../../crds/index.ts";
+import { type FenceDevice, fenceTimeouts } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { CommandError, type Host, type RunResult } from "../../host/index.ts";
 import { type DeviceParameters, formatInput } from "./parameters.ts";
@@ -6,9 +6,6 @@ import { withoutSecrets } from "./redact.ts";
 
 export type Power = "On" | "Off";
 
-const TIMEOUT_SECONDS = 8;
-/** Extra time for the action `off`: some devices block until the power is off. */
-const SWITCH_MS = 7_000;
 const METADATA_LIMIT_MS = 5_000;
 /** Successful exit codes of a fence agent's action `status`: 0 is on, 2 is off. */
 const STATUS_CODES = [0, 2];
@@ -29,13 +26,13 @@ export class FenceAgent {
     return this.#device.name;
   }
 
-  /** The timeout of fence device commands. Health checks share it, to detect a slow device before a fence needs it. */
-  get timeoutMs(): number {
-    return (this.#device.timeoutSeconds ?? TIMEOUT_SECONDS) * 1000;
+  /** Health checks share these limits, to detect a slow device before a fence needs it. */
+  get timeouts(): ReturnType<typeof fenceTimeouts> {
+    return fenceTimeouts([this.#device]);
   }
 
   /** Queries the device for the host's power state. @throws QuorateError DeviceFailed */
-  async status(limitMs = this.timeoutMs): Promise<Power> {
+  async status(limitMs = this.timeouts.statusMs): Promise<Power> {
     const { stdout } = await this.#run("status", limitMs, STATUS_CODES);
     const power = /^\s*status:\s*(on|off)\s*$/im.exec(stdout)?.[1]?.toLowerCase();
     if (power === undefined) throw this.#failed("status", "it reports neither on nor off");
@@ -43,7 +40,7 @@ export class FenceAgent {
   }
 
   /** Commands the device to cut the power. Only a later `status` proves success. @throws QuorateError DeviceFailed */
-  async off(limitMs = this.timeoutMs + SWITCH_MS): Promise<void> {
+  async off(limitMs = this.timeouts.offMs): Promise<void> {
     await this.#run("off", limitMs, [0]);
   }
 

@@ -121,14 +121,14 @@ describe("an agent that is ordered to switch a host off", () => {
 
   test("fails if the device accepts the command and does nothing", async () => {
     const one = scene().plays("fence_ipmilan", "Success: Powered OFF\n", on);
-    assert.match(await one.answer(), /^Failed: the host still has power 25 s after the order to ipmi$/);
+    assert.match(await one.answer(), /^Failed: the host still has power 41 s after the order to ipmi$/);
   });
 
   test("gives a slow device the time of its spec, and refuses a delay that cannot fit", async () => {
     const slow = scene().plays("fence_ipmilan", "", on, off);
     slow.devices = [{ ...ipmi, timeoutSeconds: 20 }];
     assert.match(await slow.answer(), /^Off/);
-    assert.deepEqual(slow.host.options.map(({ timeoutMs }) => timeoutMs).slice(-3), [20_000, 27_000, 20_000]);
+    assert.deepEqual(slow.host.options.map(({ timeoutMs }) => timeoutMs).slice(-3), [20_000, 67_000, 20_000]);
     const delayed = scene().plays("fence_ipmilan", "", on, off);
     delayed.devices = [{ ...ipmi, parameters: { delay: "20" } }];
     assert.match(await delayed.answer(), /^Failed: .*parameter delay is above 7 s; remove it/);

@@ -2,8 +2,6 @@ import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { FenceAgent } from "./fence-agent.ts";
 
-/** Time from the power-off command until all devices must report off. One device timeout is added to it. */
-const CONFIRM_MS = 17_000;
 const POLL_MS = 1_000;
 
 /**
@@ -21,7 +19,7 @@ export async function switchOff(
   const [unreachable] = failures(await all((device) => device.status()));
   if (unreachable !== undefined) throw unreachable;
   await requireInForce();
-  const confirmMs = CONFIRM_MS + Math.max(...devices.map(({ timeoutMs }) => timeoutMs));
+  const confirmMs = Math.max(...devices.map(({ timeouts }) => timeouts.confirmMs));
   const until = clock.elapsedMs() + confirmMs;
   // A fence device may fail the action `off` and still cut the power, so only the action `status` decides.
   let [problem] = failures(await all((device) => device.off()));

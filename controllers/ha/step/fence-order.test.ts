@@ -4,7 +4,13 @@ import type { FenceOutcome } from "../../../crds/index.ts";
 import { fc } from "../../../lib/testing/properties.ts";
 import { type FenceNeed, type GivenOrder, nextFenceOrder } from "./fence-order.ts";
 
-const need: FenceNeed = { boot: "n1/boot@3", renewTime: "t", levels: [1, 3], agents: ["n2", "n4"] };
+const need: FenceNeed = {
+  boot: "n1/boot@3",
+  renewTime: "t",
+  levels: [1, 3],
+  devices: [{ level: 1 }, { level: 3 }],
+  agents: ["n2", "n4"],
+};
 
 /** A leader that issues fence orders and receives scripted results. */
 class Leader {
@@ -40,7 +46,7 @@ describe("the order to switch a lost host off", () => {
   test("goes to another agent under a new uid when it is not answered in time, or the agent is lost", () => {
     const leader = new Leader();
     leader.step();
-    assert.equal(leader.pass(44_999).step(), "u0 n2 level 1");
+    assert.equal(leader.pass(64_999).step(), "u0 n2 level 1");
     assert.equal(leader.pass(1).step(), "u1 n4 level 1");
     assert.equal(leader.step(undefined, { agents: ["n3", "n5"] }), "u2 n5 level 1");
     assert.equal(leader.step(undefined, { agents: [] }), "nothing");
@@ -115,4 +121,12 @@ describe("the order to switch a lost host off", () => {
       );
     assert.deepEqual([...tried].sort(), ["n2 level 1", "n2 level 3", "n4 level 1", "n4 level 3"]);
   });
+});
+
+test("an order stands for as long as the slowest device of its level may take", () => {
+  const slow = { devices: [{ level: 1 }, { level: 1, timeoutSeconds: 20 }, { level: 3, timeoutSeconds: 60 }] };
+  const leader = new Leader();
+  leader.step(undefined, slow);
+  assert.equal(leader.pass(124_000).step(undefined, slow), "u0 n2 level 1");
+  assert.equal(leader.pass(1_000).step(undefined, slow), "u1 n4 level 1");
 });

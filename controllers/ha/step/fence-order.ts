@@ -4,11 +4,9 @@
  * One attempt is active at a time. A failed level is followed by the next, and an unresponsive agent by another.
  * Powering a host off twice is harmless, so an attempt with an unknown outcome is repeated.
  */
-import type { FenceOrder, FenceOutcome } from "../../../crds/index.ts";
+import { type FenceDevice, type FenceOrder, type FenceOutcome, fenceTimeouts } from "../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";
 
-/** How long an agent gets to power a host off before another is asked. The agent's own timeout is shorter. */
-const ANSWER_MS = 45_000;
 /** When all of a node's fence devices have failed, they are tried again after this time. */
 const PAUSE_MS = 15_000;
 
@@ -26,6 +24,8 @@ export interface FenceNeed {
   readonly renewTime?: string;
   /** The `level` values of the node's fence devices, ascending, which is the order in which they are tried. */
   readonly levels: readonly number[];
+  /** The timeouts of a level's devices determine how long an agent gets before another is asked. */
+  readonly devices: readonly Pick<FenceDevice, "level" | "timeoutSeconds">[];
   /** The nodes that could operate the fence devices: other quorate members with a live agent, sorted by name. */
   readonly agents: readonly string[];
   /** The node whose agent is asked first to power the host off. Default: the first of `agents`. */
@@ -72,6 +72,7 @@ export function nextFenceOrder(
     if (renewTime === undefined || now - given.since < PAUSE_MS) return given;
     return give(first, after(nodeName), failures);
   }
-  if (agents.includes(nodeName) && now - given.since < ANSWER_MS) return given;
+  const { attemptMs } = fenceTimeouts(need.devices.filter((device) => device.level === level));
+  if (agents.includes(nodeName) && now - given.since < attemptMs) return given;
   return give(levels.includes(level) ? level : first, after(nodeName), failures);
 }
