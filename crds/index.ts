@@ -341,3 +341,4 @@ function namespaced(
 
 export { schemaOf, type ValidationRule } from "./manifests.ts";
 export { fenceTimeouts } from "./rules/fence-timeouts.ts";
+export { toYaml } from "./rules/yaml.ts";

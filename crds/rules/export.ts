@@ -1,5 +1,5 @@
 /** What an export of a cluster contains. `kubectl quorate export` and the agents' backups both use it. Pure. */
-import { dump } from "js-yaml";
+
 import {
   FENCE_DEVICES_SECRET,
   POLICY_SETTINGS_ANNOTATION,
@@ -16,6 +16,7 @@ import { hadDisks } from "./guest-disks.ts";
 import { INSTANCE_ID_ANNOTATION, MIRROR_ANNOTATION, MIRROR_ENDED_ANNOTATION } from "./mirrors.ts";
 import { placedSpec } from "./placed-spec.ts";
 import { DRILL_LABEL } from "./snapshots.ts";
+import { toYaml } from "./yaml.ts";
 
 /** An object as `kubectl apply` takes it. */
 export interface ExportedObject {
@@ -184,6 +185,6 @@ export function missingReferences(objects: readonly ExportedObject[]): string[] 
 /** Renders an export as YAML, with a leading comment that lists the Secrets and ConfigMaps that it lacks. */
 export function exportText(objects: readonly ExportedObject[]): string {
   const needs = missingReferences(objects).map((reference) => `# Needs ${reference}\n`);
-  const documents = objects.map((object) => `---\n${dump(object, { lineWidth: -1, noRefs: true })}`);
+  const documents = objects.map((object) => `---\n${toYaml(object)}`);
   return ["# An export of Quorate. See docs/how-to/disaster-recovery.md.\n", ...needs, ...documents].join("");
 }

@@ -1,6 +1,5 @@
 /** Builds the Kubernetes objects for a new guest: the Guest, and those for its HA, replication and cloud-init. Pure. */
-import { dump } from "js-yaml";
-import { GUESTS, type GuestTemplate, HA_RESOURCES, REPLICATION_POLICIES } from "../../crds/index.ts";
+import { GUESTS, type GuestTemplate, HA_RESOURCES, REPLICATION_POLICIES, toYaml } from "../../crds/index.ts";
 import { type KubeObject, type ResourceType, SECRETS } from "../../lib/kube/index.ts";
 
 /** The label with the guest's name on all objects created for it. Its ReplicationPolicy selects by this label. */
@@ -64,7 +63,7 @@ export function newObject(type: ResourceType, metadata: KubeObject["metadata"], 
 }
 
 export function manifestsOf(objects: readonly object[]): string {
-  return objects.map((object) => dump(object, { lineWidth: -1 })).join("---\n");
+  return objects.map((object) => toYaml(object)).join("---\n");
 }
 
 /**

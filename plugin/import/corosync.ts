@@ -1,4 +1,3 @@
-import { dump } from "js-yaml";
 import {
   type CorosyncConfig,
   type ForeignCluster,
@@ -7,7 +6,7 @@ import {
   readForeignCluster,
   SCHED_RR_ANNOTATION,
 } from "../../controllers/membership/index.ts";
-import { API_VERSION, CLUSTER_NODES, type ClusterNode } from "../../crds/index.ts";
+import { API_VERSION, CLUSTER_NODES, type ClusterNode, toYaml } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 
@@ -31,7 +30,7 @@ export async function proposeImport(client: Pick<KubeApi, "list">, namespace: st
       `# Cluster "${cluster.clusterName}" as ${hosts.join(", ")} run${hosts.length === 1 ? "s" : ""} it, version ${cluster.version}.\n` +
       `# With your consent (kubectl quorate adopt), each host loads these changes while corosync runs, and keeps its file as\n` +
       `# /etc/corosync/corosync.conf.before-quorate. Settings with - alone are in force no more.\n${changes}\n` +
-      objects.map((object) => dump(object, { lineWidth: -1 })).join("---\n"),
+      objects.map((object) => toYaml(object)).join("---\n"),
     next:
       `Nothing is changed. Read the manifests, add spec.storages, and apply them. Then kubectl quorate status -n ${namespace} says what is ` +
       `missing, such as an agent, and last: kubectl quorate adopt -n ${namespace}` +

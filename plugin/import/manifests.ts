@@ -1,6 +1,5 @@
 /** The output of an import: manifests, and notices about what could not be imported. Pure. */
-import { dump } from "js-yaml";
-import { API_VERSION } from "../../crds/index.ts";
+import { API_VERSION, toYaml } from "../../crds/index.ts";
 
 const NOTES_ANNOTATION = "quorate.dev/notes";
 /**
@@ -79,5 +78,5 @@ export function objectOf({ kind, name, labels = {}, notes, spec }: Manifest, nam
 
 /** Renders the manifests as multi-document YAML. Without `namespace`, `kubectl apply` chooses the namespace. */
 export function yamlOf(manifests: readonly Manifest[], namespace?: string): string {
-  return manifests.map((manifest) => dump(objectOf(manifest, namespace), { lineWidth: -1 })).join("---\n");
+  return manifests.map((manifest) => toYaml(objectOf(manifest, namespace))).join("---\n");
 }

@@ -1,9 +1,15 @@
 /** `kubectl quorate init`: creates a cluster from the hosts that run agents, and waits for quorum. */
 import { createInterface } from "node:readline/promises";
 import { type Command, Option } from "commander";
-import { dump } from "js-yaml";
 import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
-import { CLUSTER_NAMESPACE_LABEL, CLUSTER_NODES, CLUSTERS, type Cluster, findCondition } from "../../crds/index.ts";
+import {
+  CLUSTER_NAMESPACE_LABEL,
+  CLUSTER_NODES,
+  CLUSTERS,
+  type Cluster,
+  findCondition,
+  toYaml,
+} from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { ConflictError, NAMESPACES, NODES } from "../../lib/kube/index.ts";
 import { askHosts } from "../check/hosts.ts";
@@ -58,7 +64,7 @@ export function addInit(top: Command): void {
       const { names, answers, proposal } = await inspect(connection, hosts, flags, top.opts<ConnectionFlags>());
       const objects = objectsOf(connection.namespace, answers, proposal);
       const items = [objects.namespace, objects.cluster, ...objects.nodes];
-      show(flags, { apiVersion: "v1", kind: "List", items }, () => items.map((item) => dump(item)).join("---\n"));
+      show(flags, { apiVersion: "v1", kind: "List", items }, () => items.map((item) => toYaml(item)).join("---\n"));
       for (const note of proposal.notes) printProblem(`note: ${note}`);
       const label = `kubectl label node ${names.join(" ")} ${CLUSTER_NAMESPACE_LABEL}=${connection.namespace}`;
       if (flags.dryRun) return printProblem(`After applying these objects, run: ${label}`);

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { dump } from "js-yaml";
+import { toYaml } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { clusterClock } from "../../lib/remote-clock.ts";
 import { type Connection, type ConnectionFlags, connectTo } from "./connection.ts";
@@ -72,7 +72,7 @@ export function formatted({ output }: Format, data: object, text: (nowMs: number
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
   // YAML is made from the JSON, which has dropped undefined fields.
-  return sanitize(output === "json" ? `${json}\n` : dump(JSON.parse(json), { lineWidth: -1, noRefs: true }));
+  return sanitize(output === "json" ? `${json}\n` : toYaml(JSON.parse(json)));
 }
 
 function styleOf(wide: boolean): Style {

@@ -1,4 +1,3 @@
-import { dump } from "js-yaml";
 import {
   BACKUPS,
   findCondition,
@@ -6,6 +5,7 @@ import {
   type Guest,
   networksOf,
   RECOVERY_POINTS,
+  toYaml,
 } from "../../../crds/index.ts";
 import { CAUSES } from "../../recovery-points/show.ts";
 import type { JobReport } from "../../reports/status.ts";
@@ -67,9 +67,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
     mirrors: mirrorsOf(scene, name),
     ...kept,
     events,
-    yaml: [guest, resource]
-      .flatMap((object) => (object ? dump(object, { lineWidth: -1, noRefs: true }) : []))
-      .join("---\n"),
+    yaml: [guest, resource].flatMap((object) => (object ? toYaml(object) : [])).join("---\n"),
     settings: await settingsOf(scene, guest),
     hasConsole,
     hasScreen: hasConsole && guest?.spec.machine !== undefined,
