@@ -13,6 +13,10 @@ const TEXT_BYTES = 3_800;
 const JSON_TYPE = { "content-type": "application/json" };
 const NTFY_PRIORITY = { Info: 2, Warning: 3, Critical: 5 };
 
+export function httpFailure(status: number): string {
+  return `it answered HTTP ${status}${status >= 300 && status < 400 ? "; redirects are not followed, so use the final URL" : ""}`;
+}
+
 /** As many of the new and resolved problems as fit into one message, and at least one. */
 export function fitting(changes: readonly Change[]): readonly Change[] {
   const tooMany = changes.findIndex(
@@ -21,12 +25,16 @@ export function fitting(changes: readonly Change[]): readonly Change[] {
   return tooMany < 0 ? changes : changes.slice(0, Math.max(1, tooMany));
 }
 
-/** Builds a webhook message about new and resolved problems. `open` are earlier alerts that are still firing. */
+/**
+ * Builds a webhook message about new and resolved problems.
+ * @param open earlier alerts that are still firing. They fill the message up to `maxAlerts`.
+ */
 export function payloadOf(
   { metadata }: Cluster,
   receiver: NotificationReceiver,
   changes: readonly Change[],
   open: readonly NotifiedProblem[],
+  maxAlerts = Infinity,
 ): Payload {
   const { name: cluster, namespace = "" } = metadata;
   const firing = changes.filter(({ status }) => status === "firing");
@@ -56,11 +64,11 @@ export function payloadOf(
       // Alertmanager receivers treat a message as the group's full state, so include alerts that still fire.
       const all = [...changes, ...open.map((problem): Change => ({ problem, status: "firing" }))];
       const groupLabels = { cluster, namespace };
-      const alerts = all.map((change) => alertOf(change, groupLabels));
+      const alerts = all.slice(0, maxAlerts).map((change) => alertOf(change, groupLabels));
       const body = {
         version: "4",
         groupKey: `{}:{cluster="${cluster}", namespace="${namespace}"}`,
-        truncatedAlerts: 0,
+        truncatedAlerts: all.length - alerts.length,
         status: all.some(({ status }) => status === "firing") ? "firing" : "resolved",
         receiver: receiver.name,
         groupLabels,

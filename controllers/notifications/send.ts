@@ -1,7 +1,8 @@
 /** Sends one webhook request. Reports only error codes, because error messages may contain the secret URL. */
 import { request as http } from "node:http";
 import { request as https } from "node:https";
-import type { Payload } from "./formats.ts";
+import { unescape as percentDecoded } from "node:querystring";
+import { httpFailure, type Payload } from "./formats.ts";
 
 const TIMEOUT_MS = 10_000;
 
@@ -29,10 +30,16 @@ export async function send(
     if (name === undefined) return 'each line in the key "headers" of its Secret must be "Name: value", in ASCII';
     headers[name.toLowerCase()] = value;
   }
+  // Node throws on a login with a bare "%", which curl and browsers take literally.
+  const auth =
+    url.username || url.password ? [url.username, url.password].map((part) => percentDecoded(part)).join(":") : null;
+  url.username = "";
+  url.password = "";
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   const options = {
     method: payload === undefined ? "GET" : "POST",
     headers,
+    auth,
     agent: false,
     signal: AbortSignal.any([signal, timeout]),
     ...(text("ca.crt") !== "" && { ca: text("ca.crt") }),
@@ -45,8 +52,7 @@ export async function send(
       });
       request.on("error", reject).on("close", reject).end(payload?.body);
     });
-    if (status >= 200 && status < 300) return undefined;
-    return `it answered HTTP ${status}${status >= 300 && status < 400 ? "; redirects are not followed, so use the final URL" : ""}`;
+    return status >= 200 && status < 300 ? undefined : httpFailure(status);
   } catch (error) {
     if (timeout.aborted) return `it did not answer within ${TIMEOUT_MS / 1000} s`;
     return `the request failed with ${(error as NodeJS.ErrnoException | undefined)?.code ?? "an unknown error"}`;

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { it } from "node:test";
 import { findIncidents, findProblems } from "../../crds/index.ts";
-import { payloadOf } from "./formats.ts";
+import { httpFailure, payloadOf } from "./formats.ts";
 import { delivered, pendingFor } from "./record.ts";
 import { send } from "./send.ts";
 import { afterDeliveries, step } from "./step.ts";
@@ -45,7 +45,7 @@ function world(format, more = {}) {
           next,
           cluster,
           deliveries,
-          deliveries.map(() => error),
+          deliveries.map(({ payload }) => (typeof error === "function" ? error(payload) : error)),
           now,
         );
         cluster.status.notifications = JSON.parse(JSON.stringify(state));
@@ -86,6 +86,30 @@ it("retries with backoff, and delivers what began and ended while the receiver w
   ]);
   const { problems, failures } = lab.cluster.status.notifications;
   assert.deepEqual([problems, failures], [[], []]);
+});
+
+for (const format of ["Slack", "Ntfy", "Alertmanager"])
+  it(`sends smaller messages to a receiver that refuses large ones: ${format}`, () => {
+    const lab = world(format);
+    const names = Array.from({ length: 10 }, (_, index) => `n${index}`);
+    const answer = ({ body }) => (body.length > 2000 ? httpFailure(413) : undefined);
+    const accepted = (problems) => lab.pass(300, problems, answer).filter((payload) => !answer(payload));
+    for (const sent of [accepted(names.flatMap((name) => failing(name, "x".repeat(300)))), accepted([])])
+      for (const name of names) assert.match(JSON.stringify(sent), new RegExp(`has failed: ${name}`));
+    const { problems, failures } = lab.cluster.status.notifications;
+    assert.deepEqual([problems, failures], [[], []]);
+  });
+
+it("continues without a refused problem, retries it while it lasts, and then gives it up", () => {
+  const lab = world("Ntfy");
+  const answer = ({ body }) => (body.includes("poison") ? httpFailure(400) : undefined);
+  const tried = (seconds, problems) =>
+    headlines(lab.pass(seconds, problems, answer)).map((line) => line.match(/n\d/g).join());
+  const both = [...failing("n1", "poison"), ...failing("n2")];
+  assert.deepEqual(tried(30, both), ["n1,n2", "n1", "n2"]);
+  assert.deepEqual(tried(1000, both), ["n1"]);
+  assert.deepEqual(tried(3000, []), ["n2", "n1"]);
+  assert.deepEqual(lab.cluster.status.notifications.problems, []);
 });
 
 it("reports once a fence that ended while nobody led", () => {

@@ -8,7 +8,7 @@ import {
 import { backoffMs } from "../../lib/backoff.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import type { Moment } from "../runtime/index.ts";
-import { fitting, type Payload, payloadOf } from "./formats.ts";
+import { fitting, httpFailure, type Payload, payloadOf } from "./formats.ts";
 import { type Change, delivered, pendingFor, type Tracked, track } from "./record.ts";
 import type { View } from "./view.ts";
 
@@ -16,6 +16,17 @@ const HEARTBEAT = "heartbeat";
 /** Problems within this time are batched into one message. ntfy's default limit is one request in five seconds. */
 const GROUP_MS = 5_000;
 const RETRY = { baseMs: 5_000, maxMs: 300_000 };
+/** With these answers, a receiver rejects the message's size or content, so the same message would fail again. */
+const REFUSALS = [400, 413, 422].map(httpFailure);
+const REFUSAL_MS = 15 * 60_000;
+
+/** Limits the messages to a receiver that contain the problem `key`. With `maxAlerts` 0, the problem is held back. */
+interface Refusal {
+  readonly name: string;
+  readonly key: string;
+  readonly maxAlerts: number;
+  readonly untilMs: number;
+}
 
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 
@@ -30,6 +41,7 @@ export interface State extends Tracked {
   readonly sending: readonly Delivery[];
   /** Receiver name -> when its next webhook request is due, and how many requests have failed in a row. */
   readonly timers: ReadonlyMap<string, { readonly dueMs: number; readonly failed: number }>;
+  readonly refusals: readonly Refusal[];
 }
 
 export interface Delivery {
@@ -38,6 +50,8 @@ export interface Delivery {
   /** The webhook message to POST. Absent for `spec.notifications.heartbeat`, which is a plain GET. */
   readonly payload?: Payload;
   readonly changes: readonly Change[];
+  /** The number of alerts in the message, including repeated ones. */
+  readonly alerts?: number;
   /** The id of the `kubectl quorate notify test` that triggered this delivery, if any. */
   readonly test: string | undefined;
 }
@@ -58,18 +72,22 @@ export function step(memory: State | undefined, view: View, now: Now): { state: 
     timers.set(name, timer);
     return timer.dueMs <= now.elapsedMs;
   };
+  const refusals = before.refusals.filter(({ untilMs }) => untilMs > now.elapsedMs);
   const deliveries = receivers.flatMap((receiver): Delivery[] => {
     const { name, secretName } = receiver;
-    const pending = pendingFor(receiver, problems);
-    const changes = pending.length > 0 && isDue(name, GROUP_MS) ? fitting(pending) : [];
+    const limitOf = ({ problem }: Change) =>
+      refusals.findLast((each) => each.name === name && each.key === problem.key)?.maxAlerts ?? Infinity;
+    const pending = pendingFor(receiver, problems).filter((change) => limitOf(change) > 0);
+    const maxAlerts = Math.min(...pending.map(limitOf));
+    const changes = pending.length > 0 && isDue(name, GROUP_MS) ? fitting(pending.slice(0, maxAlerts)) : [];
     const shown = testFor(name) ? [sample(cluster, now)] : changes;
     if (shown.length === 0 || isBusy(name)) return [];
     const open = problems.filter(
       (each) => each.announcedTo?.includes(name) && !shown.some(({ problem }) => problem === each),
     );
-    return [
-      { name, secretName, payload: payloadOf(cluster, receiver, shown, open), changes: shown, test: testFor(name) },
-    ];
+    const alerts = Math.min(maxAlerts, shown.length + (receiver.format === "Alertmanager" ? open.length : 0));
+    const payload = payloadOf(cluster, receiver, shown, open, alerts);
+    return [{ name, secretName, payload, changes: shown, alerts, test: testFor(name) }];
   });
   if (heartbeat !== undefined) {
     const beats = isDue(HEARTBEAT, 0) && cluster.status?.quorum?.quorate === true;
@@ -79,7 +97,7 @@ export function step(memory: State | undefined, view: View, now: Now): { state: 
   const failures = before.failures.filter(({ name }) => names.includes(name));
   const lastTest = test.waiting.length === 0 ? test.request : before.lastTest;
   const sending = [...before.sending, ...deliveries];
-  return { state: { uid: before.uid, problems, since, failures, lastTest, test, sending, timers }, deliveries };
+  return { state: { ...before, problems, since, failures, lastTest, test, sending, timers, refusals }, deliveries };
 }
 
 function testOf({ test }: State, { metadata }: Cluster, names: readonly string[]): State["test"] {
@@ -98,16 +116,25 @@ export function afterDeliveries(
   now: Now,
 ): State {
   let { problems } = state;
+  const refusals = [...state.refusals];
   const timers = new Map(state.timers);
   const failures = new Map(state.failures.map(({ name, message }) => [name, message]));
   const intervalMs = (cluster.spec.notifications?.heartbeat?.intervalSeconds ?? 0) * 1000;
-  for (const [index, { name, changes }] of deliveries.entries()) {
+  for (const [index, { name, changes, alerts }] of deliveries.entries()) {
     const error = errors[index];
     if (error === undefined) {
       problems = delivered(problems, name, changes);
       failures.delete(name);
       if (name === HEARTBEAT) timers.set(name, { dueMs: now.elapsedMs + intervalMs, failed: 0 });
       else timers.delete(name);
+    } else if (alerts !== undefined && REFUSALS.includes(error)) {
+      const limit = { name, maxAlerts: Math.floor(alerts / 2), untilMs: now.elapsedMs + REFUSAL_MS };
+      refusals.push(...changes.map(({ problem }) => ({ ...limit, key: problem.key })));
+      // A problem that has ended is given up, or it would stay in the record forever.
+      const problem = changes[0]?.problem;
+      if (alerts === 1 && problem?.endTime) problems = delivered(problems, name, [{ problem, status: "resolved" }]);
+      failures.set(name, error);
+      timers.delete(name);
     } else {
       failures.set(name, error.slice(0, 500));
       const failed = (timers.get(name)?.failed ?? 0) + 1;
@@ -121,6 +148,7 @@ export function afterDeliveries(
     ...state,
     problems,
     timers,
+    refusals,
     failures: [...failures].map(([name, message]) => ({ name, message })),
     test: { request, waiting: waiting.filter((name) => !isServed(name)) },
     sending: state.sending.filter((each) => !deliveries.includes(each)),
@@ -130,7 +158,8 @@ export function afterDeliveries(
 function stateOf({ metadata, status }: Cluster): State {
   const { problems = [], failures = [], lastTest = "" } = status?.notifications ?? {};
   const test = { request: lastTest, waiting: [] };
-  return { uid: metadata.uid, problems, failures, lastTest, test, sending: [], since: new Map(), timers: new Map() };
+  const unrecorded = { sending: [], refusals: [], since: new Map(), timers: new Map() };
+  return { uid: metadata.uid, problems, failures, lastTest, test, ...unrecorded };
 }
 
 function sample({ metadata }: Cluster, { wallMs }: Now): Change {

@@ -406,8 +406,8 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: ["plugin/ui/forms/forms.api.test.ts", "plugin/ui/load/load.api.test.ts", ...labs("ui")],
   },
   notifications: {
-    about: "webhooks through a change of leader, and the rights on their Secrets",
-    only: ["controllers/notifications/notifications.api.test.ts"],
+    about: "webhooks through a change of leader, the rights on their Secrets, and a real ntfy and Alertmanager",
+    only: ["controllers/notifications/notifications.api.test.ts", "controllers/notifications/receivers.host.test.ts"],
   },
   pages: { about: "the commands of the manual, typed on a lab", only: labs("pages", "tutorial") },
 };

@@ -28,7 +28,11 @@ export async function resticBinary(progress = toStderr): Promise<string> {
 /** @throws QuorateError ToolMissing */
 export async function serverBinary(name: keyof typeof SERVERS): Promise<string> {
   if (await fetchBundle(SERVERS[name], toStderr)) return join(bundleFolder(SERVERS[name]), name);
-  throw new QuorateError("ToolMissing", `${SERVERS[name].name} comes from conda-forge; put micromamba on the PATH`);
+  const { from } = SERVERS[name];
+  throw new QuorateError(
+    "ToolMissing",
+    `${SERVERS[name].name} comes from ${from.name}; put ${from.clients[0]} on the PATH`,
+  );
 }
 
 /** The minor version of a program of Kubernetes: 36 for v1.36.3. */

@@ -55,11 +55,17 @@ export const BUNDLES: readonly Bundle[] = [
   },
 ];
 
-/** Servers for the long tests of backups: S3, and SFTP and REST. They are too large to build. */
+/** Servers for the long tests of backups (S3, SFTP and REST) and notifications. They are too large to build. */
 export const SERVERS = {
   weed: { name: "SeaweedFS", from: CONDA_FORGE, version: "4.18", packages: ["seaweedfs"], programs: ["weed"] },
   rclone: { name: "rclone", from: CONDA_FORGE, version: "1.73.3", packages: ["rclone"], programs: ["rclone"] },
+  ntfy: fromDebian("ntfy"),
+  "prometheus-alertmanager": fromDebian("prometheus-alertmanager"),
 } satisfies Record<string, Bundle<string>>;
+
+function fromDebian(name: string): Bundle<string> {
+  return { name, from: DEBIAN, version: "trixie", packages: [name], folder: "usr/bin", programs: [name] };
+}
 
 export function bundleFolder({ from, name, version }: Bundle<string>): string {
   return join(cacheFolder("tools"), `${from.name}-${name}-${version}-${process.arch}`.toLowerCase());
