@@ -13,12 +13,13 @@ import {
   parseMoves,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import { LEASES, leaseHolder } from "../../../lib/kube/index.ts";
+import { ConflictError, LEASES, leaseHolder } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { patchStatus } from "../../runtime/index.ts";
 import type { GuestWatch } from "../drivers/index.ts";
 import type { Records } from "./parts.ts";
+import { runOf } from "./parts.ts";
 import type { Limits, Move } from "./types.ts";
 
 export interface ClusterRecordsOptions
@@ -35,6 +36,7 @@ export interface ClusterRecordsOptions
 
 const DOWNTIME_MS = 100;
 const ARMING_MS = 10_000;
+const RESERVE_ATTEMPTS = 5;
 
 export function clusterRecords(
   context: ContextOf<ClusterRecordsOptions>,
@@ -50,8 +52,7 @@ export function clusterRecords(
     guest: (name) => caches.guest(name),
     whyCannotReceive: (move) => whyCannotReceive(move, options),
     readGuest: (name) => client.get(GUESTS, { namespace, name }),
-    reserve: (guest, reservedRun) =>
-      patchStatus(options, GUESTS, guest, { reservedRun }, { resourceVersion: guest.metadata.resourceVersion }),
+    reserve: (guest, run) => reserve(guest, run, options),
     readLease: async (of) => {
       const lease = await client.get(LEASES, { namespace, name: nodeLeaseName(of) });
       const isHeld = lease !== undefined && isAgentOf(of, leaseHolder(lease));
@@ -60,6 +61,24 @@ export function clusterRecords(
     limits: (migrationUid) => limitsOf(migrationUid, options),
     admit: (move) => admit(move, options),
   };
+}
+
+/** Sets `status.reservedRun`. Retries after a conflict, unless the Guest's spec, node or runs have changed. */
+async function reserve(guest: Guest, reservedRun: number, options: ClusterRecordsOptions): Promise<void> {
+  const basisOf = (each: Guest) =>
+    [each.metadata.uid, each.metadata.generation, each.status?.nodeName, runOf(each), each.status?.reservedRun].join();
+  const { name } = guest.metadata;
+  let current: Guest | undefined = guest;
+  for (let left = RESERVE_ATTEMPTS; left > 0 && current && basisOf(current) === basisOf(guest); left--) {
+    try {
+      const { resourceVersion } = current.metadata;
+      return await patchStatus(options, GUESTS, current, { reservedRun }, { resourceVersion });
+    } catch (error) {
+      if (!(error instanceof ConflictError)) throw error;
+      current = await options.client.get(GUESTS, { namespace: options.namespace, name });
+    }
+  }
+  throw new QuorateError("Aborted", `Guest "${name}" changed while its migration began; migrate it again`);
 }
 
 /** A Migration's downtime, bandwidth and transport settings. They are immutable, so a cached object will do. */
