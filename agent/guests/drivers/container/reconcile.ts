@@ -48,7 +48,9 @@ export class Reconciler {
     started = changed.started;
     const limits = started.guest.hasLimits && (await this.#limits.apply(guest, vethsOf(started.guest)));
     const obstacle = changed.obstacle ?? limits;
-    const network = await replug(this.#host, vethsOf(started.guest));
+    const lost = await replug(this.#host, vethsOf(started.guest));
+    // A container's interfaces disappear with its init process, which is no fault during a shutdown or reboot.
+    const network = lost && (await initPid(this.#host, guest)) !== undefined ? lost : undefined;
     const sizes = await this.#grow(started, guest, grow);
     const fault = network ?? sizes ?? notWritten(started);
     return {
