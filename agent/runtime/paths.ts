@@ -21,6 +21,7 @@ export const PATHS = {
   images: `${STATE}/images`,
   imageStore: `${STATE}/image-store`,
   ledger: `${STATE}/ledger`,
+  leftCluster: `${STATE}/left-cluster`,
   migrations: `${STATE}/moves`,
   mirrored: `${STATE}/mirrored`,
   pinned: `${STATE}/pinned`,

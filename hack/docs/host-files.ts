@@ -17,6 +17,7 @@ const FILES: Partial<Record<Name, readonly [content: string, ifDamaged?: string]
   images: ["your images and definitions"],
   imageStore: ["GuestImages"],
   ledger: ["the last run and the mirror of each guest", "rebuilt; a formerly mirrored guest may need a confirmation"],
+  leftCluster: ["the version of corosync.conf at which the host left", "ignored"],
   migrations: ["the phase of each live migration", "error: the guest may have been handed over"],
   mirrored: [
     "mirrored guests, and the part of the ledger that a rollback to 0.2.0 needs",

@@ -86,3 +86,27 @@ test("a member that has rejoined reports its corosync.conf, and stays, when an e
   await assert.rejects(membership.follow(), /it leaves/);
   assert.equal(membership.newerConf, undefined);
 });
+
+test("a host that has left does not start corosync from a restored configuration", async () => {
+  using host = new FakeHost();
+  const follow = (uid, version, detach) => {
+    const data = { "corosync.conf": sampleConf(version), version: `${version}`, admitted: detach ? "[]" : '["n1"]' };
+    const caches = {
+      self: () => ({ metadata: { name: "n1", uid }, spec: { detach } }),
+      cluster: () => ({ metadata: { name: "lab" } }),
+      corosyncConfig: () => ({ data }),
+    };
+    const parts = {
+      corosync: { quorum: { state: "Stopped" } },
+      guests: { observe() {}, here: () => [] },
+      keeper: { disarmToLeave() {}, remove() {} },
+      key: { read: () => Promise.reject(new Error("it joins")) },
+    };
+    const log = pino({ level: "silent" });
+    return new Membership({ node: "n1", host, clock: new ManualClock(), caches, log }, parts).follow();
+  };
+  await follow("first", 7, { confirm: "n1" });
+  await assert.rejects(follow("first", 6), /left the cluster after version 6/);
+  await assert.rejects(follow("first", 9), /it joins/);
+  await assert.rejects(follow("recreated", 1), /it joins/);
+});

@@ -7,7 +7,7 @@ import { Recheck } from "../../runtime/index.ts";
 import type { CorosyncObserver } from "../corosync/index.ts";
 import type { CorosyncKey } from "./corosync-key.ts";
 import { followConfig, readNewerConf, readPublished } from "./follow-config.ts";
-import { mustLeave } from "./leave.ts";
+import { mustLeave, recordDeparture, requireNotDeparted } from "./leave.ts";
 
 export interface MembershipOptions extends Pick<NodeContext, "node" | "host" | "clock" | "log" | "caches"> {
   readonly corosync: CorosyncObserver;
@@ -77,7 +77,11 @@ export class Membership {
     // An etcd restore can bring back the removal of a host that has rejoined since, and whose vote is needed.
     if (this.#newerConf && quorum.state === "Running" && quorum.quorate) return;
     const leave = mustLeave(self, caches.cluster(), published?.admitted);
-    if (leave && !this.#left) await this.#prepareToLeave();
+    if (leave && !this.#left) {
+      await this.#prepareToLeave();
+      await recordDeparture(host, self, published?.version ?? 0);
+    }
+    if (published?.admitted && quorum.state === "Stopped") await requireNotDeparted(host, self, published.version);
     const authkey = config !== undefined && published?.admitted ? await key.read(config, published.key) : undefined;
     const quorumKey = [quorum.state, quorum.state === "Running" && quorum.nodeId];
     const runs = [running?.configVersion, running?.configuredNodes];
