@@ -20,7 +20,7 @@ import { KINDS, randomPlan } from "./swarm.ts";
 
 /** `make search` runs for 20 minutes, with a new seed. */
 const FAULTS = LONG ? 1500 : 50;
-const SEED = 20260101;
+const SEED = 20260129;
 
 test(`all invariants hold through ${FAULTS} random faults`, async () => {
   const { found, totals } = await search({ seed: SEED, faults: FAULTS });
@@ -33,7 +33,7 @@ test(`all invariants hold through ${FAULTS} random faults`, async () => {
 });
 
 /** By defect: a seed whose first world exposes it. */
-const FOUND_AT_ONCE = LONG ? { "fence-on-api-outage": 4112, "fence-lost-agent": 1229 } : {};
+const FOUND_AT_ONCE = LONG ? { "fence-on-api-outage": 1220, "fence-lost-agent": 2136 } : {};
 
 for (const [defect, seed] of Object.entries(FOUND_AT_ONCE)) {
   test(`the planted defect ${defect} is found, and its world is shrunk`, async () => {
@@ -139,14 +139,14 @@ test("the command prints and saves a violation, and sets its exit code", () => {
       timeout: 1_200_000,
     });
   try {
-    const clean = quorate("search", "--faults", "1", "--seed", "7", "--jobs", "1", "--out", out);
+    const clean = quorate("search", "--faults", "1", "--seed", "4", "--jobs", "1", "--out", out);
     assert.equal(clean.status, 0, clean.stderr);
-    assert.match(clean.stdout, /^search: \d+ faults in \d+ worlds of seed 7 in .* faults\/s: no violation$/m);
+    assert.match(clean.stdout, /^search: \d+ faults in \d+ worlds of seed 4 in .* faults\/s: no violation$/m);
     assert.match(clean.stdout, /^guest\.runs-twice +[1-9]\d* +0$/m);
     assert.deepEqual(readdirSync(out), []);
 
     if (LONG) {
-      const broken = quorate("search", "--seed", "1229", "--break", "fence-lost-agent", "--jobs", "1", "--out", out);
+      const broken = quorate("search", "--seed", "2136", "--break", "fence-lost-agent", "--jobs", "1", "--out", out);
       assert.equal(broken.status, 1, broken.stderr);
       assert.match(broken.stdout, /fence\.without-cause in world cluster-\d+-0$/m);
       const [file = ""] = readdirSync(out);
