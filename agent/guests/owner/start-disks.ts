@@ -28,8 +28,8 @@ export interface StartDisksOptions extends Pick<NodeContext, "node" | "namespace
 }
 
 /**
- * Prepares a guest's disks for a start. After a failover or move, the local copies become its disks. New volumes get
- * new disks, and any other missing disk is an error.
+ * Prepares a guest's disks for a start. After a failover or move, rolls its copies back to a common snapshot;
+ * `activateVolumes` later makes them writable. New volumes get new disks, and any other missing disk is an error.
  * @param requested the Guest. A volume that its status does not list counts as new
  * @param chosen set if the CRM picked this node's data, even if outdated. `verify` checks that they are still there
  * @returns whether the guest starts from copies

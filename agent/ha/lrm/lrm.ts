@@ -256,7 +256,7 @@ export class Lrm {
         // petting, and the host would reset. If disarming fails, both are retried.
         if (effect.cause === "isolation" && !(await this.#disarm())) return false;
         return this.#release(inputs, signal);
-      case "renewLease":
+      case "renewLease": // Every round renews the Lease, apart from these effects.
         return false;
       case "armWatchdog":
         return this.#attempt("arm the watchdog", async () => {

@@ -99,8 +99,8 @@ export class ReverseReplication {
   }
 
   /**
-   * Removes the recovery points that `begins` created, once replication has brought the same writes back to all of the
-   * guest's copies here. Call it after each received stream. Never throws.
+   * The source of a live migration keeps the guest's last writes as recovery points. This removes them once the new
+   * host has replicated all disks back, which includes those writes. Call it after each received stream. Never throws.
    */
   received(vmid: number): Promise<void> {
     return this.#serialized(vmid, async ({ areCopies, volumes, replicated, run, lastRun, recoveryPoints }) => {

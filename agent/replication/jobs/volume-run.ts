@@ -279,7 +279,7 @@ export class VolumeRun {
     if (old.length > 0) this.#stays((await parts.target.discard(request.job, this.ref, old)).kept);
   }
 
-  /** Prunes old snapshots on the source, and records the one just sent as the job's incremental base. */
+  /** Prunes old snapshots on the source, and keeps the one just sent available as a base for later runs. */
   async tidySource(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
     // Await pruning and the bookmark update even if one fails: both must end while the guest's snapshot mutex is held.
     const outcomes = await Promise.allSettled([

@@ -234,7 +234,7 @@ function planOf(guest: Guest, fields: Fields): Plan {
   };
 }
 
-/** Sets each field of a template override to its value in the edited Guest spec (`actual`), recursively. */
+/** Copies a form's edits (`actual`) into a value of `spec.template.overrides`, so that the two stay consistent. */
 function following(override: unknown, actual: unknown): unknown {
   if (typeof override !== "object" || override === null || typeof actual !== "object" || actual === null) return actual;
   if (!Array.isArray(override))

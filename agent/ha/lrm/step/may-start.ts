@@ -1,6 +1,6 @@
 /**
- * The last check before a guest starts. The agent first lists the guest in its own Lease, then reads all Leases
- * uncached. So if two nodes start the same guest at once, the later one sees the other's Lease and refuses.
+ * Checks the nodes' Leases, read uncached, before a guest starts. The agent repeats this after listing the guest in its
+ * own Lease. So if two nodes start the same guest at once, the later one sees the other's Lease and refuses.
  */
 import { isAgentOf } from "../../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";
