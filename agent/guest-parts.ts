@@ -200,6 +200,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
   const keepsDevices = (guest: Guest) => guestRecords.keepsDevices(guest, caches.cluster());
   const health = new GuestHealth(context, { drivers, guestRecords, volumes, isKeptRunning, keepsDevices });
   const inventory = new Inventory(context, {
+    ledger: wiring.host.ledger,
     syncCopies,
     members: () => otherMembers(wiring.host.corosync.quorum, []).length,
     forget: (removal) => guestRecords.forget(removal),
@@ -239,6 +240,7 @@ function transferParts(wiring: Wiring, { drivers, guestRecords }: DriverParts, {
   const { context, substitutes } = wiring;
   const { caches } = context;
   const { ledger, shutdown } = wiring.host;
+  const { mayBeRestored } = wiring.lrm;
   const slots = new TransferSlots(() => caches.cluster()?.spec.replication.maxParallelRuns ?? Infinity);
   const departures = new Departures(context, { slots, record: (name) => caches.record(name) });
   const guest = (name: string) => {
@@ -255,7 +257,11 @@ function transferParts(wiring: Wiring, { drivers, guestRecords }: DriverParts, {
   // A simulated host has no sockets, so it can mirror to peer clusters only over a simulated network.
   const hasPeers = substitutes.replication === undefined || peers !== undefined;
   const mirrors = hasPeers
-    ? new NodeMirrors(context, { ledger, drivers, replication, shutdown, slots, isAtRest, report }, peers)
+    ? new NodeMirrors(
+        context,
+        { ledger, drivers, replication, shutdown, slots, isAtRest, report, mayBeRestored },
+        peers,
+      )
     : undefined;
   return { departures, finalSync, guest, holds, mirrors, replication, report, slots, stopped };
 }

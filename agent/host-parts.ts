@@ -22,6 +22,7 @@ export interface LrmHooks {
   readonly announce: () => Promise<number | undefined>;
   /** When this node's Lease was last renewed. */
   readonly renewedAt: () => number | undefined;
+  readonly mayBeRestored: () => boolean;
   /** Renews this node's Lease at once, instead of at the next heartbeat. */
   readonly renewLeaseNow: (signal: AbortSignal) => Promise<void>;
 }

@@ -42,6 +42,7 @@ export class NodeAgent {
       onGuestChange: (guest) => this.#changed(guest),
       announce: () => this.#announceWatchdog(),
       renewedAt: () => this.#lrm?.renewedAt,
+      mayBeRestored: () => this.#lrm?.mayBeRestored ?? true,
       renewLeaseNow: async (signal) => {
         if (this.#lrm === undefined) throw new QuorateError("LeaseNotHeld", "the agent does not hold its Lease yet");
         await this.#lrm.renewLeaseNow(signal);

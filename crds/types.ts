@@ -6276,6 +6276,10 @@ export interface DiskReport {
    */
   syncId?: string;
   /**
+   * The spec.id of its GuestMirror according to the host's ledger, if that differs from uid, as after a promotion.
+   */
+  mirrorId?: string;
+  /**
    * The highest epoch in the snapshots of its mirror. Absent if it has none. Its guest may run at a second site.
    */
   mirrorEpoch?: number;

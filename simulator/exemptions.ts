@@ -106,12 +106,6 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: ({ subject, world }) =>
       world.time.now - (world.disks.writers.get(subject)?.divergedAt ?? -Infinity) < REJOINED_MS,
   },
-  "renumbered-copy": {
-    rules: /^(loss\.mirror-delayed|progress\.copy-behind)/,
-    because: "the standby gave the copy another vmid, and simulated pools can only receive it under the same one",
-    see: "../simulator/README.md#two-sites",
-    applies: ({ details }) => details.isRenumbered === true,
-  },
   "holder-unknown": {
     rules: /^data\.not-newest/,
     because: "the host with newer data had only just returned, or the controllers saw its report late",

@@ -4,13 +4,13 @@ import {
   CLOSING_MS,
   type ClusterNode,
   formatBeat,
-  HOST_OFF_ANNOTATION,
   type LeaseBeat,
   nodeOfLease,
   parseBeat,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { type Lease, leaseTerm } from "../../lib/kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
+import { hasOffConfirmation } from "../off-confirmation.ts";
 import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
 import { type SampleInput, samplesOf, tokenOf } from "./lease-samples.ts";
@@ -259,18 +259,13 @@ export class LeaseObserver {
   }
 
   /** Whether a user confirmed that this boot of the host is off, and its Lease has expired. */
-  #isConfirmedOff(
-    { metadata: { name, annotations } }: ClusterNode,
-    leases: readonly Lease[],
-    now: Milliseconds,
-  ): boolean {
-    const confirmation = annotations?.[HOST_OFF_ANNOTATION];
+  #isConfirmedOff(node: ClusterNode, leases: readonly Lease[], now: Milliseconds): boolean {
+    const { name } = node.metadata;
     const lease = leaseOf(name, leases);
     const seen = this.#observations[name];
-    if (confirmation === undefined || lease === undefined || seen === undefined || this.#parameters === undefined)
-      return false;
+    if (lease === undefined || seen === undefined || this.#parameters === undefined) return false;
     const isSilent = seen.token === tokenOf(lease) && now - seen.changedAt >= this.#parameters.leaseDuration;
-    return isSilent && confirmation === leaseTerm(lease);
+    return isSilent && hasOffConfirmation(node, lease);
   }
 
   #fence(

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  awaitsUnplannedPromotion,
   type ClusterPeer,
   GUESTS_ANNOTATION,
   type Guest,
@@ -80,6 +81,13 @@ const promotion = (spec: object = {}, status?: object) =>
     spec: { mirrorName: "all", type: "Planned", ...spec },
     status,
   }) as Promotion;
+
+it("a deleted Promotion that a finalizer retains does not keep the peer from starting the guest", () => {
+  const open = promotion({ type: "Unplanned" });
+  const deleted = { ...open, metadata: { ...open.metadata, deletionTimestamp: NOW } };
+  assert.equal(awaitsUnplannedPromotion(record("web"), [open]), true);
+  assert.equal(awaitsUnplannedPromotion(record("web"), [deleted]), false);
+});
 
 describe("a definition from the peer", () => {
   const here = (spec: object, of = peer(), local?: GuestSpec) =>

@@ -15,6 +15,7 @@ import {
 import { type Lease, rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
+import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
 import { guestOf, heldOf, isDisarmed, isRestored, isStoppedEverywhere, mirrorOf, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { type Facts, isTie, type RoleState, roleOf, step } from "./step.ts";
@@ -75,19 +76,25 @@ export function isFresh(site: Site, { status }: GuestMirror, promotionRequest: P
 export function nextStatus(site: Site, record: GuestMirror, given: Given): GuestMirrorStatus {
   const { status: was = {} } = record;
   const guest = guestOf(site, record);
+  const disks = mirroredDisks(site, record);
+  const promoted = unrecordedPrimary(record, disks);
   const standing = step(
     { phase: was.phase, epoch: was.epoch ?? 0, handover: was.handover },
-    factsOf(site, record, guest, given),
+    factsOf(site, record, guest, promoted, given),
   );
   const { phase, epoch, handover } = standing;
-  const place = placeOf(site, record, guest, standing, given);
+  const place = {
+    ...placeOf(site, record, guest, standing, given),
+    ...(phase === "Promoting" &&
+      promoted?.mirrorEpoch === epoch && { vmid: promoted.vmid, nodeNames: [promoted.nodeName] }),
+  };
   const status = {
     observedGeneration: record.metadata.generation,
     role: roleOf(phase),
     phase,
     epoch,
     handover,
-    guestUid: guest?.metadata.uid ?? was.guestUid,
+    guestUid: guest?.metadata.uid ?? was.guestUid ?? disks.find(({ uid }) => uid !== record.spec.id)?.uid,
     request: roleOf(phase) === "Standby" ? given.promotionRequest.request : undefined,
     catchUp: (roleOf(phase) === "Standby" && given.promotionRequest.isCatchingUp) || undefined,
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
@@ -127,6 +134,7 @@ function factsOf(
   site: Site,
   record: GuestMirror,
   guest: Guest | undefined,
+  promoted: MirroredDisk | undefined,
   { promotionRequest, leases }: Given,
 ): Facts {
   const { metadata, status = {} } = record;
@@ -153,7 +161,10 @@ function factsOf(
     peer,
     sent,
     isFirst,
-    volumes: status.nodes ?? [],
+    volumes: [
+      ...(promoted ? [{ name: promoted.nodeName, role: "Primary" as const, epoch: promoted.mirrorEpoch ?? 0 }] : []),
+      ...(status.nodes ?? []),
+    ],
     held,
     isFresh: hasAnswered,
     isAtRest:
@@ -291,7 +302,8 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       ...(vmid === undefined && "volumes" in verdict ? {} : verdict),
     };
   }
-  const volumes = (phase === "Promoting" ? promotionRequest.volumes : undefined) ?? record.status?.volumes;
+  const volumes =
+    phase === "Promoting" ? (promotionRequest.volumes ?? volumesOf(site, record, guest)) : record.status?.volumes;
   if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
     const oldest = promotionRequest.oldestData ?? Date.parse(takenTime ?? "");
     const [other] = nodes
@@ -313,6 +325,14 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   const { nodeName, lastNodeName = nodeName } = guest.status;
   const sentTime = sent?.dataTime !== undefined && sent.epoch === record.status?.epoch ? sent.dataTime : dataTime;
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
+}
+
+/** The mirrored volumes. A recreated GuestMirror lists none, and takes them from the Guest or the peer. */
+function volumesOf(site: Site, record: GuestMirror, guest: Guest | undefined): MirroredVolume[] | undefined {
+  const known = record.status?.volumes ?? (guest && volumesToSend(guest));
+  if (known !== undefined || record.status?.peer?.definition === undefined) return known;
+  const verdict = accept(site, record);
+  return "volumes" in verdict ? verdict.volumes : undefined;
 }
 
 /**

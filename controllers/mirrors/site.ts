@@ -8,7 +8,6 @@ import {
   GUESTS_ANNOTATION,
   type Guest,
   type GuestMirror,
-  HOST_OFF_ANNOTATION,
   isGuestOf,
   isSelected,
   type LeaseBeat,
@@ -19,7 +18,8 @@ import {
   parseRunningGuests,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
-import { type Lease, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
+import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
+import { hasOffConfirmation } from "../off-confirmation.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 
 export interface Site
@@ -83,7 +83,7 @@ export function isStoppedEverywhere(site: Site, guest: string, leases: readonly 
 /** Whether a user confirmed that the Lease's host is off, so that any guests that the Lease lists are not running. */
 function isConfirmedOff({ nodes }: Site, lease: Lease): boolean {
   const node = nodes.find(({ metadata }) => metadata.name === nodeOfLease(lease.metadata.name));
-  return leaseHolder(lease) === "" && node?.metadata.annotations?.[HOST_OFF_ANNOTATION] === leaseTerm(lease);
+  return leaseHolder(lease) === "" && hasOffConfirmation(node, lease);
 }
 
 /** Whether an etcd restore is still being reconciled, so that the objects cannot be trusted. */

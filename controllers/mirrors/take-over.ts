@@ -20,6 +20,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { create, patch, type Write } from "../../lib/kube/index.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
+import { mirroredDisks } from "./disks.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 /**
@@ -187,9 +188,9 @@ function withDisks(
           disk.vmid === vmid && volumeNames.includes(disk.volume) ? disk.uid : [],
         ),
   );
-  const needed = new Set([record.spec.id, guestUid, ...onDisks]);
+  const needed = new Set([record.spec.id, guestUid, ...onDisks, ...mirroredDisks(site, record).map(({ uid }) => uid)]);
   const uids = new Set([...(status.adoptedFrom ?? []).slice(0, MAX_UIDS - needed.size), ...needed]);
-  const adoptedFrom = [...uids].filter((uid) => uid !== undefined && uid !== metadata.uid);
+  const adoptedFrom = [...uids].filter((uid) => uid !== undefined && uid !== metadata.uid).slice(0, MAX_UIDS);
   // Do not rebind a guest under HA: the CRM itself moves it to the node with its data.
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
   return {

@@ -3,6 +3,7 @@ import { type Guest, type GuestMirror, MANAGERS } from "../../crds/index.ts";
 import type { Write } from "../../lib/kube/index.ts";
 import { allocateVmids, noteUsed, reservedBefore, usedBefore } from "../guests/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
+import { mirroredDisks } from "./disks.ts";
 import { guestOf, type Site } from "./site.ts";
 import { accept } from "./standby.ts";
 
@@ -31,7 +32,7 @@ export function giveVmids(
   ]);
   const disks = site.inventories.flatMap(({ status }) => status?.disks ?? []);
   // A recreated GuestMirror reuses the vmid of its existing copies.
-  const kept = ({ spec }: GuestMirror) => disks.find(({ uid, vmid }) => uid === spec.id && !held.has(vmid))?.vmid;
+  const kept = (record: GuestMirror) => mirroredDisks(site, record)[0]?.vmid;
   const asking = lacking.map(
     (record) => ({ metadata: record.metadata, spec: { vmid: kept(record) }, status: { nodeName: "" } }) as Guest,
   );

@@ -113,7 +113,9 @@ export function awaitsUnplannedPromotion(mirror: GuestMirror, promotions: readon
     status === undefined
       ? (spec.guestNames?.includes(name) ?? spec.mirrorName === mirror.status?.mirrorName)
       : status.guests?.some((guest) => guest.name === name && guest.phase === "Waiting");
-  return mirror.status?.role === "Standby" && promotions.some((one) => one.spec.type === "Unplanned" && isWaiting(one));
+  // The controllers abandon a deleted Promotion, so one that a finalizer retains would wait forever.
+  const open = promotions.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  return mirror.status?.role === "Standby" && open.some((one) => one.spec.type === "Unplanned" && isWaiting(one));
 }
 
 /** Whether the Guest belongs to the GuestMirror, instead of only sharing its name. */

@@ -114,7 +114,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "sites-simulated": {
     about: "each fault at each step of a promotion, with two clusters in virtual time",
     also: ["sites", "double-runs", "protection"].map((name) => `simulator/sites/${name}.test.ts`),
-    only: ["simulator/sites/failed-handovers.test.ts"],
+    only: ["failed-handovers", "erased-promotions"].map((name) => `simulator/sites/${name}.test.ts`),
   },
   "adoption-simulated": {
     about: "moved, mirrored and ambiguous guests are adopted after the loss of all objects, in virtual time",

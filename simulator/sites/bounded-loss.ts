@@ -24,8 +24,6 @@ interface Path {
   readonly nodes: readonly string[];
   /** The nodes to which the guest's host sends snapshots directly. A slow link to one suspends the lag check. */
   readonly receivers: readonly string[];
-  /** Whether the mirrored guest has a different vmid at each site. */
-  readonly isRenumbered?: boolean;
 }
 
 interface PathState {
@@ -69,7 +67,7 @@ export class BoundedLoss {
         const hadFault =
           !state.hasAdvanced || time.now - Math.max(state.faultAt, state.blockedAt ?? 0) <= limitMs(path);
         const delayMs = Math.min(this.#lagMs(guest, path), time.now - state.idleAt);
-        const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs, isRenumbered: path.isRenumbered };
+        const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs };
         cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late && { ...late, hadFault });
       }
     }
@@ -77,14 +75,14 @@ export class BoundedLoss {
   }
 
   /** The copies of running guests that currently exceed their lag limit, regardless of faults. */
-  behind(): { guest: string; copy: string; isRenumbered: boolean }[] {
+  behind(): { guest: string; copy: string }[] {
     const { disks, guests } = this.#sites;
     return [...disks.writers.values()].flatMap((guest) => {
       const [source] = guests.nodesOf(guest.name);
       const paths = source === undefined ? [] : this.#paths(this.#sites.clusterOf(source), guest.name, source);
       return paths
         .filter((path) => this.#lagMs(guest, path) > limitMs(path))
-        .map(({ name, isRenumbered = false }) => ({ guest: guest.name, copy: name, isRenumbered }));
+        .map(({ name }) => ({ guest: guest.name, copy: name }));
     });
   }
 
@@ -101,20 +99,12 @@ export class BoundedLoss {
     if (mirror === undefined) return paths;
     const [home, peer] = [homeOf(sites, guest), sites.peerOf(cluster)];
     const { metadata, spec } = home.api.peek(MIRRORS, { namespace: NAMESPACE, name: guest }) ?? {};
-    const { phase, epoch, vmid } = sites.record(cluster, guest)?.status ?? {};
+    const { phase, epoch } = sites.record(cluster, guest)?.status ?? {};
     const receivers = sites.record(peer, guest)?.status?.nodeNames?.slice(0, 1) ?? [];
     if (phase !== "Active") return paths;
     if (spec?.intervalSeconds !== undefined) {
       const name = `mirror ${metadata?.uid} ${epoch}`;
-      const isRenumbered = (sites.record(peer, guest)?.status?.vmid ?? vmid) !== vmid;
-      paths.push({
-        name,
-        kind: "mirror",
-        intervalSeconds: spec.intervalSeconds,
-        nodes: peer.names,
-        receivers,
-        isRenumbered,
-      });
+      paths.push({ name, kind: "mirror", intervalSeconds: spec.intervalSeconds, nodes: peer.names, receivers });
     }
     // After a promotion, also check the lag between the new primary site's hosts, if it keeps several copies. The limit
     // is the longest interval of the guest's ReplicationJobs at the original site.

@@ -35,6 +35,8 @@ export interface TwoSitesOptions {
   readonly copies?: number;
   /** Additional guests that are mirrored and promoted together with `GUEST`. */
   readonly others?: readonly string[];
+  /** Runs with all hosts on, before the Mirror is created. */
+  readonly beforeMirror?: (sites: TwoSites) => Promise<void>;
 }
 
 export class TwoSites {
@@ -126,9 +128,10 @@ export class TwoSites {
       setAside: false,
       afterRestart: "WaitForPeer" as const,
     };
-    await a.admin.create(MIRRORS, { metadata: { namespace: NAMESPACE, name: "all" }, spec });
     a.powerOn();
     b.powerOn();
+    await options.beforeMirror?.(sites);
+    await a.admin.create(MIRRORS, { metadata: { namespace: NAMESPACE, name: "all" }, spec });
     sites.#write();
     const start = { metadata: { annotations: { [REQUEST_ANNOTATION]: "Start/first" } } };
     await a.admin.mergePatch(GUESTS, { namespace: NAMESPACE, name: GUEST }, start, { fieldManager: "kubectl" });

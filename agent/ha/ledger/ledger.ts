@@ -132,6 +132,11 @@ export class Ledger {
     return isBehindLedger(guest, this.#entriesOf(guest));
   }
 
+  /** The id of the mirror of the Guest with this uid, even if that Guest is deleted or an etcd restore erased it. */
+  mirrorIdOf(uid: string | undefined): string | undefined {
+    return this.#entries.get(uid ?? "")?.mirrorId;
+  }
+
   withoutSpentReleases(guest: Guest): Guest {
     const annotations = { ...guest.metadata.annotations };
     for (const { key } of RELEASE_ANNOTATIONS) {

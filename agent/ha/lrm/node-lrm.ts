@@ -165,6 +165,12 @@ export class NodeLrm {
     return holder === "self" ? renewedAt : undefined;
   }
 
+  /** Whether this agent has yet to check its Lease for an etcd restore, or has detected one that is not settled. */
+  get mayBeRestored(): boolean {
+    const { readAt, wentBackSince } = this.#lease.observation;
+    return readAt === undefined || wentBackSince !== undefined;
+  }
+
   /** Whether the LRM has finished preparing the host's shutdown. */
   get ended(): boolean {
     return this.#lrm.exited;

@@ -45,13 +45,13 @@ export class Contact {
   }
 
   reconcile(peer: ClusterPeer): void {
-    const { clock, caches } = this.#parts;
+    const { clock, caches, mayBeRestored } = this.#parts;
     const mirrors = this.#parts.mirrors().filter(({ spec }) => spec.peerName === this.#peer);
     const links = this.#links.of(this.#peer);
     const statements = JSON.stringify(
       mirrors.map((mirror) => {
         const statement = statementOf(mirror, caches.guest(mirror.metadata.name));
-        return [mirror.metadata.uid, { ...statement, snapshotName: undefined, dataTime: undefined }];
+        return [mirror.metadata.uid, mayBeRestored(), { ...statement, snapshotName: undefined, dataTime: undefined }];
       }),
     );
     if (statements !== this.#lastStatements) for (const link of links) link.ask("changed").catch(() => undefined);
@@ -61,7 +61,7 @@ export class Contact {
       status?.vmid,
       !status?.peer,
     ]);
-    const needed = JSON.stringify([peer.metadata.generation, unanswered]);
+    const needed = JSON.stringify([peer.metadata.generation, mayBeRestored(), unanswered]);
     if (needed !== this.#needed) this.askSoon();
     [this.#lastStatements, this.#needed] = [statements, needed];
     const link = links[this.#turn % links.length];

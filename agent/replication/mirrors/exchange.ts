@@ -45,7 +45,7 @@ export class Exchange {
 
   /** Answers a peer's poll with this site's GuestMirror states. Bypasses the cache, so none predates the request. */
   async answer(body: unknown): Promise<Of<typeof pollResponse>> {
-    const { client, namespace, caches, clock } = this.#parts;
+    const { client, namespace, caches, clock, mayBeRestored } = this.#parts;
     const asked = pollRequest(body, "question");
     const known = new Set(asked.known);
     // List Promotions before GuestMirrors, so that a promotion that takes effect in between is not missed.
@@ -57,9 +57,10 @@ export class Exchange {
       const about = { name: metadata.name, id: spec.id };
       const statement = statementOf(mirror, caches.guest(metadata.name));
       if (statement === undefined) return about;
-      // Omit the GuestMirror's phase while an unplanned Promotion is pending here. A primary site that returns from an
-      // outage would take the phase as proof that this site remains the standby, and start the guest.
-      if (awaitsUnplannedPromotion(mirror, promotions)) delete statement.phase;
+      // Omit a standby's phase while an unplanned Promotion is pending, or an etcd restore may hide one. A primary site
+      // that returns from an outage would take the phase as proof that this site is the standby, and start the guest.
+      if (awaitsUnplannedPromotion(mirror, promotions) || (statement.role === "Standby" && mayBeRestored()))
+        delete statement.phase;
       const json = JSON.stringify([metadata.name, spec.id, statement]);
       const digest = createHash("sha256").update(json).digest("base64url");
       if (known.has(digest) || bytes > PAGE_BYTES) return { ...about, digest };
@@ -105,7 +106,8 @@ export class Exchange {
       if (!this.#lastReports.has(metadata.name) && !ended.includes(spec.id)) again = true;
       else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
-    let remaining = MOST_GUESTS - before.length;
+    // A new GuestMirror looks for existing disks in the DiskInventories, which are outdated after an etcd restore.
+    let remaining = this.#parts.mayBeRestored() ? 0 : MOST_GUESTS - before.length;
     for (const one of this.#lastReports.values()) {
       if (one.statement?.role !== "Primary" || before.some(({ metadata }) => metadata.name === one.name)) continue;
       if (remaining-- > 0) await this.#create(one).catch(failed(one.name));

@@ -16,7 +16,7 @@ import type { MirrorParts } from "./parts.ts";
 import { usedBy } from "./quota.ts";
 import { activate, type HeldData, heldOf, isOwn, recordEpoch, release } from "./roles.ts";
 import { failureOf } from "./status.ts";
-import { isReleased, mirroredVolumes } from "./volumes.ts";
+import { driverOf, isReleased, mayRunHere, mirroredVolumes } from "./volumes.ts";
 
 /** How often a mirrored guest's volumes are inspected without a trigger, to detect changes made outside Quorate. */
 const POLL_MS = 600_000;
@@ -113,6 +113,7 @@ export class Holder {
       if (volumes.length === 0) return;
       // Finish ending synchronous replication to this node, or its copies could be mistaken for the guest's disks.
       if (isReleased(mirror)) await replication.saveClones(vmid);
+      await this.#reassign(mirror, volumes);
       let held = await this.#ours(mirror, volumes);
       entry = entryOf(node, held, volumes.length);
       if (await this.#change(mirror, volumes, held, signal)) held = await this.#ours(mirror, volumes);
@@ -133,6 +134,16 @@ export class Holder {
       await this.#write(mirror, { ...entry, ...failure });
       throw error;
     }
+  }
+
+  /** Gives the volumes one uid on all nodes, if this site's Guest is gone. Nodes that were off may have another. */
+  async #reassign(mirror: GuestMirror, volumes: readonly GuestVolume[]): Promise<void> {
+    const { guestOf, ledger } = this.#parts;
+    const uid = mirror.status?.guestUid;
+    if (uid === undefined || guestOf(mirror) !== undefined) return;
+    for (const { volume, state } of await heldOf(volumes, this.#parts))
+      if (state.guest && state.guest !== uid && [state.guest, ledger.mirrorIdOf(state.guest)].includes(mirror.spec.id))
+        await driverOf(this.#parts, volume).changeOwner(volume, [state.guest], uid);
   }
 
   /** The given volumes that exist on this node. Throws `OtherGuest` if one does not belong to the mirrored guest. */
@@ -200,7 +211,7 @@ export class Holder {
     if (!isSame || status.nodeNames?.[0] !== node || status.vmid !== vmid)
       throw new QuorateError("Aborted", `GuestMirror "${metadata.name}" was changed meanwhile`);
     const guest = this.#parts.guestOf(mirror);
-    if (guest !== undefined && !(await isAtRest(guest)))
+    if (guest === undefined ? mayRunHere(mirror, this.#parts) : !(await isAtRest(guest)))
       throw new QuorateError("NotStopped", `guest "${metadata.name}" has a process on node "${node}"; stop it`);
     await replication.saveClones(vmid);
     await work();

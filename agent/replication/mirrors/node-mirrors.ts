@@ -31,7 +31,7 @@ import { Receiver } from "./receiver.ts";
 import { heldOf } from "./roles.ts";
 import { Sender } from "./sender.ts";
 import { targetAt } from "./target.ts";
-import { isContainer, isReleased, mirroredGuest } from "./volumes.ts";
+import { isContainer, isReleased, mayRunHere, mirroredGuest } from "./volumes.ts";
 
 const TICK_MS = 1_000;
 const IDENTITY_EVERY_MS = 30_000;
@@ -301,7 +301,7 @@ export class NodeMirrors {
   }
 
   #mayForward(vmid: number, from: string): Verdict | undefined {
-    const { node, replication, isInTouch, guestOf } = this.#parts;
+    const { node, isInTouch } = this.#parts;
     const mirror = this.#parts.mirrors().find((each) => each.status?.vmid === vmid && receives(each));
     if (mirror === undefined) return undefined;
     const { name } = mirror.metadata;
@@ -313,7 +313,7 @@ export class NodeMirrors {
         reason: "NotOwner",
         message: `GuestMirror "${name}" does not forward from ${from} to ${node}`,
       };
-    if (guestOf(mirror) === undefined || !replication.mayRun(name)) return { allowed: true };
+    if (!mayRunHere(mirror, this.#parts)) return { allowed: true };
     return { allowed: false, reason: "GuestRuns", message: `Guest "${name}" may run on ${node}` };
   }
 }

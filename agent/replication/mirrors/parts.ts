@@ -10,7 +10,9 @@ import type { NodeReplication } from "../jobs/index.ts";
 export interface MirrorOptions
   extends Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random" | "locks"> {
   readonly caches: Pick<NodeCaches, "claimant" | "cluster" | "isAdopted" | "guest" | "guests" | "self" | "subscribe">;
-  readonly ledger: Pick<Ledger, "withoutSpentReleases">;
+  readonly ledger: Pick<Ledger, "mirrorIdOf" | "withoutSpentReleases">;
+  /** Whether the objects may be from an etcd backup, and not yet corrected. */
+  readonly mayBeRestored: () => boolean;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly drivers: Pick<Guests, "stop">;
   readonly replication: NodeReplication;

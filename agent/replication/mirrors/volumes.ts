@@ -20,6 +20,13 @@ export function mirroredGuest(mirror: GuestMirror, guest: Guest | undefined): Gu
     : { ...guest, status: { ...guest.status, vmid } };
 }
 
+/** Whether the mirrored guest may run on this node. Its process outlives a Guest that an etcd restore erases. */
+export function mayRunHere(mirror: GuestMirror, { guestOf, caches, replication }: MirrorParts): boolean {
+  const { name } = mirror.metadata;
+  const isErased = mirror.status?.guestUid !== undefined && caches.guest(name) === undefined;
+  return (isErased || guestOf(mirror) !== undefined) && replication.mayRun(name);
+}
+
 /** The volumes in the GuestMirror's status: those that this site sends as primary, or accepts as standby. */
 export function mirroredVolumes(mirror: GuestMirror): SizedVolume[] {
   const { vmid, volumes = [] } = mirror.status ?? {};

@@ -17,6 +17,7 @@ import {
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { gauge, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
+import type { Ledger } from "../../ha/ledger/index.ts";
 import { readHandover } from "../../replication/jobs/index.ts";
 import type { SyncCopies } from "../../replication/sync/index.ts";
 import { KeyedMutex, watchOf, writeStatus } from "../../runtime/index.ts";
@@ -26,6 +27,7 @@ import { removeDisks } from "./removal.ts";
 import { StorageObserver } from "./storage-observer.ts";
 
 export interface InventoryOptions extends NodeContext {
+  readonly ledger: Pick<Ledger, "mirrorIdOf">;
   readonly syncCopies: Pick<SyncCopies, "shownIn">;
   /** The number of other members in this host's corosync membership. */
   readonly members: () => number;
@@ -256,7 +258,14 @@ export class Inventory {
         : undefined;
       found.push(...(handover === undefined ? reports : withHandover(reports, all, handover, recoveryPointNames)));
     }
-    return [...found, ...missing, ...recoveryPoints].sort((a, b) => a.vmid - b.vmid);
+    return [...found.map((disk) => this.#withMirror(disk)), ...missing, ...recoveryPoints].sort(
+      (a, b) => a.vmid - b.vmid,
+    );
+  }
+
+  #withMirror(disk: DiskReport): DiskReport {
+    const mirrorId = this.#options.ledger.mirrorIdOf(disk.uid);
+    return mirrorId === undefined || mirrorId === disk.uid ? disk : { ...disk, mirrorId };
   }
 
   #stored(): DiskInventory | undefined {

@@ -156,6 +156,10 @@ spec:
                         type: string
                         maxLength: 64
                         description: The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
+                      mirrorId:
+                        type: string
+                        maxLength: 64
+                        description: The spec.id of its GuestMirror according to the host's ledger, if that differs from uid, as after a promotion.
                       mirrorEpoch:
                         type: integer
                         format: int64

@@ -1,0 +1,68 @@
+/** An etcd restore at a promoted site erases the promotion, with the Guest that it created. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { MIGRATIONS } from "../../crds/index.ts";
+import { keyOf, outcomeOf } from "./admin.ts";
+import { GUEST, TwoSites } from "./two-sites.ts";
+
+/** Site a is lost, and b runs the guest on a host that had no standby copy. `restore` reverts the etcd of b. */
+async function promoteAndMove(backupBefore: "mirror" | "promotion") {
+  let restore = () => {};
+  const beforeMirror = async (early: TwoSites) => {
+    await early.run(12);
+    restore = early.b.api.backup();
+  };
+  const sites = await TwoSites.mirrored({ hosts: 3, beforeMirror });
+  await sites.run(5);
+  if (backupBefore === "promotion") restore = sites.b.api.backup();
+  sites.a.powerOff();
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned")), "Completed");
+  const spec = { guestName: GUEST, targetNodeName: "b3", mode: "Relocate", ttlSecondsAfterFinished: 3600 } as const;
+  await sites.b.admin.create(MIGRATIONS, { metadata: keyOf("move"), spec });
+  await sites.until("the move", () => sites.starts.at(-1)?.node === "b3");
+  await sites.run(5);
+  return { sites, restore };
+}
+
+for (const backupBefore of ["mirror", "promotion"] as const)
+  describe(`a promoted site whose etcd is restored to before the ${backupBefore}`, () => {
+    for (const reboots of [true, false])
+      it(`remains the primary, with its newest disks (${reboots ? "after a reboot" : "while the guest runs"})`, async () => {
+        const promoted = await promoteAndMove(backupBefore);
+        using sites = promoted.sites;
+        const { a, b, link } = sites;
+        link.isUp = false;
+        a.powerOn();
+        await sites.run(20);
+        if (reboots) b.powerOff();
+        promoted.restore();
+        if (reboots) b.powerOn();
+        else await sites.run(5);
+        link.isUp = true;
+        await sites.until("the demotion", () => a.record(GUEST)?.status?.phase === "Following");
+        await sites.run(20);
+        assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
+        assert.deepEqual(sites.starts.at(-1), { node: "b3", hasAll: true });
+        assert.equal(sites.starts.filter(({ node }) => node.startsWith("a")).length, 1);
+        assert.equal(await outcomeOf(sites, sites.promote(a)), "Completed");
+        assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll, sites.violations], ["a", true, []]);
+      });
+
+    it("keeps its writes and becomes the standby, if the peer was promoted meanwhile", async () => {
+      const promoted = await promoteAndMove(backupBefore);
+      using sites = promoted.sites;
+      const { a, b } = sites;
+      a.powerOn();
+      await sites.until("the first run", () => b.record(GUEST)?.status?.sent !== undefined);
+      await sites.run(5);
+      b.powerOff();
+      const last = sites.writer.newest;
+      assert.equal(await outcomeOf(sites, sites.promote(a, "Unplanned")), "Completed");
+      promoted.restore();
+      b.powerOn();
+      await sites.until("the first run back", () => a.record(GUEST)?.status?.sent?.epoch === 3);
+      await sites.run(5);
+      assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
+      assert.deepEqual([sites.starts.at(-1)?.hasAll, sites.isKept(last), sites.violations], [true, true, []]);
+    });
+  });
