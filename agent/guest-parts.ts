@@ -259,7 +259,7 @@ function transferParts(wiring: Wiring, { drivers, guestRecords }: DriverParts, {
   const mirrors = hasPeers
     ? new NodeMirrors(
         context,
-        { ledger, drivers, replication, shutdown, slots, isAtRest, report, mayBeRestored },
+        { ledger, drivers, replication, shutdown, slots, isAtRest, report, inventory, mayBeRestored },
         peers,
       )
     : undefined;

@@ -273,7 +273,9 @@ describe("a standby", () => {
 
   it("numbers a copy from its own vmids, and continues with the copy of a record that was recreated", () => {
     const records = [record("a"), record("b")];
-    const inventories = [{ status: { disks: [{ vmid: 101, uid: "id-b" }] } }] as unknown as Site["inventories"];
+    const inventories = [
+      { metadata: { name: "n1" }, status: { disks: [{ vmid: 101, uid: "id-b" }] } },
+    ] as unknown as Site["inventories"];
     const { vmids } = giveVmids(
       site({ guestMirrors: records, guests: new Map([["local", guest()]]), inventories }),
       records,

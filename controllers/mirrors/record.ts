@@ -19,7 +19,7 @@ import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts"
 import { guestOf, heldOf, isDisarmed, isRestored, isStoppedEverywhere, mirrorOf, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { type Facts, isTie, type RoleState, roleOf, step } from "./step.ts";
-import { copiedDefinition, isUntouched } from "./take-over.ts";
+import { copiedDefinition, isUntouched, returnedDefinition } from "./take-over.ts";
 
 /** A running Promotion's input to the GuestMirror of one guest. */
 export interface PromotionRequest {
@@ -51,6 +51,9 @@ export interface Given {
 
 /** The prefix of `settings.runNow` that triggers a mirror run before a planned promotion stops the guest. */
 const BEFORE_HANDOVER = "promotion-";
+
+/** The `obstacle` of a promoted site that has lost its Guest. The standby responds with the guest's definition. */
+const NO_DEFINITION = "its Guest is missing at the primary; promote it there first";
 
 /** Whether the switch between primary and standby is waiting for the guest to stop on all nodes of this site. */
 export function awaitsRest({ status }: GuestMirror): boolean {
@@ -88,6 +91,8 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     ...(phase === "Promoting" &&
       promoted?.mirrorEpoch === epoch && { vmid: promoted.vmid, nodeNames: [promoted.nodeName] }),
   };
+  const lacksDefinition =
+    phase === "Promoting" && (guest ?? was.peer?.definition ?? was.promotedDataTime) === undefined;
   const status = {
     observedGeneration: record.metadata.generation,
     role: roleOf(phase),
@@ -98,7 +103,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     request: roleOf(phase) === "Standby" ? given.promotionRequest.request : undefined,
     catchUp: (roleOf(phase) === "Standby" && given.promotionRequest.isCatchingUp) || undefined,
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
-    obstacle: phase === "Active" ? whyNotStoppable(site, guest) : undefined,
+    obstacle: phase === "Active" ? whyNotStoppable(site, guest) : lacksDefinition ? NO_DEFINITION : undefined,
     contactRequest: contactRequest(site, epoch, given.promotionRequest),
     clearance: clearanceOf(site, record, standing),
     ...scheduleOf(site, record, guest, standing),
@@ -341,14 +346,16 @@ function volumesOf(site: Site, record: GuestMirror, guest: Guest | undefined): M
  */
 function definitionOf(
   site: Site,
-  { status }: GuestMirror,
+  record: GuestMirror,
   guest: Guest | undefined,
   { phase, epoch }: RoleState,
 ): string | undefined {
-  const { definition, peer, phase: before } = status ?? {};
+  const { definition, peer, phase: before } = record.status ?? {};
   // The peer is the active primary. Clear this site's stale `status.definition`, so that the peer never gets it.
   if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
     return undefined;
+  if (phase === "Following" && peer?.phase === "Promoting" && peer.obstacle !== undefined)
+    return definition ?? returnedDefinition(site, record);
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
   // Just after a promotion the guest has yet to start. Keep its old definition, so it is not recorded as stopped.
   const isStarting = before !== undefined && before !== "Active";

@@ -98,6 +98,17 @@ export function copiedDefinition(site: Site, record: GuestMirror): string | unde
   }
 }
 
+/** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */
+export function returnedDefinition(site: Site, record: GuestMirror): string | undefined {
+  const [guest, peer, copied] = [guestOf(site, record), peerOf(site, record), record.status?.copiedDefinition];
+  const own = guest && describe(guest, site.resources.get(guest.metadata.name), site.jobs);
+  try {
+    return peer === undefined || copied === undefined ? own : JSON.stringify(accepted(copied, peer, guest?.spec));
+  } catch {
+    return own;
+  }
+}
+
 /** Reads `isStarted` from this site's `GuestMirror.status.definition`: whether a promotion should start the guest. */
 export function wasStarted(own: string | undefined): boolean {
   return own !== undefined && (JSON.parse(own) as MirroredDefinition).isStarted;

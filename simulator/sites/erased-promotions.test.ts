@@ -48,6 +48,22 @@ for (const backupBefore of ["mirror", "promotion"] as const)
         assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll, sites.violations], ["a", true, []]);
       });
 
+    it("gets the guest's definition back from its standby", async () => {
+      const promoted = await promoteAndMove(backupBefore);
+      using sites = promoted.sites;
+      const { a, b } = sites;
+      a.powerOn();
+      await sites.until("the first run", () => b.record(GUEST)?.status?.sent !== undefined);
+      await sites.run(5);
+      b.powerOff();
+      promoted.restore();
+      b.powerOn();
+      await sites.until("the primary", () => b.record(GUEST)?.status?.phase === "Promoting");
+      await sites.run(20);
+      assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
+      assert.deepEqual([sites.runsAt, sites.starts.at(-1), sites.violations], ["b", { node: "b3", hasAll: true }, []]);
+    });
+
     it("keeps its writes and becomes the standby, if the peer was promoted meanwhile", async () => {
       const promoted = await promoteAndMove(backupBefore);
       using sites = promoted.sites;

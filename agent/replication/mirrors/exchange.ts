@@ -4,10 +4,12 @@ import {
   acceptsGuest,
   agentManager,
   awaitsUnplannedPromotion,
+  findCondition,
   GUEST_MIRRORS,
   type GuestMirror,
   type PeerStatement,
   PROMOTIONS,
+  STORE_WENT_BACK,
   type Statement,
   statementOf,
   uidsOf,
@@ -33,6 +35,8 @@ export class Exchange {
   readonly #peer: string;
   /** The peer's last response, by guest. */
   #lastReports = new Map<string, GuestReport>();
+  /** By `spec.id`: the last etcd restore after which this agent has seen the GuestMirror. */
+  readonly #seenAfter = new Map<string, string | undefined>();
   /** The first error from writing the peer's last response to the local GuestMirrors, for the ClusterPeer's status. */
   refusal: QuorateError | undefined;
   readonly peerClock: RemoteClock;
@@ -78,6 +82,8 @@ export class Exchange {
    */
   async pollPeer(link: Pick<Link, "ask">): Promise<boolean> {
     const before = this.#ofPeer(this.#parts.mirrors());
+    const restore = findCondition(this.#parts.caches.cluster(), STORE_WENT_BACK)?.lastTransitionTime;
+    for (const { spec } of before) this.#seenAfter.set(spec.id, restore);
     const isOfUse = ({ name }: GuestReport) =>
       before.some(({ metadata }) => metadata.name === name) || this.#accepts(name);
     const known = [...this.#lastReports.values()].flatMap((one) =>
@@ -109,7 +115,8 @@ export class Exchange {
     // A new GuestMirror looks for existing disks in the DiskInventories, which are outdated after an etcd restore.
     let remaining = this.#parts.mayBeRestored() ? 0 : MOST_GUESTS - before.length;
     for (const one of this.#lastReports.values()) {
-      if (one.statement?.role !== "Primary" || before.some(({ metadata }) => metadata.name === one.name)) continue;
+      if (before.some(({ metadata }) => metadata.name === one.name)) continue;
+      if (one.statement?.role !== "Primary" && !this.#wasErased(one, restore)) continue;
       if (remaining-- > 0) await this.#create(one).catch(failed(one.name));
     }
     this.refusal = refusal;
@@ -158,6 +165,15 @@ export class Exchange {
       );
     }
     if (isOther) throw nameTaken();
+  }
+
+  /**
+   * Whether an etcd restore erased this site's GuestMirror while it was the primary. A GuestMirror that has existed
+   * since the restore was deleted by a user instead.
+   */
+  #wasErased({ id, statement }: GuestReport, restore: string | undefined): boolean {
+    const isUnseen = restore !== undefined && this.#seenAfter.get(id) !== restore;
+    return statement?.role === "Standby" && isUnseen && this.#parts.inventory.hasPromotedDisks(id);
   }
 
   async #create({ name, id }: GuestReport): Promise<void> {

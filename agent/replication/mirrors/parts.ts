@@ -5,6 +5,7 @@ import type { Guests } from "../../guests/drivers/index.ts";
 import type { Ledger } from "../../ha/ledger/index.ts";
 import type { TransferSlots } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
+import type { Inventory } from "../../storage/inventory/index.ts";
 import type { NodeReplication } from "../jobs/index.ts";
 
 export interface MirrorOptions
@@ -13,6 +14,7 @@ export interface MirrorOptions
   readonly ledger: Pick<Ledger, "mirrorIdOf" | "withoutSpentReleases">;
   /** Whether the objects may be from an etcd backup, and not yet corrected. */
   readonly mayBeRestored: () => boolean;
+  readonly inventory: Pick<Inventory, "hasPromotedDisks">;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly drivers: Pick<Guests, "stop">;
   readonly replication: NodeReplication;

@@ -86,6 +86,11 @@ export class Inventory {
     return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
   }
 
+  /** Whether this node has the disks, not just copies, of a guest that was promoted from this mirror. */
+  hasPromotedDisks(id: string): boolean {
+    return this.#disks.some(({ mirrorId, role }) => mirrorId === id && role === "Own");
+  }
+
   /** Whether a local storage is known to have no recovery point, without a new read. */
   hasNoRecoveryPoints(storage: string): boolean {
     return this.#observers.get(storage)?.hasNoRecoveryPoints === true;
