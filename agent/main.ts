@@ -235,7 +235,7 @@ class AgentProcess {
       else void assignment.tell(namespace);
     }, STILL_ASSIGNED_EVERY_MS);
     try {
-      // Wait for `#resumeWithoutAgent`, or it could resume a guest that the new agent has paused for a snapshot.
+      // Finish resuming paused guests before the agent runs, or a guest that it pauses for a snapshot could be resumed.
       await this.#resuming?.catch(() => {});
       await agent.run(AbortSignal.any([stop, ended.signal]));
     } finally {

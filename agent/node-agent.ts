@@ -103,8 +103,8 @@ export class NodeAgent {
     this.#aliveAt = this.#context.clock.elapsedMs();
     const bootId = await this.#context.host.bootId();
     await reset.read();
-    // Resume guests that a snapshot left paused before contacting the API server, which may run in one of them. Errors
-    // are ignored here, because the "paused-guests" loop retries and logs them.
+    // An interrupted snapshot may have left guests paused. Resume them before any API request, because one of them may
+    // host the API server. The "paused-guests" loop retries after an error.
     await resumeHeldGuests(this.#parts.guest.drivers, this.#context.log).catch(() => {});
     await this.#parts.guest.moves.begin(signal);
     await this.#parts.guest.volumeMoves.begin();

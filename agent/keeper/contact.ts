@@ -41,7 +41,7 @@ export function updateContacts(before: Contacts | undefined, { askedAtMs, answer
     } = peers.get(nodeId) ?? {};
     peers.set(nodeId, {
       reachedAtMs: old !== undefined && answered > old.answered ? Math.max(reachedAtMs, sentAfterMs) : reachedAtMs,
-      // Treat any change of the received-ping counter as a new ping. A decrease is a reset, which may hide a ping.
+      // Assume that the peer sent a ping if corosync's ping counter changed at all: a counter reset may hide one.
       heardAtMs: old?.heard === heard ? heardAtMs : answeredAtMs,
     });
   }
@@ -58,7 +58,7 @@ export function hasQuorumContact(contacts: Contacts | undefined, quorum: QuorumS
     ({ nodeId }) => nodeId === quorum.nodeId || (contacts?.peers.get(nodeId)?.reachedAtMs ?? Number.NaN) >= sinceMs,
   );
   const votes = inContact.reduce((sum, member) => sum + member.votes, quorum.qdeviceVotes ?? 0);
-  // Corosync can be quorate although its members have fewer votes than `votes.needed`. Then require all their votes.
+  // Corosync can report quorum with fewer votes than `votes.needed`. In that case, every member must answer pings.
   return votes >= Math.min(quorum.votes.needed, quorum.votes.total);
 }
 

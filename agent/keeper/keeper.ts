@@ -75,7 +75,7 @@ export class Keeper {
     const last = record.load();
     try {
       const stored = state.load();
-      // Detect an armed watchdog whose state file is missing: a keeper has petted it since boot, and it is active.
+      // Even without a state file, the watchdog counts as armed if it is active and a keeper has petted it since boot.
       const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
       if (stored?.bootId === bootId) this.#state = stored;
       else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);

@@ -105,7 +105,7 @@ export async function openChannel(
     const answer = await nextAnswer(connection);
     if (!bare) return new Channel(connection, undefined, limit);
     const plain = await followInvitation(connection, answer);
-    // Wait until the server has read the plain socket's one-time token. Data sent earlier could be consumed with it.
+    // Await the server's acceptance of the unencrypted socket, or it could read data along with the socket's token.
     await nextAnswer(connection).catch((error: unknown) => {
       plain.destroy();
       throw error;

@@ -28,7 +28,7 @@ export class RateLimit {
   async take(bytes: number, signal?: AbortSignal): Promise<void> {
     this.#fill();
     const owedMs = -this.#tokens / this.#bytesPerMs;
-    // Take the tokens before sleeping, so that concurrent callers queue behind this one.
+    // Debit the token bucket before sleeping, so that concurrent callers also wait for these bytes.
     this.#tokens -= bytes;
     // Sleep at least 10 ms, the clock's resolution.
     if (owedMs > 0) await this.#clock.sleep(Math.max(10, Math.ceil(owedMs)), signal);

@@ -76,8 +76,7 @@ export class HotVolumes {
     if (shown?.status?.nodeName !== node) return undefined;
     const inSpec = volumesOf(shown).map((volume) => volume.name);
     const known = await guestRecords.complete(shown, true);
-    // Also process never-attached volumes that cannot be hot-plugged. A live migration may have left one here as a
-    // read-only copy, which must be made writable.
+    // Include all never-attached volumes: a live migration may have left one read-only, and it must become writable.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
     const kept = (await guestRecords.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
     const wanted = [...inSpec, ...kept];
@@ -91,7 +90,7 @@ export class HotVolumes {
       );
     if (add.length + remove.length === 0 && (known.status?.volumes ?? []).every((each) => place(each) === each))
       return held === undefined ? leftBehind(known) : keptAfterRestore(`volume "${held}"`);
-    // Do not hot-plug while a migration is pending: it may have chosen its volumes without locking the guest yet.
+    // Do not hot-plug while a migration is pending: it may already have listed the volumes that it will transfer.
     if ((caches.record(name)?.targetNodeName ?? node) !== node) return preparing(`${name} is being migrated`);
     const stuck = this.#stuck.get(name);
     const awaited = add.map((volume) => this.#jobWithout(known, volume)?.metadata.name);
@@ -159,8 +158,7 @@ export class HotVolumes {
       );
     }
     if (detachedOn(known, volume) === node) {
-      // Stamp the disk that is being reattached with the guest's current run number. Snapshots get a stamp only if all
-      // the guest's volumes have the same run number.
+      // Update a reattached disk's run number: snapshots get no stamp while the guest's disks disagree on it.
       await this.#stamp(known, volume);
       const job = this.#jobWithout(known, volume);
       if (job !== undefined) return waitsFor(job, volume);
@@ -195,7 +193,7 @@ export class HotVolumes {
     const withEntry = (all: readonly GuestVolumeStatus[]) =>
       all.some(({ name }) => name === volume) ? all : [...all, entry];
     const next = { ...guest, status: { ...guest.status, volumes: [...withEntry(guest.status?.volumes ?? [])] } };
-    // A never-attached volume that has both a status entry and a disk came by live migration. Reuse that disk.
+    // The disk already exists as a read-only copy, which a live migration brought here. Make it writable.
     if (isRecorded && state?.exists)
       await activateAll([{ ...ref, guest: guest.metadata.uid ?? "" }], guest, this.#options);
     else await this.#create(next, volume, state?.exists === true);
@@ -267,7 +265,7 @@ function withLastNode(
   { attached, add, remove }: VolumeChanges,
 ): GuestVolumeStatus {
   const { name, lastNodeName } = volume;
-  // An attached volume is still flagged `unused` if an older agent, which ignores that flag, started the guest.
+  // `unused` means never attached. Correct the flag: older agent versions attach a volume without clearing it.
   if (volume.unused === true && attached.includes(name)) return { ...volume, unused: false };
   if (!inSpec.includes(name)) {
     if (lastNodeName !== undefined || !attached.includes(name)) return volume;

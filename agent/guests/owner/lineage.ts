@@ -72,7 +72,7 @@ export async function turnIntoCopy(
   const taken = new Set(states.flatMap(({ versions }) => versions.map(({ name }) => name)));
   const name = snapshotName(job, clock.wallMs(), taken);
   const made = nextStamp(states, { atRest: true, wallMs: clock.wallMs() });
-  // It is unknown when the guest last wrote to these disks, so the new stamp keeps the previous one's `dataTime`.
+  // These disks are stale, so the new snapshot's stamp must not date their data to now. Reuse the last known time.
   const last = states[0]?.versions.at(-1)?.stamp;
   const known = last?.run === made?.run ? last : states[0]?.stamp;
   const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };

@@ -56,7 +56,7 @@ export class GuestMedia {
 
   /** Downloads needed images, and removes unused images and the cloud-init disks of stopped guests. */
   async reconcile({ guests, owner, moves }: SeedUsers, signal: AbortSignal): Promise<void> {
-    // `guests.listed()` includes a guest as soon as it starts, so its cloud-init disk is not removed too early.
+    // Guests that are starting, migrating here or running still need their cloud-init disks.
     const active = () => [...owner.busy(), ...(moves?.incoming() ?? []), ...guests.listed().keys()];
     for (const name of active()) this.#seeded.add(name);
     for (const name of [...this.#seeded])

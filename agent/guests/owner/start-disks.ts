@@ -105,14 +105,12 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   const { node, host, namespace, clock, log, storages } = options;
   let replicas = await fromElsewhere(guest, options);
   if (replicas.length === 0) return false;
-  // Nothing is left to do if an earlier attempt to start the guest has already rolled the copies back.
   const { name } = guest.metadata;
   if (isTakenOver(await readTakeOver(host, namespace, name), guest, replicas)) return true;
   const refOf = ({ id }: VolumeState) => storages.localVolumes(guest).filter(({ volume }) => volume === id.volume);
   if (isChosen && replicas.some(({ replicaOf }) => replicaOf === undefined)) {
     const own = replicas.filter(({ replicaOf }) => replicaOf === undefined);
-    // `turnIntoCopy` takes one snapshot of all volumes, and expects writable disks. So if this node has a mix of the
-    // guest's old disks and copies, first make the copies writable.
+    // If some volumes are read-only copies, make them writable: `turnIntoCopy` below accepts only writable disks.
     if (own.length < replicas.length) await activateAll(replicas.flatMap(refOf), guest, options);
     const disks = (await fromElsewhere(guest, options)).flatMap((state) =>
       refOf(state).map((ref) => [ref, state] as const),
@@ -179,7 +177,7 @@ async function volumesHere(guest: Guest, { node, storages }: StartDisksOptions):
     if (storage === undefined)
       throw new QuorateError("StorageMissing", `${cannot}: storage "${ref.storage}" is not on this node`);
     let [state] = await storage.inspect([ref]);
-    // A ZFS volume seems missing if an agent crash in `rollBackWithRecoveryPoint` left it under a temporary name.
+    // Creating a recovery point renames a ZFS volume temporarily. If the agent crashed meanwhile, finish that work.
     if (state?.exists !== true && (await storage.replication?.finishRecoveryPoint(ref)) === true)
       [state] = await storage.inspect([ref]);
     if (state?.exists !== true)

@@ -61,7 +61,7 @@ export function stoppedGuests(
   };
   const beginRun = async (name: string) => {
     const guest = knownGuest(options, name);
-    // Raise the run number only where the guest is bound and last ran. Elsewhere, stale disks would rank as newest.
+    // A new run number marks this node's disks as the newest, so require that the guest is bound and last ran here.
     if (guest.status?.nodeName !== node || guest.status.lastNodeName !== node) return;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     await stampRun(volumes, await options.holds(guest, true), options);

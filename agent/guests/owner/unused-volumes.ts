@@ -27,6 +27,6 @@ export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }:
       await storages.of(ref.storage)?.replication?.setAside(ref, clock.wallMs());
   }
   const volumes = (guest.status?.volumes ?? []).filter(({ name }) => !gaps.has(name));
-  // `placedSpec` copies each volume's storage from the status, so that a dropped volume is recreated on that storage.
+  // Pin each volume's storage in the spec, so that a volume omitted from the status is recreated on the same storage.
   return { ...guest, spec: placedSpec(guest), status: { ...guest.status, volumes } };
 }

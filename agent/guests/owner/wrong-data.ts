@@ -30,7 +30,7 @@ export async function requireChosen(
 ): Promise<void> {
   let data = await dataHere(guest, inventory);
   if (data.is === "NoCopy") {
-    // A ZFS volume seems missing if an agent crash in `rollBackWithRecoveryPoint` left it under a temporary name.
+    // Creating a recovery point renames a ZFS volume temporarily. If the agent crashed meanwhile, finish that work.
     for (const volume of storages.localVolumes(guest))
       await storages
         .of(volume.storage)

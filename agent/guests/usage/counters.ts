@@ -34,7 +34,8 @@ export function growth(before: Counters, now: Counters): Pair | undefined {
 
 export async function diskCounters(host: Files): Promise<Counters> {
   const rows = (await text(host, "/proc/diskstats")).split("\n").map((line) => line.trim().split(/\s+/));
-  // Count a multipath NVMe disk only by its paths. The disk's own row is zero on Linux 6.1, and a duplicate on 6.12.
+  // /proc/diskstats lists a multipath NVMe disk (nvme0n1) and each path to it (nvme0c0n1). Count only the paths: the
+  // disk's row is zero on Linux 6.1, and repeats their I/O on 6.12.
   const withPaths = rows.flatMap(([, , name = ""]) => (/^nvme\d+c/.test(name) ? name.replace(/c\d+/, "") : []));
   const disks = rows.filter(([, , name = ""]) => WHOLE_DISK.test(name) && !withPaths.includes(name));
   return new Map(disks.map((row) => [row[2] ?? "", [Number(row[5]) * SECTOR_BYTES, Number(row[9]) * SECTOR_BYTES]]));

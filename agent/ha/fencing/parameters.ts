@@ -47,7 +47,7 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
   const secrets = [...values].flatMap(([name, value]) =>
     CREDENTIAL.test(name) && !/^(username|login)$/.test(name) ? value : [],
   );
-  // A Secret key for this node is applied last, so it overrides the key that all nodes share.
+  // In the fence device's Secret, a key `<node>.<device>.<parameter>` overrides `<device>.<parameter>`.
   for (const prefix of [`${device.name}.`, `${node}.${device.name}.`])
     for (const [key, data] of Object.entries(secret?.data ?? {})) {
       const name = key.startsWith(prefix) ? key.slice(prefix.length) : "";

@@ -66,8 +66,8 @@ export class Ledger {
     const { host, namespace, caches, log } = this.#options;
     const { guests, ...header } = await readLedger(host, namespace).catch((error: unknown): StoredLedger => {
       log.error(`cannot read the ledger: ${classify(error).message}`);
-      // Without the ledger's history, assume the worst: the Guests' single-use annotations (`RELEASE_ANNOTATIONS`) are
-      // all used up, and any other host may have run guests while this one was off.
+      // The ledger is unreadable, so assume the worst: every single-use annotation on a Guest was already used, and any
+      // other host may have run guests while this one was off.
       const entries = caches.guests().map((guest) => ({ uid: guest.metadata.uid ?? "", spent: releasesOf(guest) }));
       return { renewals: 0, absent: [], guests: entries };
     });
@@ -142,7 +142,7 @@ export class Ledger {
     for (const { key } of RELEASE_ANNOTATIONS) {
       const value = annotations[key];
       if (value === undefined) continue;
-      // A `quorate.dev/mirror-ended` value is valid once per mirror, not per Guest, so search all Guests' entries.
+      // Each value of the `mirror-ended` annotation works only once, so check whether any Guest has used it.
       const entries = key === MIRROR_ENDED_ANNOTATION ? [...this.#entries.values()] : this.#entriesOf(guest);
       if (entries.some(({ spent }) => spent?.includes(releaseName(key, value)))) delete annotations[key];
     }
@@ -162,8 +162,8 @@ export class Ledger {
     this.#published = undefined;
     for (const [uid, guest] of this.#guests) {
       if (before.get(uid) === guest) continue;
-      // Save the Lease's renewal count whenever a guest changes nodes. A guest without volumes has no run number, so
-      // only that count can reveal that an etcd restore has undone its move.
+      // Save the ledger whenever a guest moves, so that an etcd restore that undoes the move is detected. Run numbers
+      // do not suffice for that: a guest without volumes has none.
       if (before.get(uid)?.status?.nodeName !== guest.status?.nodeName) this.#changed();
       this.#enter(withRun(this.#entries.get(uid) ?? { uid }, guest));
       for (const entry of this.#entriesOf(guest)) this.#enter(withMirror(entry, guest));
@@ -179,8 +179,8 @@ export class Ledger {
 
   #changed(): void {
     this.#isChanged = true;
-    // To detect an etcd restore that undoes this change, save the count of a Lease renewal sent after it. Add 2,
-    // because the next renewal may already be in flight.
+    // An etcd restore is detected when the Lease's renewal count falls below the saved one. So save the count of a
+    // renewal sent after this ledger change: the second from now, as the first may already be in flight.
     this.#countToStore = this.#header.renewals + 2;
   }
 }

@@ -104,8 +104,8 @@ export class Witnesses {
     if (ringId !== undefined && ringId === this.#rings.get(name)) return true;
     if (Date.parse(caches.cluster()?.spec.quorumOverride?.expirationTime ?? "") > clock.wallMs()) return true;
     const confirmation = offConfirmationOf(node);
-    // `kubectl quorate confirm-off` applies to one holder of the node's Lease, but the resulting fence changes the
-    // holder. So also accept any confirmation that was written after the check for an etcd restore began.
+    // A user's `kubectl quorate confirm-off` names the node's Lease holder, and stops matching once the CRM takes that
+    // Lease. Accept it anyway if it was written while this host was waiting for the node.
     const isNew = this.#confirmations !== undefined && confirmation !== this.#confirmations.get(name);
     return confirmation === term || (confirmation !== undefined && isNew);
   }

@@ -51,7 +51,7 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
   return {
     quorate: corosync.quorate(),
     membership: corosync.membership(self?.status?.nodeId ?? 0),
-    // The Lease lists a guest that is migrating here before it has a process, so that no other node starts it.
+    // Report a guest that is migrating here as already running, so that no other node starts it.
     processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
     ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
     hasIncomingMigration: incoming.some(isUnderHa),

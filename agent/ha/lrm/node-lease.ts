@@ -115,8 +115,7 @@ export class NodeLease {
     if (lease === undefined) return { holder: "missing", epoch: 0, verdict, ...past, ...seen };
     const { holder } = this.#facts(lease);
     const epoch = leaseEpoch(lease);
-    // The Lease counts as held only once its `leaseTransitions` is saved in the `LeaseFile`. A restarted agent needs
-    // that number to detect that the host was fenced.
+    // Treat the Lease as held only once its epoch is saved on disk, where a restarted agent needs it to detect a fence.
     const isKept = holder !== "self" || epoch === this.#past?.epoch;
     return { holder: holder === "earlier" || !isKept ? "none" : holder, epoch, verdict, ...past, ...seen };
   }
@@ -159,8 +158,8 @@ export class NodeLease {
           `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
         );
       }
-      // The `vacated` annotation lets the CRM fail over the guests that a host shutdown stopped. Keep it until the
-      // rebooted host has quorum, in case this agent dies before then.
+      // The Lease's `vacated` annotation lets the CRM fail over guests that this host stopped when it shut down. Keep
+      // it until the rebooted host has quorum, so that they can still fail over if this agent dies.
       const stays = beat.onlyIfFree === true ? parseVacated(lease.metadata.annotations) : undefined;
       return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat, stays) }, call);
     }, signal);
@@ -320,7 +319,7 @@ export class NodeLease {
     const beat = Math.max(last, this.#facts(after).beat ?? 0);
     if (this.#past === undefined && !isOurs) return;
     const past = { epoch, beat, ...(lost === undefined ? {} : { lost }) };
-    // A Lease renewal takes effect even if saving it on the host's disk fails. An acquisition must be saved first.
+    // Record a Lease renewal in memory even if the disk write below fails. Only a new epoch depends on that write.
     if (epoch === known && this.#past !== undefined) this.#past = past;
     await this.#keep(past);
   }

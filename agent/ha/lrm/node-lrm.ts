@@ -75,7 +75,7 @@ export class NodeLrm {
     const permit = new LeaseStartPermit(options, gate, this);
     this.#work = new WorkTable(new GuestOperations(options, this.#shutdowns, permit), clock, log, (hasStarted) => {
       const poke = () => this.poke();
-      // Wake the LRM at once after a successful start, which has already refreshed the list of running guests.
+      // The LRM must wake to a current list of running guests. Only a successful guest start has refreshed it already.
       if (hasStarted) poke();
       else void guests.observe().then(poke, poke);
     });

@@ -34,8 +34,8 @@ export class GuestOperations {
   async start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
     const { owner, moves, guests } = this.#parts;
     moves.requireStartable(guest);
-    // When a move is cancelled, the CRM commands a start on the source node. A manually controlled guest that shut
-    // itself down during the move must stay off.
+    // Do not restart a manually controlled guest that shut itself down during a migration. The CRM sends a start
+    // command whenever a migration is cancelled.
     const staysOff = this.#runsOnDemand(guest) && (await this.#hasShutDown(guest));
     this.#shutdowns.forget(guest);
     if (staysOff) throw shutDown(guest);

@@ -81,7 +81,7 @@ export class StartGate {
 
   /** The hosts that must renew their Lease before an etcd restore is ruled out. A renewal would report the restore. */
   #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
-    // Renewals are detected by comparison with `beats`. If that baseline was reset during the read, count no renewal.
+    // `beats` has the Leases' earlier heartbeats, to detect renewals. Ignore it if a reset has made it obsolete.
     const noted = beats === this.#began?.beats ? beats : undefined;
     return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, noted) })));
   }
@@ -98,9 +98,9 @@ export class StartGate {
     const since = clock.elapsedMs() - at;
     if (since >= Math.max(REPORT_WITHIN_MS, leaseMs())) return [];
     const now = new Map(leases.map(({ node, beat }) => [node, beat === undefined ? undefined : formatBeat(beat)]));
-    // Await a Lease renewal by every corosync member, even one with no Lease: an etcd restore may have removed it.
+    // Wait for every corosync member to renew its Lease, even if the Lease is missing, as after an etcd restore.
     const awaited = new Set(since < REPORT_WITHIN_MS ? members() : []);
-    // Also await a renewal by hosts outside corosync that hold their Lease, since they may run guests without quorum.
+    // Also wait for hosts that have left corosync but still hold their Lease: they may be running guests.
     for (const { node, holder } of since < leaseMs() ? leases : [])
       if (node !== own && isAgentOf(node, holder)) awaited.add(node);
     return [...awaited].filter((node) => now.get(node) === beats.get(node)).sort();
@@ -176,7 +176,7 @@ export class StartGate {
     if (early?.command !== command || lastOn === node) return;
     const message = `Guest "${name}" is not started from its copy, because ${lastOn} is back`;
     if (members().includes(lastOn)) throw new QuorateError("WrongData", message);
-    // The guest's last node may be coming back: its agent can renew the Lease before its corosync has joined.
+    // If the guest's previous node renews its Lease again, give it time to rejoin corosync: it has the newest data.
     const isJoining = leases.some((lease) => lease.node === lastOn && isRenewed(lease, this.#began?.beats));
     if (isJoining && clock.elapsedMs() - early.at < REPORT_WITHIN_MS) throw new StartRefused("NotHeardYet", message);
   }

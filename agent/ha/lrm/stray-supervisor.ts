@@ -53,8 +53,8 @@ export class StraySupervisor {
     let other: string | undefined;
     try {
       const status = (await read(name))?.status;
-      // After an etcd restore, the HAResource could name the wrong node, and the guest's only instance would be killed.
-      // So trust the HAResource only if this node's Lease, read after it, shows no restore.
+      // Rule out an etcd restore, after the read above, before believing that the guest also runs on another node.
+      // Otherwise an outdated HAResource could get the guest's only instance killed.
       if (await isApiCurrent()) other = runsForCertainOn(node, factOf(status));
       if (other === undefined) since = undefined;
       else {

@@ -93,7 +93,7 @@ export class WorkTable {
         return end("Ok");
       } catch (error) {
         const failure = classify(error);
-        // A refused start is repeated later. A refused move must fail, or the CRM would wait for it forever.
+        // Report a refused migration as failed. The LRM repeats only refused starts, so the CRM would wait forever.
         if (error instanceof StartRefused && task.action === "move") return end("Failed", resultMessage(failure));
         if (error instanceof StartRefused)
           return end("TryAgain", resultMessage(failure), {

@@ -126,8 +126,7 @@ export class KeeperSupervisor {
     const { quorumProofAge, contactAge, leaseAge } = cluster?.status?.timings ?? {};
     const livesByLease = cluster?.spec.ha.isolation !== "Reset" && leaseAge !== undefined;
     const proofAge = quorumProofAge?.milliseconds;
-    // Use the watchdog timeout in the Cluster's status, on which the CRM bases its wait before a fence. The controllers
-    // may not have accepted the one in the spec yet.
+    // Take the watchdog timeout from the Cluster's status, not its spec: the CRM times a fence by the status.
     const timeoutSeconds = cluster?.status?.config?.watchdogTimeoutSeconds;
     // Use corosync's effective timeouts, which depend on its configuration and the number of nodes.
     const { tokenMilliseconds, consensusMilliseconds } = corosync.status?.running ?? {};
@@ -212,8 +211,7 @@ export class KeeperSupervisor {
       this.#program = KEEPER_PROGRAM;
       return changed;
     } finally {
-      // Report the next Lease renewal to the keeper again. An upgraded keeper may otherwise announce to the other hosts
-      // that no agent has run here since boot.
+      // An upgraded keeper may claim that no agent has run since boot, until a Lease renewal is reported to it again.
       this.#hasSentRenewal = false;
       await this.#readConfigured();
       this.#intended = undefined;
@@ -255,8 +253,7 @@ export class KeeperSupervisor {
    */
   async renewing(renew: () => Promise<boolean>): Promise<void> {
     const livesByLease = this.#status?.armed === true && this.#status.leaseMaxAgeMs !== undefined;
-    // Report one Lease renewal even to a disarmed keeper. Otherwise it announces to the other hosts that no agent has
-    // run here since boot.
+    // Even a disarmed keeper needs one Lease renewal reported to it, as evidence that an agent has run since boot.
     const isOfUse = livesByLease || (this.#status?.armed === false && !this.#hasSentRenewal);
     const sentAtMs = isOfUse ? await this.#client.clock().catch(() => undefined) : undefined;
     if (!(await renew()) || sentAtMs === undefined) return;
@@ -282,7 +279,7 @@ export class KeeperSupervisor {
 
   #isLasting({ class: kind, reason }: QuorateError): boolean {
     if (reason !== "KeeperUnreachable") return kind !== "transient" && isDeviceProblem(reason);
-    // The first installation copies the release, which takes minutes on a slow disk.
+    // An unreachable keeper is no fault before its first installation ends, which takes minutes on a slow disk.
     if (this.#program === undefined && this.#problem === undefined) return false;
     const now = this.#options.clock.elapsedMs();
     this.#unreachableSince ??= now;
@@ -296,7 +293,8 @@ export class KeeperSupervisor {
       return;
     }
     await this.#ensureDevice();
-    // Fail at once if the keeper is down: its installation can wait a minute for it, and would block the LRM that long.
+    // Arming queues behind the keeper's installation, which can wait a minute for a dead keeper. Probe the keeper, to
+    // fail at once rather than block the LRM that long.
     if (this.#isInstalling) await this.#client.status();
     await this.#serialized(() => this.#announceAndArm());
   }
@@ -309,7 +307,7 @@ export class KeeperSupervisor {
       this.#refuseWhenLeaving();
       await this.#forbidSleep(true);
       this.#orders += 1;
-      // Forget the keeper's status: the watchdog may become armed even if the reply to `arm` is lost.
+      // Drop the cached keeper status, or it would still show a disarmed watchdog if the reply to `arm` is lost.
       this.#status = undefined;
       this.#status = await this.#client.arm();
     } catch (error) {

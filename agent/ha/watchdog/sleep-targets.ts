@@ -22,7 +22,7 @@ export async function forbidSleep(host: Host): Promise<void> {
     const path = `${FOLDER}/${target}`;
     if ((await host.folders.linkTarget(path)) === NOTHING) continue;
     masked.add(target);
-    // List the systemd target in `MARKS` before masking it, so that `allowSleep` unmasks it even after an agent crash.
+    // Record the systemd sleep target on disk before masking it, so that it gets unmasked even after an agent crash.
     await host.writeFileAtomic(MARKS, [...masked].join("\n"), { mode: 0o600 });
     if (!(await host.folders.addLink(path, NOTHING))) masked.delete(target);
   }

@@ -43,8 +43,8 @@ export function isResultOf(parts: BackupParts, { metadata, spec, status }: Backu
 export async function syncBackups(parts: BackupParts, store: BackupStore, repository: Repository) {
   const { client, namespace, node } = parts;
   const storeName = store.metadata.name;
-  // List the Backup objects first. Otherwise one that completes between the two listings would seem to be missing from
-  // the repository, and be deleted.
+  // List the Backup objects before the restic repository. In the opposite order, a Backup that completes in between
+  // would seem to have no data, and be deleted.
   const before = await objectsOf(parts, store);
   const { stored, hasGaps } = await repository.listing();
   const complete = new Map(stored.filter(({ isComplete }) => isComplete).map((each) => [each.id, each]));
@@ -108,7 +108,7 @@ async function updateOwner(parts: BackupParts, object: Backup, found: StoredBack
   const owner = ownerOf(parts, found);
   const { guestUid, clusterUid, origin = null } = object.status ?? {};
   if (guestUid === owner.guestUid && clusterUid === owner.clusterUid && origin === owner.origin) return;
-  // The API server rejects `status.origin`, which marks another cluster's backup, on a Discarded Backup.
+  // Skip a patch that validation would reject: another cluster's Backup must not have `spec.state: Discarded`.
   if (object.spec.state === "Discarded" && owner.origin !== null) return;
   await patchStatus(parts, BACKUPS, object, owner);
 }

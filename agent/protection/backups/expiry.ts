@@ -24,7 +24,7 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const ended = new Set(objects.filter(hasEnded).map(({ metadata }) => metadata.name));
   const known = stored.filter(({ format }) => format === FORMAT || format === FILES_FORMAT);
   const untouched = known.filter(({ isRewritten }) => !isRewritten);
-  // Ignore backups dated in the future, which would displace all later ones from the retention.
+  // Ignore backups dated in the future: retention would keep them as the newest, and expire truly recent ones.
   const good = untouched.filter(
     ({ id, isComplete, timeMs }) => isComplete && !discarded.has(id) && timeMs < wallMs + CLOCK_SLACK_MS,
   );
@@ -38,8 +38,8 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>
     !isComplete && (ended.has(name) || wallMs - timeMs > ABANDONED_MS);
   const unwanted = known.filter(({ id }) => discarded.has(id));
-  // While a store is damaged, keep incomplete backups until a user discards a backup. Then remove them too: they may
-  // reference the same lost data, which would make every later verification of the store fail.
+  // In a damaged store, remove incomplete backups only together with a Backup that has `spec.state: Discarded`. They
+  // may share its corrupt data, and would keep `restic check` failing.
   return [...old, ...unwanted, ...(isPaused && unwanted.length === 0 ? [] : untouched.filter(isLeftOver))];
 }
 

@@ -23,13 +23,12 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
   const cluster = clusterUidOf(parts);
   const runs = (await policiesOf(parts, store)).flatMap(({ status }) => status?.lastScheduleTime ?? []);
   const lastRun = runs.toSorted().at(-1);
-  // A cluster that is being recovered from an export may still lack objects. So make no new export until the corosync
-  // configuration has been published for this Cluster object.
+  // Do not export before the Cluster has adopted its hosts: a disaster recovery may still be recreating objects.
   if (cluster === undefined || !caches.isAdopted()) return;
   if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;
   try {
     const objects = await exportObjects(async (type) => (await client.list(type, { namespace })).items);
-    // Do not export a terminating namespace: some objects may be gone. Check after listing them, to avoid a race.
+    // If the namespace's deletion has begun by now, the list of objects may be incomplete, so do not export it.
     if (!objects.some(({ kind }) => kind === "Cluster") || (await isTerminating(parts, store))) return;
     const label = { namespace, cluster, instance: caches.cluster()?.metadata.uid, timeMs: clock.wallMs() };
     const folder = `${STATE}/staging/export.${store.metadata.name}`;

@@ -64,7 +64,7 @@ export function expiredExports(
   wallMs: number,
 ): StoredExport[] {
   if (policies.length === 0) return [];
-  // Ignore exports dated in the future, which would displace all later ones from the retention.
+  // Ignore exports dated in the future: retention would keep them as the newest, and expire truly recent ones.
   const own = stored.filter((each) => each.cluster === cluster && each.timeMs < wallMs + CLOCK_SLACK_MS);
   const kept = policies.map(({ spec: { retention, timeZone } }) =>
     retention === undefined ? new Set(own) : retained(own, ({ timeMs }) => timeMs, retention, timeZone),

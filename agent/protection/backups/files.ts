@@ -94,7 +94,7 @@ export async function loadFiles(
   }: FileSystemIndex & { readonly scratch: string; readonly isPrivileged: boolean },
   onDone: (bytes: number) => void,
 ): Promise<void> {
-  // Give restic the volume's parent folder in the backup, so that it also restores the volume root's owner and ACLs.
+  // Select the volume's folder with `--include`. Restored directly, it would lose its own owner and ACLs.
   const what = [`${id}:/${FILES_FOLDER}`, `--include=/${name}`, `--target=${scratch}/${FILES_FOLDER}`];
   const attributes = isPrivileged ? [] : ["--exclude-xattr=trusted.*"];
   await restic.run(["restore", "--json", "--no-lock", "--sparse", ...attributes, ...what], {

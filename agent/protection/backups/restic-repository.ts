@@ -100,8 +100,8 @@ export class ResticRepository extends Restic implements Repository {
   async check(subset: DataSubset): Promise<QuorateError | undefined> {
     if ((await this.#check(subset)).damage === undefined) return undefined;
     await this.run(["cat", "config"]).catch((error: unknown) => {
-      // `cat config` takes a restic lock, so `StoreLocked` reveals a concurrent prune. Ignore other errors: a full or
-      // read-only store cannot be locked, but can still be checked.
+      // `restic cat config` only probes for a concurrent prune, which makes it fail with `StoreLocked`. Ignore other
+      // errors: a full or read-only store fails the probe, but can still be checked.
       if (classify(error).reason === "StoreLocked") throw error;
     });
     return (await this.#check(subset)).damage;

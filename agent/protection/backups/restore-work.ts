@@ -120,7 +120,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const { uid = "", name } = restore.metadata;
   const done = await host.readFile(`${RESTORED}/${uid}`);
   const bound = await client.get(GUESTS, key);
-  // Fail the Restore now if the guest is bound to another node, or locking the guest here would be retried forever.
+  // Fail the Restore if the guest is bound to another node. Otherwise it would retry the guest's lock forever.
   if (done === undefined && bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   if (done !== undefined) {
     await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
@@ -130,12 +130,12 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
   using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
-  // Starting the guest aborts the Restore. Release the guest's lock then, without waiting for the download to end.
+  // A guest start aborts the backup's download. Unlock the guest at once then, so that the start need not wait.
   download.signal.addEventListener("abort", download.release);
   const guest = await stopped();
   const { volumes } = guestDefinition(guest, namespace);
-  // Refuse to restore several disks if one is shared. They are replaced one by one, and only this host would know of an
-  // interruption, so another node could start the guest on a mix of old and restored disks.
+  // Disks are restored one by one, and only this host records the progress. With shared storage, another node could
+  // start a half-restored guest after a crash, so allow only a single disk there.
   if (volumes.length > 1 && volumes.some(({ storage }) => parts.storages.of(storage)?.shared))
     throw new QuorateError(
       "NotSupported",
@@ -183,7 +183,6 @@ async function finishEarlier(
   const { host } = parts;
   const left = await readJournal(host, vmid);
   if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
-  // An interrupted Restore may not have replicated the restored disks, so do that if the guest is still on this node.
   const isHere = bound?.status?.nodeName === parts.node && bound.status.lastNodeName === parts.node;
   if (bound !== undefined && !hasOwnDisks(parts, bound)) {
     const message = `Guest "${name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;

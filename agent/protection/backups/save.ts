@@ -278,7 +278,7 @@ export async function snapshot(
     if (snapshot_id !== undefined && isWhole(summary)) return { ...summary, snapshot_id };
     throw new QuorateError("BackupIncomplete", `BackupStore "${restic.store}": restic stored other files than planned`);
   } catch (error) {
-    // Run `restic forget` on the failed backup, or a user of plain restic might trust its `complete` tag.
+    // Remove the failed backup's restic snapshot: it may be tagged `complete`, and mislead users of the restic CLI.
     if (summary.snapshot_id !== undefined && !restic.isAppendOnly)
       await restic.run(["forget", summary.snapshot_id]).catch(() => {});
     throw error;

@@ -48,8 +48,8 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
 
 /** Opens the restic repository. Creates it only on first use: if it is missing later, it may just be unmounted. */
 async function open(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
-  // A BackupStore recreated from an export may be known to be damaged. Record that before `status.repositoryId`, which
-  // enables backups, so that no new backup builds on a damaged one.
+  // If the BackupStore was recreated from an export, copy any damage noted there into its status. Do so before enabling
+  // backups below, which could otherwise reuse corrupt data.
   await inheritPause(parts, store);
   if (repositoryIdOf(store) !== undefined) await requireSameRepository(store, repository);
   if (store.status?.repositoryId !== undefined) return;

@@ -44,7 +44,7 @@ export async function verifyIfDue(parts: BackupParts, store: BackupStore, reposi
 
 function subsetOf(store: BackupStore): DataSubset {
   const isUnexplained = isUnverified(store) && findCondition(store, "Pruned")?.reason === "StoreFailed";
-  // Read all data if damage is known or suspected: a partial check would most likely miss it.
+  // If the repository may be damaged, have `restic check` read all data: a sample would most likely miss the damage.
   if (isDamaged(store) || isUnexplained) return "all";
   const { dataPercent } = store.spec.verification;
   if (dataPercent === 0) return "none";

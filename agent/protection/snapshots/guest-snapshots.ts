@@ -126,9 +126,9 @@ export class GuestSnapshots {
     const volumes = storages.localVolumes(guest).filter(({ storage }) => storages.of(storage)?.snapshots !== undefined);
     const isOwner = guest.status.nodeName === node;
     const pass: Pass = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
-    // Disks that a recreated Guest has adopted briefly keep the old Guest's uid, so list snapshots regardless of uid.
+    // Adopted disks may still be labelled with the previous Guest's uid, so do not filter their snapshots by uid.
     if (isOwner) pass.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
-    // Bypass the cache: a stale list of GuestSnapshots could make the agent take, restore or recreate one wrongly.
+    // List GuestSnapshots uncached: stale objects could make the agent repeat a snapshot or a rollback.
     if (isOwner && (pass.objects.length > 0 || pass.sets.some((set) => vmidOfSet(set.name) !== undefined)))
       pass.objects.splice(0, Infinity, ...ofGuest((await client.list(GUEST_SNAPSHOTS, { namespace })).items));
     const failures: unknown[] = [];
@@ -166,7 +166,7 @@ export class GuestSnapshots {
       pass.sets = pass.sets.filter(({ name }) => name !== set);
     } else {
       if (pass.objects.some(({ status }) => status?.snapshotName === set)) return;
-      // List snapshots regardless of Guest uid: a recreated Guest's disks briefly keep the deleted Guest's uid.
+      // Do not filter snapshots by uid: a recreated Guest's disks may still be labelled with the previous Guest's.
       const here = await sets.list(pass.volumes.map(ofAnyGuest));
       if (pass.volumes.length === 0 || here.some(({ name }) => name === set)) return;
     }

@@ -46,7 +46,7 @@ export async function restoreAsAsked(
   const left = await readJournal(host, vmidOf(guest));
   const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
   if (left?.set !== undefined && !isAbandoned) {
-    // Reread the snapshot restore's journal file under the guest's lock: a mirror's promotion may have removed it.
+    // Resume the interrupted snapshot restore only if its journal still exists: a mirror's promotion may remove it.
     const resume = async () => (await readJournal(host, left.vmid)) && complete(left);
     await whileStopped(left.set, true, resume);
   }
@@ -62,7 +62,7 @@ export async function restoreAsAsked(
       if (restore?.request === request) throw refused("it was interrupted, and abandoned; request it again");
       const isRepair = (await readJournal(host, vmidOf(guest))) !== undefined;
       parts.locks.check(guest.metadata.name, { operation: "Restore", isRepair });
-      // Check that the snapshot can be restored before `whileStopped`, which marks the guest's copies as outdated.
+      // Reject an unusable snapshot now: `whileStopped` marks the guest's copies as outdated even if the work fails.
       await journalFor(parts, guest, object);
       const work = async () => complete(await journalFor(parts, guest, object));
       await whileStopped(object.metadata.name, isRepair, work);

@@ -90,8 +90,7 @@ export class ConsistentSets {
       // A failover judges a copy's age by the stamp of its newest snapshot, so this snapshot needs a stamp too.
       const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
-      // Place holds (as in `zfs hold`) only once all volumes have the snapshot. Replication skips snapshots without a
-      // hold, and so never sends one that some volumes lack.
+      // Replication sends this snapshot only if it has a hold (`zfs hold`), so add holds once it is on all volumes.
       for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);
       const set = setsOf(refs, await inspect()).find((each) => each.name === name);
       if (set?.volumes.length !== refs.length) throw new QuorateError("SnapshotGone", `${name} was removed at once`);

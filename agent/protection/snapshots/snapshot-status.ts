@@ -26,8 +26,8 @@ export async function updateStatus(
   const found = findings.map((finding) => conditionOf(finding, before, generation, rfc3339(clock.wallMs())));
   const conditions = [...new Map([...before, ...found].map((one) => [one.type, one])).values()];
   const status = { ...own, ...fields, observedGeneration: generation, conditions };
-  // `Ready=True` and a failed snapshot restore describe this node's disks, and may be wrong after a failover. So write
-  // them only if the GuestSnapshot's resourceVersion is unchanged.
+  // A failover can invalidate what this node found on its disks: that the snapshot is ready, or that restoring it
+  // failed. Write these findings only if the GuestSnapshot has not changed since it was read.
   const isReady = found.some((each) => each.type === "Ready" && each.status === "True");
   const mayBeStale = isReady || fields.restore?.state === "Failed";
   const { resourceVersion } = object.metadata;
@@ -58,8 +58,7 @@ export function reachOf(
   const known = new Set(sets.map(({ name }) => name));
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const skipped = copies.flatMap((copy) => (copy.missingSnapshotNames?.includes(set.name) ? copy.nodeName : []));
-  // Find the nodes whose copy has been replicated up to this snapshot or beyond. If a copy's newest snapshot was pruned
-  // on this node, its position in the order is unknown, so compare creation times.
+  // Find the nodes whose copy includes this snapshot. Compare creation times only if the snapshot order is unknown.
   const has = copies
     .filter(({ nodeName }) => !skipped.includes(nodeName))
     .filter(({ snapshotName = "", creationTime }) =>

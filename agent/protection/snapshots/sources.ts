@@ -134,7 +134,7 @@ export class GuestSources {
     if (guest === undefined) return fill && this.#forget(fill);
     const isWanted = guest.status?.nodeName === node && lacksDisks(guest);
     if (fill?.isDone === false) await this.#undoUnfinished(fill);
-    // A user keeps a FailoverTest's clone by removing `DRILL_LABEL`. Its disks must then outlive the Guest object.
+    // A user has made a FailoverTest's temporary guest permanent by removing its label. Exempt its disks from cleanup.
     else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
       await this.#keep({ ...fill, isTemporary: false });
     if (!isWanted || guest.status?.vmid === undefined) return;
@@ -157,7 +157,7 @@ export class GuestSources {
    */
   async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
     const guest = await this.#updateStatus(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
-    // If the guest was bound to another node meanwhile, that node creates the disks from `spec.source` again.
+    // If the guest has moved meanwhile, do not record these disks in its status: its new node creates its own.
     if (guest.status?.nodeName !== this.#options.node) return;
     const volumes = volumesOf(guest)
       .filter(({ name }) => filled.includes(name))
@@ -169,7 +169,7 @@ export class GuestSources {
     const { host, namespace, sets, fromBackup } = this.#options;
     const { name, uid = "", labels } = guest.metadata;
     const { volumes } = guestDefinition(guest, namespace);
-    // Imported disks existed before the Guest. Leave them out of `volumes`, which lists what a cleanup may destroy.
+    // Record imported disks with an empty `volumes` list, so that no cleanup destroys them: they predate the Guest.
     if (guest.spec.source?.importedFrom !== undefined) {
       const filled = await importDisks(guest, this.#options);
       return this.#keep({ name, uid, volumes: [], filled, from: [], isDone: true, isTemporary: false });
@@ -177,7 +177,7 @@ export class GuestSources {
     const missing = await this.#missing(guest, volumes);
     const isTemporary = labels?.[DRILL_LABEL] !== undefined;
     const begun = { name, uid, volumes: isTemporary ? volumes : missing, isDone: false, isTemporary };
-    // A deleted guest with the same vmid may have left a restore journal, which would keep the new guest from starting.
+    // A deleted guest with this vmid may have left the journal of an unfinished disk restore, which blocks starts.
     await host.removeFile(journalFile(vmidOf(guest)));
     if (guest.spec.source?.backup !== undefined) {
       const fill = await this.#keep({ ...begun, filled: [], from: [] });
@@ -281,13 +281,13 @@ export class GuestSources {
     const { client, drivers, namespace, guests } = this.#options;
     const guest = await client.get(GUESTS, { namespace, name: fill.name });
     const cloneRuns = () => fill.isTemporary && guests.listed().has(fill.name);
-    // Kill a FailoverTest's clone whose Guest is gone, as after deleting the namespace: nothing else would stop it.
+    // Kill a FailoverTest's temporary guest if it has outlived its Guest object: nothing else would stop it.
     if (guest === undefined && cloneRuns()) await drivers.kill({ namespace, name: fill.name });
     if (guest?.metadata.uid === fill.uid || cloneRuns())
       throw new QuorateError("Locked", `Guest "${fill.name}" is not gone yet, so its disks stay`);
     if (fill.isTemporary) await forgetGuest(this.#options.host, namespace, fill.name);
-    // Destroy the deleted Guest's disks if it was a FailoverTest's clone, or if their creation was interrupted. In the
-    // second case, spare shared storage: another node may have completed the disks, and run the guest on them.
+    // Destroy a deleted Guest's disks only if they were made for a FailoverTest, or are half-created. Another node may
+    // have finished half-created disks on shared storage, so keep those.
     await (fill.isTemporary || !fill.isDone ? this.#undo(fill, { keepShared: !fill.isTemporary }) : this.#drop(fill));
   }
 

@@ -147,7 +147,7 @@ async function openPoint(parts: FillParts, name: string): Promise<string> {
 async function copy(parts: FillParts, order: VolumeOrder, image: string): Promise<void> {
   const { guest, ref, source, signal } = order;
   const { isFolder, bytes } = await measure(parts.host, image, signal);
-  // If a container's files do not fit, have the error ask for twice their size: they may take more on this storage.
+  // If a container's files exceed the volume, ask the user for twice their size, to allow for storage overhead.
   const needed = isFolder && bytes > ref.sizeBytes ? 2 * bytes : bytes;
   order.check([{ name: source.volumeName ?? "", sizeBytes: needed }], isFolder);
   signal.throwIfAborted();

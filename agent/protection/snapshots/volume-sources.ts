@@ -157,8 +157,8 @@ export class VolumeSources {
    * guest has never written to it, so the copy still equals the volume's `source`.
    */
   async #takeOver(guest: Guest, fill: VolumeFill, { versions }: VolumeState): Promise<void> {
-    // Wait until the guest has started on this node. A start replaces any disk whose run number differs from that of
-    // the guest's other volumes, and so would replace this new disk.
+    // Wait until the guest has started on this node. That start would replace the new volume's disk, because its run
+    // number differs from that of the guest's other disks.
     if (!isNewestOn(this.#options.node, guest, fill.ref.volume))
       throw new QuorateError("Locked", "its copy is used once the guest has started on this node");
     using _lock = await this.#lock(fill);
@@ -171,8 +171,8 @@ export class VolumeSources {
     const { caches, clock, locks } = this.#options;
     const { shared } = storageHere(this.#options, fill.ref.storage);
     using lock = await this.#lock(fill, order.signal);
-    // The copying cannot be aborted, so it continues without the guest's lock if another operation needs that lock. On
-    // shared storage, yield only to a guest start, because a migration must wait for the copying to end.
+    // Release the guest's lock when another operation requests it, although filling the volume continues. On shared
+    // storage, do so only for a guest start: a migration must wait until the volume is filled.
     lock.signal.addEventListener("abort", () => {
       if (!shared || locks.waiting(fill.guest).some(({ operation }) => operation === "Start")) lock.release();
     });
@@ -216,7 +216,7 @@ export class VolumeSources {
     const { ref, uid } = fill;
     const cached = caches.guest(fill.guest);
     if (fill.isDone && this.#isWanted(fill, cached)) return;
-    // Lock the guest before destroying a removed volume's disk: a guest start may still be using the older spec.
+    // Lock the guest, so that no concurrent start uses the disk that may be destroyed below.
     using _lock = cached?.status?.nodeName === node ? await this.#lock(fill) : undefined;
     const found = await client.get(GUESTS, { namespace, name: fill.guest });
     const guest = found?.metadata.uid === uid ? found : undefined;
@@ -225,15 +225,14 @@ export class VolumeSources {
     const wasAttached = guest !== undefined && !isNewVolume(guest, ref.volume);
     const isHere = guest?.status?.nodeName === node;
     const isPlainVolume = guest?.spec.volumes?.some(({ name, source }) => name === ref.volume && !source) === true;
-    // Keep a finished disk that the guest has yet to attach. Even if the guest has moved away, it would attach the disk
-    // on its return, as long as `status.volumeSources` names this node.
+    // Keep a disk that was filled from its `source` but not attached yet. Even a guest that has moved may return to it.
     if (fill.isDone && !wasAttached && (isFilledOn === node || this.#isWanted(fill, guest))) return;
     const storage = storageHere(this.#options, ref.storage);
     const [{ versions = [], stamp = undefined, replicaOf = undefined } = {}] = await storage.inspect([ref]);
     const isUntouched = versions.length === 0 && stamp === undefined && replicaOf === undefined;
     // If another node has created this volume, the local disk is a duplicate that would block replication to this node.
     const isSuperseded = !storage.shared && (isFilledOn ?? node) !== node;
-    // A partly created disk that the guest never used has no guest data, even if the Guest's status lists the volume.
+    // Filling the disk from its `source` was interrupted, and the guest never used it, so destroying it loses nothing.
     const isHalfMade = !fill.isDone && guest !== undefined && wasNeverUsed(guest, ref.volume);
     const isKept = fill.isDone && (guest === undefined || (isHere && isPlainVolume));
     const isUnused = wasAttached && !isHalfMade ? isSuperseded : !isKept && (isHere || !storage.shared);

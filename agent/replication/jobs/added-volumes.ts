@@ -22,8 +22,7 @@ export function isAddedAfterBase(
     const base = plan?.kind === "incremental" ? other.versions.find(({ id }) => id === plan.base.id) : undefined;
     if (base === undefined) return false;
     const lacksBase = ({ versions }: VolumeState) => !versions.some(({ name }) => name === base.name);
-    // Detect that the guest failed over to this node. A failover recreates any hot-plugged volume that has no copy here
-    // yet, so that volume shares no snapshot with other nodes.
+    // Whether the guest failed over to this node since the base snapshot, which recreates never-replicated volumes.
     const isTakenOver = plan?.kind === "incremental" && (disks[i]?.tookOverAt ?? -1) >= plan.base.order;
     return lacksBase(copy) || (isTakenOver && own !== undefined && own.tookOverAt === undefined && lacksBase(own));
   });

@@ -39,15 +39,15 @@ export class ChangeCheck {
       if (disk === undefined) return undefined;
       disks.push(disk);
     }
-    // If the volumes' newest snapshots differ, another job took a snapshot while the storages were being queried.
-    // Discard the result, or this job's copy could be stamped as newer than that snapshot despite having older data.
+    // Discard the volumes' states if another job took a snapshot while they were being read. They could hide recent
+    // writes, and an outdated copy would be stamped as current.
     const newest = new Set(disks.map(({ state }) => state.versions.at(-1)?.name));
     return newest.size === 1 ? { wallMs: this.#wallMs, disks } : undefined;
   }
 
   async #observe(name: string, storage: ReplicationStorage | undefined): Promise<Map<string, Observed>> {
     const ids = new Map(this.#volumes.filter((ref) => ref.storage === name).map((ref) => [volumeName(ref), ref]));
-    // One damaged volume must not fail other guests' replication. After an error, each job checks its own volumes.
+    // This query covers many guests' volumes. Ignore its failure: each ReplicationJob then queries its own.
     const observed = await storage?.observe?.([...ids.values()]).catch(() => []);
     return new Map(observed?.map((disk) => [volumeName(disk.state.id), disk]));
   }

@@ -82,7 +82,7 @@ export function planCleanup(
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);
-  // Both ends keep the snapshots that third nodes need as incremental bases. Only the source has an up-to-date list.
+  // On source and target, keep the bases for replicating to other nodes. Only the source knows the current ones.
   const bases = new Set(neededBy(source, others).map(({ id }) => id));
   const removed = (volume: VolumeState, ...old: readonly Snapshot[][]) =>
     old
@@ -90,8 +90,8 @@ export function planCleanup(
       .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
       .map(ref);
   const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
-  // After a job reverses its direction, the new target has fewer snapshots than `retention.target`. The source makes up
-  // for that by keeping this many of the ones that it received earlier, counting the incremental base.
+  // How many snapshots the target is short of `retention.target`, as after a failover reversed the job's direction. The
+  // source keeps older snapshots of its own to make up for them.
   const stillNeeded = retention.target - olderOnTarget.filter(own).length;
   const onlyHere = takenOver.filter(({ id }) => !target.versions.some((there) => there.id === id));
   const recoveryPoints = new Set(onlyHere.slice(beyond(onlyHere, stillNeeded).length));

@@ -26,8 +26,7 @@ export function conflictsToSetAside(
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
 ): (ConflictReason | undefined)[] {
-  // A node that was down while its site was promoted may still have the mirror's standby copy. That copy is obsolete if
-  // it shares no snapshot with the guest's disks.
+  // Detects a copy left from this site's time as a mirror's standby, as on a node that was down during the promotion.
   const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isRetainedId(replicaOf);
   return copies.map((copy, i) => {
     const plan = disks[i] && planVolume(disks[i], copy);

@@ -90,8 +90,8 @@ export class FirstCopies {
     const { locks, slots, log } = this.#options;
     const { metadata, spec } = sender.job;
     const request = { operation: "Replication", name: metadata.name } as const;
-    // Do not start during another transfer to the target, which may include the new volume. The lock taken here omits
-    // the target, so that it does not block the job's regular replication runs.
+    // Wait for any other transfer of this guest to the target, which may include the new volume. Only this check names
+    // the target: holding a lock on it would block the job's regular replication runs.
     const isBusy = locks.whyBusy(spec.guestName, { ...request, target: targetOf(sender.job) }) !== undefined;
     const lock = isBusy || !slots.isFree("Full") ? undefined : locks.tryAcquire(spec.guestName, request, signal);
     if (lock === undefined) return;
@@ -100,8 +100,7 @@ export class FirstCopies {
       const result = await this.#send(sender, AbortSignal.any([lock.signal, stop])).finally(lock.release);
       if (stop.aborted) return;
       const isOver = result.outcome === "Succeeded" || FOR_THE_JOB.includes(result.reason);
-      // Trigger a regular replication run when the new volume's transfer ends. Do so after its first failure too, so
-      // that the error appears in the job's `status.log`.
+      // Trigger a replication run, which reports the new volume's transfer in the job's status. Skip repeated failures.
       if (isOver || !this.#results.has(key)) this.#due.add(metadata.uid);
       this.#results.set(key, result);
       if (result.outcome === "Succeeded") return;

@@ -63,13 +63,13 @@ export function forward(
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
-        // Also send the snapshots of GuestSnapshots: the copy cannot receive them once it has a newer snapshot.
+        // Include users' GuestSnapshots now: a copy cannot receive a snapshot that is older than its newest one.
         const isCarried = (snapshot: Snapshot) =>
           snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
         const earlier = disk.versions.filter((snapshot) => isCarried(snapshot) && snapshot.order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
-        // If the peer site resent the volume in full, other nodes' standby copies have no base, and must be replaced.
+        // Whether the copy may be replaced if it has no base, as after the primary site resent the whole volume.
         const isObsolete = copy.replicaOf === job || isAddedAfterBase(copy, here, there);
         if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
           const kept = await parts.target.setAside(job, ref);

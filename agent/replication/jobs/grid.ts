@@ -33,7 +33,7 @@ export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallM
         snapshots,
         ({ name }) => intervalOf(wallMs / 1000) - intervalOf(timeInName(name) / 1000),
       );
-      // Keep each retention interval's first snapshot. Allow one future interval, as the peer's clock may be ahead.
+      // Keep the first snapshot of each hour, day, etc. Allow one in the future: the peer site's clock may be ahead.
       return [...intervals].flatMap(([ago, bucket]) => (ago >= -1 && ago <= count ? bucket.slice(0, 1) : []));
     }),
   );

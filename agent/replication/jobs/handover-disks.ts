@@ -60,7 +60,7 @@ export async function recoverHandover(
   const handover = await readHandover(host, vmid);
   if (handover === undefined) return undefined;
   if (!(await isAtSnapshot(parts, handover))) return forgetHandover(host, vmid).then(() => undefined);
-  // Check that every volume still has its recovery point before replacing any disk: a user may have deleted one.
+  // The guest's last writes are in one recovery point per volume. Replace no disk if a user has deleted any of them.
   if (!handover.isBegun && !(await hasRecoveryPoints(parts, handover))) return giveUp("a recovery point is missing");
   await beforeReplace?.();
   await rememberHandover(host, vmid, { ...handover, isBegun: true });
@@ -80,7 +80,7 @@ export async function recoverHandover(
           "NotRestored",
           `${why}. To start with disks of different moments, remove ${pathOf(vmid)}`,
         );
-      // No disk was replaced yet, so the guest can still start consistently from the live migration's snapshot.
+      // Giving up is safe: no disk was replaced yet, so all are still at the same snapshot.
       return giveUp(why);
     }
   }

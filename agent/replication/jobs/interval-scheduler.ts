@@ -52,8 +52,7 @@ export class IntervalScheduler {
     if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
     if (spec.intervalSeconds === undefined) return false;
     if (last?.idle !== undefined) return last.beganAt < this.#round(spec.intervalSeconds).beganAt;
-    // Back off after a failed replication run. If the failure was written to the job's status, the controller schedules
-    // an earlier retry through `nextSyncTime`.
+    // Back off after a failed replication run. The controller can request an earlier retry with `status.nextSyncTime`.
     const pauseMs = Math.max(spec.intervalSeconds, last?.hasFailed ? SHOWN_EVERY_SECONDS : 0) * 1000;
     return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
   }
@@ -103,7 +102,7 @@ export class IntervalScheduler {
     if (last === undefined) return;
     const idle = intervalSeconds === undefined ? undefined : unchanged && { intervalSeconds, volumes: unchanged };
     this.#last.set(uid, { ...last, idle });
-    // Jobs with the same interval and nothing to send run together. The first such job sets their common start time.
+    // Idle jobs with the same interval check for changes together. The first job to become idle sets their schedule.
     if (idle !== undefined && this.#roundAt(idle.intervalSeconds, last.beganAt) === undefined)
       this.#rounds.set(idle.intervalSeconds, { beganAt: last.beganAt });
   }

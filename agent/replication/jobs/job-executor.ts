@@ -93,12 +93,12 @@ export class JobExecutor {
     const { volumes, notes } = this.#firstCopies.begins(this.senderOf(job, guest), mode.isFinalSync);
     const begun = running(job, startedMs);
     const base = withVolumes(job, begun, volumes);
-    // Write the status before sending, to acknowledge a user's request or to record the job's first attempt. Without
-    // `status.lastAttemptTime`, deleting the job would leave its copies behind.
+    // Whether to write the job's status before sending data. That acknowledges a user's request for a run. It also
+    // records the job's first attempt, without which deleting the job would not remove its copies.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
     const { isQuiet, survey } = this.#intervals.begins(job, guest, isAnnounced || isAwaited || base !== begun);
     if (isAnnounced) await this.write(job, base);
-    // Record in `status.copies` that some volumes are not replicated any more. Send even if this write fails.
+    // Drop the volumes that this run omits from `status.copies`. A failed status write must not prevent the run.
     else if (base !== begun && !mode.isFinalSync) await this.write(job, base).catch(() => undefined);
     const display = new ProgressReporter(clock, isAnnounced, (progress) =>
       this.write(job, progress === undefined ? base : { ...base, progress }),
@@ -150,7 +150,6 @@ export class JobExecutor {
       outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
     }
     outcome = withLog(outcome, [...result.log, ...notes]);
-    // A successful run wrote the job's status before pruning. Write again only after a failure or new log lines.
     if (!isDeepStrictEqual(outcome, written)) await this.write(job, outcome);
   }
 
@@ -192,7 +191,7 @@ export class JobExecutor {
     const [job, ...twins] = this.#options
       .jobs()
       .filter(({ spec, status }) => spec.guestName === guest.metadata.name && status?.jobId === request.job);
-    // Copies name their job by `status.jobId`, so a duplicate id makes their owner ambiguous.
+    // Refuse ReplicationJobs with the same `status.jobId`: each would mistake the other's copies for its own.
     if (twins.length > 0) throw new QuorateError("JobIdNotUnique", sharedId(request.job));
     if (job !== undefined) await this.#firstCopies.cancelFor(job, request.volumes);
     const { jobs, ...scope } = this.#retentionScope(guest);
@@ -220,8 +219,8 @@ export class JobExecutor {
       source: this.#options.node,
       nodes: this.#options.nodes(),
       mayHave: nodesOf(jobs),
-      // Pruning deletes the snapshots of any job that is missing from `jobs`, unless the list is omitted. Omit it while
-      // a ReplicationJob has no id yet: a recreated job may regain its old id, and need its old snapshots.
+      // List the guest's job ids, so that deleted jobs' snapshots are pruned. Omit the list while a job has no id yet:
+      // it may be a recreated job, which regains its old id and needs those snapshots.
       ...(ids.length === jobs.length ? { jobs: ids } : {}),
     };
   }

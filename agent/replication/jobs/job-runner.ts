@@ -137,7 +137,7 @@ export class JobRunner {
   #sourceOf(job: ReplicationJob): Guest | undefined {
     const guest = this.#options.guest(job.spec.guestName);
     const { nodeName, lastNodeName, volumes = [] } = guest?.status ?? {};
-    // A guest has no disks before its first start.
+    // `status.volumes` is empty until the guest's disks are created, so there is nothing to replicate before then.
     return nodeName === this.#options.node && lastNodeName === nodeName && volumes.length > 0 ? guest : undefined;
   }
 
@@ -206,8 +206,7 @@ export class JobRunner {
   #isOnTime(job: ReplicationJob): boolean {
     const { status, spec } = job;
     if (spec.suspend || status?.nextSyncTime === undefined) return false;
-    // Jobs with `intervalSeconds` use `nextSyncTime` only for retries. Their first replication run starts at once, even
-    // if this host's clock is behind.
+    // A job with `intervalSeconds` has its own timer. Unless it has failed, only its first run is due here, at once.
     if (spec.intervalSeconds !== undefined && !status.failCount) return status.lastAttemptTime === undefined;
     const next = Date.parse(status.nextSyncTime);
     if (next > this.#options.clock.wallMs()) return false;
@@ -219,7 +218,7 @@ export class JobRunner {
   }
 
   async #correct(job: ReplicationJob): Promise<void> {
-    // Patch only an unchanged job: if its target node has changed again, the patch describes the wrong copy.
+    // Make the status patch conditional: it would be wrong if the job's target node has changed since the read.
     const { resourceVersion } = job.metadata;
     await patchStatus(this.#options, REPLICATION_JOBS, job, correction(job), { resourceVersion });
   }

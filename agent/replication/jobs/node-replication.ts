@@ -228,9 +228,9 @@ export class NodeReplication {
    */
   prepareReverseRun(guest: Guest, behind: MigratedDisks): boolean {
     const { node, guests, storages } = this.#options;
-    // Require an unsuspended ReplicationJob between this node and the guest's new one, in either direction.
+    // A job that replicated to the migration's target reverses its direction, so either node may be its target now.
     if (![behind.target, node].some((end) => this.#jobTo(end, guest)?.spec.suspend === false)) return false;
-    // Refresh the list of running guests: incoming replication is refused while the guest seems to run here.
+    // Once the guest has left, relist the running guests, or this node would refuse replication to its old disks.
     const left = () => behind.left().then(() => guests.observe());
     const replicated = storages.replicatedVolumes(guest).map(({ volume }) => volume);
     this.#reverseReplication.expect(vmidOf(guest), { ...behind, guest: guest.metadata.name, replicated, left });
@@ -310,7 +310,7 @@ export class NodeReplication {
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     if (volumes.length === 0) return;
     const job = this.#jobTo(target, guest);
-    // Job ids end in a node id, and those start at 1, so no real job has the suffix 0.
+    // Without a ReplicationJob, use the id `<vmid>-0`. Real job ids are `<vmid>-<node id>`, and node ids start at 1.
     const jobId = job?.status?.jobId ?? `${guest.status?.vmid ?? 0}-0`;
     await this.#jobs.runNow({ job: jobId, target, volumes, ...limit }, guest, parts, signal);
   }

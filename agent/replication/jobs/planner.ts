@@ -95,8 +95,7 @@ export function planVolume(
       "ExistingSnapshots",
       "it has snapshots that no job made; set spec.existingSnapshots to Send or Skip",
     );
-  // Whether the volume's initial transfer is unfinished. A copy may exist by then, with only the volume's pre-existing
-  // snapshots, which are sent before any snapshot that the ReplicationJob took.
+  // Whether this is still the volume's initial transfer: the target has no snapshot taken by the ReplicationJob yet.
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && snapshotsOfJob(target, target.replicaOf).length === 0);
   const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
@@ -201,15 +200,14 @@ export function stepsOf(
 function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): Beyond | "Unknown" {
   const newer = after(target.versions, base);
   const isOwn = target.replicaOf === undefined;
-  // Whether the guest moved to the source node's copy at or after the common snapshot, as in a failover. If so, the
-  // target's later data belong to a history that the guest has abandoned.
+  // Whether the guest moved to the source node since the base, as in a failover, abandoning the target's later data.
   const hasEnded = source.tookOverAt !== undefined && source.tookOverAt >= base.order;
   if (isOwn) {
-    // Other software created the target's volume, and no Quorate guest ever used it.
+    // Whether the target's volume belongs to other software: it has neither a Guest uid nor a snapshot by Quorate.
     const isForeign =
       source.guest !== undefined && target.guest === undefined && target.versions.every(({ job }) => job === undefined);
     if (!hasEnded || isForeign) return newer.length === 0 ? "Nothing" : "Unknown";
-    // The target has the guest's former disk. Writes that it got after the common snapshot become a recovery point.
+    // The guest used to run on the target. Keep what it wrote there after the base snapshot as a recovery point.
     return newer.length > 0 || isWritten(target) ? "Keep" : "KeepIfWritten";
   }
   const sent = newer.filter(({ job }) => job !== undefined);
@@ -219,13 +217,13 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
     return newer.length === 0 ? "Nothing" : "KeepIfWritten";
   }
   if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Keep";
-  // A mirror's standby may have snapshots that this site sent and has since pruned, which is no conflict. They are
-  // recognized by having the base's epoch, because each epoch has only one primary site.
+  // A standby's extra snapshots are no conflict if this site sent them, and then pruned its own. That is so if they
+  // have the same mirror epoch as the base, because only one site sends in each epoch.
   const { epoch } = base.stamp ?? {};
   if (epoch !== undefined && isRetainedId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
     return "Keep";
-  // It is a conflict if a completed replication run gave the target data that the source lacks. A run sends its own
-  // job's snapshot last, so that snapshot distinguishes a completed run from an interrupted one.
+  // Report a conflict if the target's extra snapshots include one of the job's own. Such a snapshot is sent last, so
+  // the extra data come from a completed replication run, not an interrupted one.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
   return sent.length < newer.length || isWritten(target) ? "Keep" : "RollBack";
 }
@@ -236,8 +234,8 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
  */
 function areSuperseded(newer: readonly Snapshot[], base: Snapshot, { stamp }: VolumeState, copy: VolumeState): boolean {
   if (stamp?.continues === undefined || isRetainedId(copy.replicaOf) || isWritten(copy)) return false;
-  // `stamp.continues` is the guest's run number before its live migration. Check it on the base too: run numbers can
-  // repeat after an etcd restore, so the newer snapshots alone could match by coincidence.
+  // Require that the base, too, is from the guest run that was migrated (`stamp.continues`). An etcd restore can repeat
+  // run numbers, so the newer snapshots alone could match by coincidence.
   if (base.stamp?.run !== stamp.continues) return false;
   return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
 }

@@ -111,7 +111,7 @@ export class ReplicationReceiver {
     this.#identityAt = now;
     await this.#starts.run("server", async () => {
       if (this.#server === undefined) await this.#startServer(identity, address);
-      // Update the server's certificate if the node's was renewed, whether just now or by an outgoing transfer.
+      // Switch the running transfer server to the node's renewed TLS certificate.
       else if (identity !== this.#served) this.#server.setIdentity(identity);
       this.#served = identity;
     });

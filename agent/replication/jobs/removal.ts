@@ -85,7 +85,7 @@ export class Removals {
     const guest = this.#options.guest(spec.guestName);
     if (guest?.status?.nodeName !== node || guest.status?.lastNodeName !== node) return undefined;
     if (jobVmid(status.jobId) !== guest.status?.vmid) return undefined;
-    // Keep the copies if the Guest or Cluster is being deleted, even if the job got `CopiesUnwanted` before that.
+    // Deleting a Guest or Cluster must not destroy copies, so skip even a removal that was requested earlier.
     const isEnding = (object: Cluster | Guest | undefined) => object?.metadata.deletionTimestamp !== undefined;
     if (isEnding(guest) || cluster() === undefined || isEnding(cluster())) return undefined;
     return () => this.#remove(job, guest, answer === undefined);
@@ -105,7 +105,7 @@ export class Removals {
     const acquire = (operation: "Removal" | "Replication", target?: string) =>
       locks.acquire(job.spec.guestName, { operation, name, target, timeoutMs: LOCK_WITHIN_MS });
     let lock: GuestLock | undefined;
-    // Replicating may take long, so swap the `Removal` lock, which blocks the guest's other jobs, for `Replication`.
+    // Replicates to a copy to verify it. That may take long, so it uses a weaker lock that lets other jobs run.
     const send = async (target: string) => {
       lock?.release();
       lock = await acquire("Replication", target);
@@ -116,13 +116,13 @@ export class Removals {
     };
     try {
       const targets = [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])];
-      // Contact the target nodes before locking the guest, so that an unreachable one does not block its other jobs.
+      // Fail on an unreachable node now: waiting for it under the guest's lock would block the guest's other jobs.
       for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
         await (await parts(target, guest)).target.describe(volumes(guest));
       lock = await acquire("Removal");
       const now = this.#options.guest(job.spec.guestName);
       if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;
-      // A volume that is moving to another storage may still get new copies, so their removal must be repeated later.
+      // A volume move in progress may create more copies, in which case the job's cleanup must be repeated later.
       const isMoving =
         locks.isHeld(job.spec.guestName, "VolumeMove", "VolumeMoveRestart", "UnfinishedSwitch") ||
         !isDeepStrictEqual(volumes(now), volumes(guest));
@@ -196,8 +196,8 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
     }
     return written;
   };
-  // Test copies that seem slightly modified by replicating to them: an incremental receive fails only after real
-  // writes. ZFS can report one written block on an unmodified zvol, as after a cancelled live migration.
+  // ZFS can report a written block on an unmodified zvol. To find out whether such a copy has really changed, replicate
+  // to it: an incremental receive fails only after real writes.
   const doubtful = await check();
   for (const { node } of doubtful) await parts.send(node);
   const [written] = doubtful.length === 0 ? [] : await check();

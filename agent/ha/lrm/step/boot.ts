@@ -29,7 +29,7 @@ export function followBootOrder(world: World): readonly Change[] {
   const { state, view, now } = world;
   const { boot } = state;
   if (view.bound === undefined || boot?.turns.length === 0) return [];
-  // While no guest can start, as without quorum, keep resetting the timeout of the boot order's current group.
+  // Guests start in groups at boot. Keep a group from timing out while no guest can start, as without quorum.
   if (!mayAct(world))
     return boot === undefined || now < boot.since ? [] : [{ state: { boot: { ...boot, since: now } } }];
   if (boot === undefined) return [fixOrder(view.bound, world)];
@@ -67,8 +67,8 @@ function resume(boot: BootOrder, world: World): readonly Change[] {
   const delays = turn.map((id) => (hasStarted(id, world) ? (boundGuest(id, world)?.delay ?? 0) : 0));
   const delayUntil = Math.max(boot.delayUntil, now + Math.max(0, ...delays));
   if (!isStuck && left.length > 0) return [{ state: { boot: { turns: [left, ...later], since: now, delayUntil } } }];
-  // If a group of the boot order times out, its unstarted `onBoot` guests join the last group, which has no timeout.
-  // They have no start command, so only the boot order can start them.
+  // At boot, guests start in groups. If a group times out, move its unstarted `spec.onBoot` guests to the last group,
+  // because nothing else would start them.
   const again = left.filter((id) => boundGuest(id, world)?.onBoot === true);
   const turns = again.length === 0 ? later : [...later.slice(0, -1), [...(later.at(-1) ?? []), ...again]];
   const events = left.map((id) => lrmEvent("boot.passed-over", id, { seconds: TURN_TIMEOUT / 1000 }));

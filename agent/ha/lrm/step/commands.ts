@@ -125,7 +125,7 @@ function planCommand(asked: Case, world: World): Change | undefined {
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }
-  // Defer the command while the guest is locked, as by a backup. Starting a running guest is a no-op, so allow that.
+  // Defer a CRM command while the guest is locked, as by a backup, unless it only asks a running guest to run.
   const isLocked = world.policy.heedsLocks && lock !== undefined && !(state === "Started" && running === true);
   return isLocked ? undefined : carryOut(asked, world, ended);
 }
@@ -141,7 +141,7 @@ function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Cha
   const { running, command } = guest;
   const { watchdog } = world.view;
   const isGuarded = watchdog.armed || guest.withoutHa !== undefined;
-  // Stop a guest in a crash loop, which systemd would restart forever. It then counts as crashed.
+  // Stop a guest that systemd keeps restarting after crashes, so that the LRM's own crash handling applies.
   if (running === true && guest.failure !== undefined && guest.lock === undefined && !isOnDemand(guest.withoutHa))
     return stop(asked);
   // Report Ok for a running HA guest only once the watchdog is armed. If this host is lost later, the CRM relies on the
@@ -174,8 +174,8 @@ function refuseUnguarded(id: string, uid: string, world: World): Change | undefi
 function stopOnce(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   if (guest.running !== false) return stop(asked);
-  // Give the watchdog time to be armed, so that this stop's result has `armed` set. Without that flag, the CRM would
-  // not rely on a watchdog reset for this guest if the host is lost later.
+  // Delay reporting an HA guest's stop until the watchdog is armed, so that the guest is recorded as protected by it.
+  // If this host is lost later, the CRM relies on a watchdog reset only for guests with that record.
   const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || hasArmingTimedOut(world);
   return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
 }

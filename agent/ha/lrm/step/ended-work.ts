@@ -84,7 +84,7 @@ function endMove(work: EndedWork, world: World): Change {
   const { guest: id, mode = "restart", outcome } = work;
   const guest = named(world.view.guests, id);
   if (guest?.command.uid !== work.uid) {
-    // The CRM needs no result for a move whose command it has replaced: it has seen the move succeed, or cancelled it.
+    // The CRM has issued a newer command, so it does not await this migration's result. Only emit an event.
     const isDone = mode === "live" && outcome === "Ok";
     return {
       events: [isDone ? lrmEvent("move.ok", id, { mode, target: work.target }) : lrmEvent("move.given-up", id, {})],

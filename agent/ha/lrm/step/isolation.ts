@@ -23,7 +23,7 @@ export function relinquishGuests(world: World): readonly Change[] {
   const givenUpEvents =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
   const begun = begunWork(world);
-  // A cancelled migration may have stopped its guest already. Remember the guest, to replicate its last writes too.
+  // Track guests whose migration is cancelled: it may have stopped them without replicating their last writes.
   const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world)])];
   const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
   const ends = [...new Set([...runningHere(view), ...unsent])].filter(

@@ -30,10 +30,9 @@ export function judgeLease(past: LeaseHistory | undefined, seen: LeaseSeen | und
   if (seen === undefined) return "missing";
   if (past === undefined) return "known";
   if (seen.epoch < past.epoch) return "wentBack";
-  // If `leaseTransitions` rose and this host is the holder, it acquired the Lease but missed the API server's reply.
+  // A higher epoch means another holder took the Lease, unless this host acquired it and the API's reply was lost.
   if (seen.epoch > past.epoch) return seen.holder === "self" ? "known" : "taken";
-  // The holder changed although `leaseTransitions` did not. So an etcd restore lowered that counter, and the new
-  // holder's acquisition raised it again.
+  // A new holder can have the epoch that this host had, if an etcd restore lowered the epoch in between.
   if (seen.holder === "crm" || seen.holder === "other") return "taken";
   return seen.beat === undefined || seen.beat < past.beat ? "wentBack" : "known";
 }

@@ -14,7 +14,7 @@ export function holdLease(world: World): readonly Change[] {
     const resets = mayRun(world).length > 0;
     return [forgetEpoch(world), ...(resets ? expire("this boot has lost its lease while guests ran here", world) : [])];
   }
-  // A Lease from a restored etcd is unreliable, so no guest is started or stopped because of it.
+  // After an etcd restore, the Lease's holder is outdated. Treat the Lease as not held, but leave guests running.
   if (wentBack === true) return [forgetEpoch(world)];
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
@@ -45,7 +45,7 @@ function loseLease(world: World): readonly Change[] {
 
 function expire(why: string, world: World): readonly Change[] {
   const { watchdog, sameRound } = world.view;
-  // A disarmed watchdog cannot reset the host, so in that case an event asks the administrator to do it.
+  // The host has lost its Lease and must reset. If its watchdog is disarmed, ask the administrator with an event.
   const guests = mayRun(world).length;
   const isUnguarded = !watchdog.armed && !sameRound;
   const unguarded = isUnguarded ? [lrmEvent("lease.lost-unarmed", undefined, { guests, repeats: true })] : [];
@@ -128,7 +128,7 @@ export function releaseWhenDue(world: World): readonly Change[] | undefined {
     return mayClose ? release("disarm", world) : [];
   }
   if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;
-  // Keep the LRM active while the watchdog cannot be armed. It then keeps trying, and the CRM sees when it works again.
+  // Do not go idle while arming the watchdog fails: only further attempts can show the CRM that it works again.
   if (view.watchdog.problem !== undefined || (policy.guardsWhatMayRun && hasGuarded(world))) return undefined;
   return [{ events: [lrmEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }, ...release("idle", world)];
 }
