@@ -43,7 +43,7 @@ interface Access extends Pick<AccessController, "name" | "reads"> {
 export function accessController(client: Pick<KubeApi, "get">, access: Access): AccessController {
   return {
     name: access.name,
-    // For up to 30 s after Quorate is installed, its admission policy sees no Clusters and wrongly rejects the Role.
+    // Retry soon: for up to 30 s after installation, Quorate's admission policy wrongly rejects this controller's Role.
     retryWithinMs: 5_000,
     reads: access.reads,
     gather: {

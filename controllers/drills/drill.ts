@@ -101,7 +101,7 @@ export function cloneOf(
       namespace,
       name: drill.cloneName,
       labels: { [DRILL_LABEL]: name },
-      // Start the test clone by annotation: a guest with `spec.runStrategy` would be migrated for host maintenance.
+      // Start the FailoverTest's Guest by annotation. With `spec.runStrategy`, host maintenance would migrate it.
       annotations: {
         [REQUEST_ANNOTATION]: "Start/drill",
         ...(text !== undefined && { [CONSOLE_TEXT_ANNOTATION]: text }),
@@ -135,7 +135,7 @@ export function verdictOf(
   const ready = findCondition(clone, "Ready");
   if (source?.state === "Failed") return failed(source.reason ?? "SourceFailed", source.message ?? "");
   const isReady = readiness.type === "Console" ? !!findCondition(clone, CONSOLE_PRINTED) : ready?.status === "True";
-  // Require that the clone's disks got the guest's data (`Filled`): an older agent boots the clone on empty disks.
+  // Older agents ignore `spec.source` and boot the test Guest on empty disks, which must not pass the FailoverTest.
   if (isReady && state === "Running" && source?.state === "Filled") {
     const address = readiness.address ?? addresses[0] ?? "";
     if (readiness.type === "TCP" && guest.status?.addresses?.includes(address))

@@ -56,13 +56,12 @@ export function adoptGuest(
   const rememberedUids = new Set(
     records.filter(({ what }) => what.vmid === vmid).flatMap(({ what }) => what.uids ?? []),
   );
-  // Refuse disks that are labelled with an unknown Guest UID: they may belong to another Guest with the same vmid.
-  // Exception: if the agents remember no UID for this guest, one unknown UID is taken to be its former one.
+  // Find the unknown Guest UIDs on the disks with this vmid. Such disks may belong to another Guest.
   const strangers = uids.filter((one) => one !== uid && one !== exportedUidOf(guest) && !rememberedUids.has(one));
   if (strangers.length > 0 && (rememberedUids.size > 0 || strangers.length > 1))
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;
   if (isStopped && own.length === 0) {
-    // Treat the guest as new if its disks have no Guest UID, as after a return to Proxmox VE. It is imported again.
+    // Disks without a Guest UID belong to another hypervisor. Treat the Guest as new, so that it has to import them.
     if (allDisks.some((disk) => isForeign(disk) && disk.what.vmid === vmid)) return undefined;
     if (records.length === 0 || (spec.volumes ?? []).length === 0) return undefined;
     return `Guest "${name}" ran on ${records.map(({ node }) => node).join(" and ")} with vmid ${[...remembered].join(" and ") || "?"}, and no disks of vmid ${vmid ?? "?"} were found; a pool may not be imported there, or a storage be missing in the Cluster`;
@@ -80,8 +79,8 @@ export function adoptGuest(
   const doubt = isStopped && chosen !== home.node ? missingStorageOf(guest, missing) : undefined;
   if (doubt !== undefined)
     return `Guest "${name}" is stopped, and ${home.node} has disks of it, but ${doubt}, and may have newer ones; import or mount it, correct its nodeNames in the Cluster, or continue without it: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
-  // Detect a partial import from another hypervisor, where only some of the guest's disks have a Guest UID. Binding the
-  // guest would let it start with the other disks, which have not passed the import's checks.
+  // An unfinished import from another hypervisor leaves some disks without a Guest UID. Detect this, or the guest could
+  // start with disks that the import never checked.
   const isOwn = ({ what }: FoundOnNode<FoundDisk>) =>
     own.some((disk) => disk.node === home.node && disk.what.volume === what.volume);
   const isNamed = ({ what }: FoundOnNode<FoundDisk>) =>
@@ -90,7 +89,7 @@ export function adoptGuest(
   if (left !== undefined && isStopped)
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/how-to/back-to-proxmox.md)`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
-  // Collect the UIDs that the Guest had before it was recreated: from its disks or, if none is listed, from the agents.
+  // Find a recreated Guest's former UIDs on its disks. If no disk was found, use the UIDs that the agents recorded.
   const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;
   return { guest: name, ...home, vmid, uids: withOlderUids(earlier, records, uid), ...(volumes && { volumes }) };
 }

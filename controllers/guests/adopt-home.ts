@@ -97,8 +97,8 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
   const owners = holdings.filter(({ isOwn }) => isOwn);
   const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;
-  // Among nodes with a mirror's standby copy, prefer the guest's bound node, which its HAResource may refer to. That
-  // copy need not be the newest, because a promotion makes its own choice.
+  // At a mirror's standby site, keep the guest on its bound node even if another node has a newer copy. Its HAResource
+  // may name the bound node, and a promotion chooses the copy to start from anyway.
   const standbys = holdings.filter(({ isStandby }) => isStandby);
   const standby = standbys.some(isOfLastRun)
     ? (standbys.find(({ node }) => node === bound) ?? standbys.find(isOfLastRun))

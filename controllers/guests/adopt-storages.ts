@@ -37,13 +37,13 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
 export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   if ((guest.status?.volumes ?? []).length > 0) return undefined;
   const storageOf = (volume: string) => disks.find(({ what }) => what.volume === volume)?.what.storageName;
-  // Keep a volume whose disk no host reported: if `status.volumes` omitted it, the agent would create an empty disk.
+  // List a volume in `status.volumes` even if its disk was not found, or the agent would recreate it empty.
   const had = volumesOf(guest).filter(({ name }) => storageOf(name) || !hadDisks(guest) || !isNewVolume(guest, name));
   const hasMoved = had.some(({ name, storageName }) => (storageOf(name) ?? storageName) !== storageName);
   const areOwn = disks.every(({ what }) => what.replicaOf === undefined) && disks.some(({ what }) => what.run);
   if (!hasMoved && !(areOwn && had.every(({ name }) => storageOf(name)))) return undefined;
   const storages = new Map(had.map(({ name, storageName }) => [name, storageName]));
-  // Include volumes that were removed from the spec, because they may be added again.
+  // List every disk found, even if the Guest's spec lacks its volume: a user may add that volume again.
   for (const { what } of disks) storages.set(what.volume, what.storageName);
   return [...storages].map(([name, storageName]) => ({ name, storageName }));
 }

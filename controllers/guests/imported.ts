@@ -63,8 +63,8 @@ function problemOf(guest: Guest, volume: GuestVolume, nodes: readonly ClusterNod
   const own = found.find(({ node }) => node === home);
   if (own === undefined)
     return `${home} has no ${name} in storage "${volume.storageName}"; import the pool or rename the dataset there, correct spec.initialNodeName, or give the volume an image`;
-  // If another node's disk was written to, or has later snapshots than the disk on `spec.initialNodeName`, the imported
-  // machine may last have run on that other node.
+  // Refuse to import an outdated replica. Writes or later snapshots on another node's disk suggest that the machine
+  // last ran there, and not on `spec.initialNodeName`.
   const newer = found.find(
     ({ node, modified, snapshotTime = "" }) =>
       node !== home && (modified === true || snapshotTime > (own.snapshotTime ?? "")),

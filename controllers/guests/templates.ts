@@ -40,8 +40,8 @@ export function templatesController(): Controller<never, Record<never, never>> {
       guests: (guest) => {
         if (!guest?.spec.template) return "none";
         const { uid, generation, annotations } = guest.metadata;
-        // Also reconcile when `status.volumes` changes: an override of a volume's `storageName` is refused until the
-        // volume is listed in that field, and must then be retried.
+        // A Guest may override its template's `storageName` only once the volume appears in `status.volumes`. Watch
+        // that field, to retry an override that was refused earlier.
         return JSON.stringify([uid, generation, annotations, guest.status?.volumes?.map((each) => each.storageName)]);
       },
       nodes: (node) => JSON.stringify([node?.status?.sought?.guestUids, node?.status?.found?.guests?.length]),

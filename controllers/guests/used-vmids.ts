@@ -49,8 +49,8 @@ export function noteUsed(
   const entries = [...reserved].slice(0, MOST_RESERVED).map(([uid, vmid]) => `${uid}=${vmid}`);
   const owners = entries.sort().join();
   const isNoted = noteIn(cluster) === used && reservedIn(cluster) === owners;
-  // Write the Cluster first, since its write conflicts most often. If only the ConfigMap were written, the new vmids
-  // would be wasted: marked as used, but reserved for no Guest.
+  // Write the Cluster, which reserves the new vmids for their Guests, before the ConfigMap, which only marks them as
+  // used. In the other order, a write conflict on the Cluster would waste these vmids.
   return [
     ...(isNoted ? [] : [note(CLUSTERS, cluster, { [RESERVED_VMIDS_ANNOTATION]: owners })]),
     ...(config === undefined || noteIn(config) === used ? [] : [note(CONFIG_MAPS, config)]),

@@ -56,8 +56,7 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
   const known = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.guests));
   const disks = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.disks));
   const places = placesOf(guest, witnesses);
-  // `kubectl quorate adopt --as-new` asks for empty disks by an annotation that stays on the Guest. Ignore it once the
-  // Guest has had disks.
+  // A Guest that has had disks must not get empty ones because of a leftover `adopt --as-new` annotation.
   const hadDisks = annotations?.[PROVISIONED_ANNOTATION] !== undefined || disks.some(({ what }) => what.uid === uid);
   const mayBeNew = places.size === 0 && !hadDisks;
   if (mayBeNew && decidedOf(guest) === "StartAsNew") return { is: "New" };
@@ -163,7 +162,7 @@ function notOnHosts(
 ): Whereabouts {
   const [place, ...others] = places;
   if (others.length > 0) return unclear([...places.values()].join(", but "));
-  // If a Guest with disks has lost `status.vmid`, wait until a host reports them: a new vmid would mean empty disks.
+  // A lost `status.vmid` must be recovered from the guest's disks. With a new vmid, the guest would get empty disks.
   const needsNumber = (spec.volumes ?? []).length > 0 && status?.vmid === undefined;
   if (needsNumber && (hadDisks || (place !== undefined && silent.includes(place[0])))) {
     const where = place === undefined ? "it had disks" : place[1];

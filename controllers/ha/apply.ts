@@ -112,7 +112,7 @@ async function take(
   }
   const { confirmedBy, rebooted, reasons: why, proof } = await confirm(node, context);
   requireMayAct(context);
-  // Take the Lease only if it is unchanged since the node was proven off. If its agent has renewed it, this fails.
+  // Update the Lease's list of running guests. A host that is confirmed to be powered off runs none.
   const annotations = { [GUESTS_ANNOTATION]: confirmedBy === undefined ? survivors(lease, objects, remaining) : "{}" };
   const claim = { holder: CRM_HOLDER, durationSeconds: 3600, annotations };
   await takeLease(context.client, lease, claim, { clock: context.clock, signal: context.signal });

@@ -177,7 +177,7 @@ export class ClusterCrm {
         const cached = this.#options.objects();
         if (cached === undefined) this.#listensSince = this.#options.clock.elapsedMs();
         if (cached === undefined || leadership.signal.aborted || !leadership.mayAct()) return;
-        // Take the fencing delays from the uncached objects: the caches may lag behind the previous leader's writes.
+        // Compute the fencing delays from the API server's reply: the watch cache may lack the last leader's writes.
         if (read !== undefined) this.#watch.takeTimings(read.cluster, read.nodes);
         steps += 1;
         this.#quiet = undefined;
@@ -204,7 +204,7 @@ export class ClusterCrm {
     const { signal } = leadership;
     const now = clock.elapsedMs();
     const wallMs = clock.wallMs();
-    // Move requests are normally read once per `ROUND_MS`. A new Migration skips that wait.
+    // Start a CRM round at once for a new Migration, which would otherwise wait for up to `ROUND_MS`.
     const isAsked = objects.migrations.some(({ status }) => status?.observedGeneration === undefined);
     const sameRound = !isAsked && now - this.#lastRound < ROUND_MS;
     if (!sameRound) this.#lastRound = now;
@@ -215,8 +215,8 @@ export class ClusterCrm {
     const context = this.#context(objects, view, leadership, now);
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
-    // An etcd restore may bring back outdated confirmations that a host is off. Remove them before setting the
-    // condition StoreWentBack, because a new leader that finds the condition set skips the removal.
+    // An etcd restore can bring back a confirmation that a host is off, although the host runs again. Delete these
+    // before recording the restore in the Cluster: a new leader that finds it recorded would not delete them.
     const nodes = wentBack ? await this.#withdrawConfirmations(signal) : objects.nodes;
     const leasesChanged = await applyCrmEffects(result.effects, { ...objects, nodes }, context, (applied) =>
       this.#report(recordedEvents(before, result, applied), objects),
@@ -243,7 +243,7 @@ export class ClusterCrm {
       this.#state = undefined; // all objects are being read again
       return { leasesChanged: true, quiet: false };
     }
-    // The CRM may idle only after a full evaluation. With `sameRound`, move requests and status updates were skipped.
+    // A step between two rounds (`sameRound`) skips move requests, so it cannot show that the CRM has nothing to do.
     return { leasesChanged, quiet: !sameRound && isWritten && view.quorate && isIdle(result) };
   }
 
@@ -295,7 +295,7 @@ export class ClusterCrm {
   #keep(before: CrmState, { state }: CrmStepResult): void {
     const { left = {}, settledReturns = [], settledAt } = state;
     this.#remembered = { left, settledReturns, ...(settledAt === undefined ? {} : { settledAt }) };
-    // Once the CRM has recovered from an etcd restore, clear the signs of it. The cached Cluster would show this later.
+    // Notify the observer directly that the etcd restore is handled, because its cached Cluster lags behind.
     if (before.storeWentBack !== undefined && state.storeWentBack === undefined)
       this.#watch.observer.forgetEtcdRestore();
     this.#state = state;

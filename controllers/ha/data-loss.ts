@@ -124,7 +124,7 @@ function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number
   if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");
-  // If the storage failure has halted the guest since its last start, its condition Ready shows when.
+  // A guest that was halted by a storage failure stopped writing when its condition Ready last changed.
   if (isHalted(guest.status?.state, ready?.reason) && since >= Date.parse(guest.status?.startTime ?? "")) return since;
   const suspended = used.map((storage) => Date.parse((storage?.state === "Suspended" && storage.failureTime) || ""));
   return Math.max(...suspended) || undefined;

@@ -12,7 +12,7 @@ export function emitEvent(
   { events, log }: { readonly events: EventRecorder; readonly log: Logger },
 ): void {
   log.info({ class: event.class, kind: event.kind, subject: event.subject, ...event.data }, event.message);
-  // RequestStart -> Started gets no Kubernetes Event: there is one for the start request, and one from the agent.
+  // Emit no Kubernetes Event when a guest enters state Started: the CRM's start request and the agent each emit one.
   const isImplied = event.kind === "guest.state" && event.data.from === "RequestStart" && event.data.to === "Started";
   if (event.class === "role" || isImplied) return;
   const objects = { guest: [...resources, ...guests], node: nodes, cluster: [] }[event.about];
@@ -37,8 +37,8 @@ export function recordedEvents(
   applied: readonly CrmEffect[],
 ): HaEvent[] {
   const recorded = new Set(applied.map(recordOf));
-  // Omit a fenced node's events if a write that moves one of its guests out of state `Fence` was not applied. The CRM
-  // then processes the node's fence again, and emits the events at that time.
+  // If a guest is left in state `Fence` by a failed write, the CRM will process its node's fence again. Omit that
+  // node's events here, or they would be emitted twice.
   for (const effect of effects.slice(applied.length)) {
     const old = effect.type === "setResource" ? named(before.guests, effect.guest) : undefined;
     if (old?.state === "Fence") recorded.delete(`node ${old.node}`);

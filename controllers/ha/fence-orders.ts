@@ -80,7 +80,7 @@ export class FenceOrders {
       const request = requests.get(name);
       const isAsked = lost.has(name) || request !== undefined;
       if (before === undefined && !isAsked && !isSettled) return [];
-      // Keep the successful power-off order, which is the fence's proof, until the cache shows the Lease as taken.
+      // A completed power-off order proves the node off. Keep it until the cache shows that the CRM holds its Lease.
       const kept = taken.has(name) ? before?.order : undefined;
       const order = isAsked ? this.#orderFor(node, objects, view, now, !lost.has(name)) : kept;
       if (order === undefined) this.#given.delete(name);
@@ -109,8 +109,8 @@ export class FenceOrders {
     const written = node.status?.fence?.order;
     const isWritten = written?.boot === boot && written.renewTime === renewTime;
     const before = this.#given.get(name);
-    // A new leader repeats its predecessor's completed power-off only if a failover needs it as a fence proof. A
-    // needless repeat could cut the power of a host that a user is booting.
+    // Check whether the previous leader has already powered this host off. A needless second power-off could hit the
+    // host while a user is booting it.
     const isDone = isWritten && answerTo(written, objects.nodes)?.outcome === "Off";
     const isEnough = isThere
       ? isDone || (isWritten && written.failures > 0)
@@ -163,7 +163,7 @@ function orderEvents(
   if (now === undefined || now === before) return [];
   const events: HaEvent[] = [];
   const answer = before && answerTo(before.order, nodes);
-  // Skip the failure of the last attempt in a round: its event was emitted before the pause between rounds.
+  // Report each failed power-off once. An order marked `isLast` has been reported, and only awaits its retry.
   if (answer?.outcome === "Failed" && before?.isLast !== true)
     events.push(haEvent("fence.failed", node, { by: before?.order.nodeName ?? "", error: answer.message }));
   const { uid, nodeName: by, level } = now.order;

@@ -57,14 +57,14 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   if (guest === undefined || source === undefined)
     return failed("GuestNotBound", `"${name}" has no node to be taken from; see its condition Ready`);
   if (source === target) return arrival(migration, facts);
-  // State Running means that the Migration has bound the guest to the target, so a guest found elsewhere has left
-  // again. Conclude that only from the CRM's own state (`record`), because the cached Guest may lag.
+  // A Running Migration has already bound the guest to the target. If the CRM's state (`record`) has the guest on
+  // another node, it was moved away again. The cached Guest cannot prove this, as it may be stale.
   const isBack = record !== undefined && migration.status?.state === "Running";
   if (source !== (migration.status?.sourceNodeName ?? source) || isBack)
     return failed("MoveFailed", `"${name}" went to ${source} meanwhile; see kubectl quorate why ${name}`);
   if (!settled || !view.quorate || state.storeWentBack !== undefined)
     return waits("ClusterNotReady", "it begins when the cluster is quorate, and the controllers know what runs");
-  // Force is allowed from an online node that lost the guest's disks: its agent has refused to start the guest.
+  // A forced Migration normally needs a lost source node. An online source that lacks the guest's data also qualifies.
   const lacksData = record?.state === "Recovery" && dataOn(source, guest, facts)?.is !== "Newest";
   const { member, abandoned } = named(view.nodes, source) ?? {};
   if (member === true && abandoned?.includes(name) !== true && !lacksData)
@@ -126,7 +126,7 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
     "Accepted",
     `the age of the copy is accepted, and "${name}" is taken from ${source} once that is off`,
   );
-  // Wait until the Migration's status has the source node and the copy's age, which are unknown after the move.
+  // Move the guest only after the Migration's status records the data loss, which cannot be computed afterwards.
   if (status?.ageOfDataSeconds === undefined) return accepted;
   const unproven = (node: string) =>
     waits(
@@ -134,13 +134,13 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
       `"${name}" may still run on ${node}. Make sure that the host is off, then: kubectl quorate confirm-off ${node} -n ${metadata.namespace}`,
     );
   if (resource !== undefined) return { ...unproven(source), recovers: true };
-  // The source need not be off if its agent has refused to start the guest (state `Recovery`). That agent must be alive
-  // and must not report the guest as running, because a user could have started it manually.
+  // The source host may stay powered on if the guest provably does not run there: the host's agent has refused to start
+  // it (state `Recovery`), is alive, and does not report it as running.
   const { member, agentAlive, guests } = named(facts.view.nodes, source) ?? {};
   const isRefused = named(state.guests, name)?.state === "Recovery" && member && agentAlive && !guests?.has(name);
   const isOff = isRefused || isConfirmedOff(source, name, facts);
   if (!isOff) return unproven(source);
-  // The lost target of a live migration may have resumed the guest without reporting it.
+  // The guest may also be running on the target of an earlier live migration, if that node's agent is down.
   const lost = reportsIn(objects.leases).find(
     ({ guest: moved, node, target }) =>
       moved === name &&
@@ -165,7 +165,7 @@ function isConfirmedOff(node: string, guest: string, { objects, view }: ForceFac
   const lease = leaseOf(node, objects.leases);
   if (seen === undefined || lease === undefined || seen.lease === "agent" || seen.spokeAt !== undefined) return false;
   if (seen.fence.confirmedOff === true) return true;
-  // `confirmedOff` is cleared when the CRM takes the node's Lease, so also check the ClusterNode's stored `lastFence`.
+  // Fencing a node clears the confirmation that it is off, so check whether its last fence was based on one.
   const { by, proof } = objects.nodes.find(({ metadata }) => metadata.name === node)?.status?.fence?.lastFence ?? {};
   return confirmsOff(by) && proof?.lease.epoch === leaseEpoch(lease) - 1 && guestsIn(lease)?.has(guest) !== true;
 }

@@ -260,7 +260,7 @@ export class Crm {
     const caches = this.#caches;
     if (!caches.synced || caches.leases.lastSeenAgeMs() > STALE_MS) return undefined;
     const cluster = this.#cluster(namespace);
-    // Wait until the hosts' existing guests are known (condition Adopted). In a recreated Cluster, any may be running.
+    // Run no CRM until the Cluster has adopted its hosts: they may be running guests of which it has no record yet.
     if (cluster === undefined || !isAdopted(cluster)) return undefined;
     return {
       cluster,

@@ -211,7 +211,7 @@ export function arrivedWithoutHa(
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const { state, lastNodeName, migrationUid, commandResult } =
     guests.find(({ metadata }) => metadata.name === guest)?.status ?? {};
-  // Running proves success only for a non-live migration. A live one shows it before the target resumes the guest.
+  // Exclude live migrations: their Guest shows state Running even before the target node has resumed the guest.
   if (state === "Running" && lastNodeName === target && migration.status?.mode !== "Live")
     return { state: "Succeeded", reason: "Arrived", message: `"${guest}" runs on ${target}` };
   const hasFailed = commandResult?.nodeName === target && commandResult.outcome !== "Ok";

@@ -160,8 +160,7 @@ export class LeaseObserver {
       if (before !== undefined && beat !== undefined && formatBeat(beat) !== formatBeat(before))
         this.#beatAt.set(node, now);
       const since = annotations[STORE_WENT_BACK_ANNOTATION];
-      // Ignore an agent's report of an etcd restore if its host has since died. A host counts as alive while the uptime
-      // in its Lease advances; other changes of the Lease may come from the controllers.
+      // A dead host's Lease would report an etcd restore forever, so ignore a Lease whose heartbeat has stopped.
       const isRecent =
         beat === undefined || now - (this.#beatAt.get(node) ?? Number.NEGATIVE_INFINITY) <= REPORT_MAX_AGE_MS;
       if (since !== undefined && isRecent && spokeAt.has(node))

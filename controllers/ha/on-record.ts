@@ -19,7 +19,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
   const objects = {
     ...stored,
     nodes: stored.nodes.map(withMaintenance),
-    // Ignore the Leases: their lists of running guests may be stale, which only watching their renewals would reveal.
+    // Ignore the Leases: a single read cannot show whether their lists of running guests are still current.
     leases: [],
     guests: stored.guests.map((guest) => ({ ...guest, status: { nodeName: "", ...guest.status } })),
     resources: stored.guests.map((guest) => resources.get(guest.metadata.name) ?? unplaced(guest)),

@@ -259,8 +259,8 @@ function isRecorded(
   const isSameFence =
     failover.fenceTime === notes?.fenceTime &&
     (notes?.fenceTime !== undefined || (nodeName === record.node && !isJustRecovered));
-  // The same fence can yield different `fenceTime` values, as they are converted from the monotonic clock. So a
-  // failover also counts as recorded if HAResource.status already shows the guest on a new node.
+  // Do not record a failover twice: it is already recorded if the HAResource shows the guest on a new node. Comparing
+  // `fenceTime` is not enough, because its conversion from the monotonic clock varies.
   const showsNewNode = nodeName !== failover.sourceNodeName && state !== "Fence" && state !== "Recovery";
   return isSameFence || showsNewNode;
 }
@@ -286,7 +286,7 @@ function withStart(
   const failover = corrected(planned, record);
   const isStarting = failover.targetNodeName === record.node && record.state === "Started";
   if (!isStarting || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
-  // For a guest that failed over while stopped, the copy is chosen only at its start, so compute the data loss now.
+  // Compute the failover's data loss at the guest's start, because a stopped guest gets its copy chosen only then.
   const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");
   return { ...(ageMs >= 0 && { ageOfDataSeconds: Math.round(ageMs / 1000) }), ...failover, startTime: wall };
 }

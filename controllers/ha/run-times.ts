@@ -52,7 +52,7 @@ export class RunTimes {
         times.outSince ??= now;
         times.isDown ||= now - times.outSince >= seen.fenceDelay;
       } else if (!times.isDown) {
-        // The unreachable node may still run guests, in a quorate corosync partition without access to the API server.
+        // Assume that the unreachable node still runs its guests: it may have lost the API server, but kept quorum.
         times.outSince = undefined;
         times.until = now;
       }

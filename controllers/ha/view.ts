@@ -218,7 +218,7 @@ function guestViews(
 /** Forces a mirrored guest to stop while this site is not the mirror's active primary. Start requests are deferred. */
 function stoppedByMirror({ request: _, ...view }: GuestView, { status }: AnyResource): GuestView {
   if (view.withoutHa === undefined) return view.requested === "Started" ? { ...view, requested: "Stopped" } : view;
-  // If the guest was started outside the CRM, let the CRM record that first: it stops no guest recorded as Stopped.
+  // Delay the stop of a manually started guest until the CRM records it as Started, or no stop command would be sent.
   const isUnnoticed = isOnDemand(view.withoutHa) && view.running && (status?.state ?? "Stopped") === "Stopped";
   return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
 }

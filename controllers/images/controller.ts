@@ -28,7 +28,7 @@ export function imagesController(): Controller<never, Record<never, never>> {
 function statusWrite(image: GuestImage, nodes: readonly string[], now: string): Work {
   const status = imageStatus(image, nodes, now);
   if (!ownStatusDiffers(image.status, status, ["observedGeneration", "digest", "summary"], ["Ready"])) return NOTHING;
-  // Check the resourceVersion, so that a stale cache cannot replace or remove a pinned digest.
+  // Write with a resourceVersion precondition, so that a stale cache cannot overwrite the image's `status.digest`.
   const { resourceVersion } = image.metadata;
   const metadata = { ...identityOf(image), ...(resourceVersion === undefined ? {} : { resourceVersion }) };
   return applyStatus(GUEST_IMAGES, { metadata, status }, MANAGERS.images);

@@ -32,7 +32,7 @@ export function chooseAddress(input: LinkInput): LinkResult {
       message: `${place}: the link has no network, so the address must be given; set spec.links[number ${link}].address`,
     };
   }
-  // A node keeps its corosync address even if its agent reports no address, or several. Only a spec edit changes it.
+  // Keep the node's address in corosync.conf while it is in the link's network, whatever addresses the agent reports.
   if (current !== undefined && current.hostName === undefined && isInside(current.address, network)) {
     return { address: current.address };
   }

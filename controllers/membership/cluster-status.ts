@@ -181,7 +181,7 @@ function adopted({ adoption, decision }: ClusterStatusInput): Finding {
     return { type, status: "False", reason: adoption.reason, message: adoption.message };
   if (adoption.state === "Proposed" && decision.publish === undefined)
     return { type, status: "False", reason: "NotAdopted", message: adoption.message };
-  // Until the cluster has formed, a host may still report an existing corosync cluster of the same name.
+  // Adopted is Unknown until the first corosync.conf is published: a host may yet report an existing cluster to adopt.
   if (adoption.state === "New" && decision.publish === undefined)
     return { type, status: "Unknown", reason: "NotFormed", message: "no host has reported an earlier cluster" };
   return { type, status: "True", reason: "InForce", message: "the hosts follow this object" };
@@ -338,7 +338,7 @@ function configStatus(
   risk: OverrideRisk | undefined,
 ): Pick<ClusterStatus, "config"> {
   const shown = {
-    // While the ConfigMap is lost, the last version distinguishes this Cluster from a new one.
+    // If the corosync.conf ConfigMap is lost, keep `status.config`, or this Cluster would be mistaken for a new one.
     ...(published === undefined
       ? before?.version !== undefined && before
       : {

@@ -60,8 +60,7 @@ export function membershipController(options: MembershipOptions): Controller<Mem
       jobs: (job, snapshot) => `${ifLeaving(job, snapshot)}${job?.spec.transfer.network ?? ""}${job?.spec.mode ?? ""}`,
       leases: leaseContent,
       configMaps: true,
-      // Also reconcile a namespace with `IN_USE_LABEL`, which blocks its deletion, to remove the label once the
-      // namespace's Cluster is gone.
+      // Watch labelled namespaces even without a Cluster: `IN_USE_LABEL` must be removed, as it blocks their deletion.
       namespaces: (namespace, snapshot) => {
         const isOurs = namespace?.metadata.labels?.[IN_USE_LABEL] !== undefined || snapshot().clusters.length > 0;
         return isOurs ? (namespace?.metadata.resourceVersion ?? "gone") : "";
@@ -127,8 +126,7 @@ export function planNamespace(
       ...disconnectionEvents(plan.cluster, view),
       workOf(view, plan, { namespace, releaseNamespace, config }),
     ),
-    // Cache a stable plan as `rest`, so that later reconciles skip `planMembership` until an object changes. The plan's
-    // own writes invalidate that cache too, through their watch events.
+    // Remember the inputs of a stable membership (`rest`), so that later reconciles skip planning until they change.
     memory: {
       ...memory,
       ...told,

@@ -94,7 +94,7 @@ export function desiredFrom(input: DesiredInput): DesiredOutput {
 }
 
 function cryptoObstacle(nodes: readonly ClusterNode[]): string | undefined {
-  // To be safe, treat every node that reports a watchdog timeout as armed, whatever `status.watchdog.armed` shows.
+  // A cipher change can briefly break quorum and reset armed hosts. Any host that reports a timeout may be armed.
   const armed = nodes.find(({ status }) => status?.watchdog?.armed || status?.watchdog?.timeoutSeconds !== undefined);
   if (armed === undefined) return undefined;
   return (
@@ -189,7 +189,7 @@ function desiredNode(
     const message = `ClusterNode "${name}" asks for node id ${node.spec.nodeId}, and its host runs with ${nodeId}; nothing is rolled out for it: take spec.nodeId out, or set it to ${nodeId}`;
     problems.push({ reason: "NodeIdDiffers", node: name, message });
     const inForce = current?.nodes.find((one) => one.name === name);
-    // Ignore a spec whose `nodeId` differs from the host's corosync node id: it may be meant for another host.
+    // Apply nothing from a ClusterNode whose `spec.nodeId` is not its host's: the spec may be meant for another host.
     return inForce === undefined ? undefined : { name, nodeId, votes: inForce.votes, notReady: message };
   }
   const leaving = deletionTimestamp !== undefined || detach !== undefined;

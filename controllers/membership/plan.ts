@@ -91,7 +91,7 @@ const LONGEST_OVERRIDE_MS = 86_400_000;
 export function planMembership(view: View): Plan {
   const now = rfc3339(view.wallMs);
   const declared = view.clusters.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  // If the Cluster object that published corosync.conf is gone, the oldest remaining Cluster may succeed it.
+  // Of the namespace's Cluster objects, use the one that published corosync.conf or, if that is gone, the oldest.
   const cluster = theCluster(declared, view.published?.cluster) ?? theCluster(declared, undefined);
   if (cluster === undefined || view.ends) return withoutCluster(view);
 
@@ -119,8 +119,7 @@ export function planMembership(view: View): Plan {
   // Compute the statuses from the corosync.conf that this reconcile is about to publish, if any.
   const published = decision.publish ?? view.published;
   const timings = judgeTimings(cluster, view.nodes, published);
-  // When a new Cluster adopts hosts that already run corosync, pass their corosync.conf to `watchdogTimeouts`. It then
-  // allows for watchdogs that are already armed with an unknown timeout.
+  // Count a corosync.conf that is being adopted as in use, because its hosts may already have armed watchdogs.
   const running = takes?.published ?? view.published;
   const isOurs = held === undefined || takes !== undefined;
   const watchdog = isOurs ? watchdogTimeouts(cluster, view.nodes, running, timings.problem === undefined) : undefined;

@@ -34,7 +34,7 @@ export function agree(reports: ReadonlyMap<number, NodeMembership>, config: Voti
   );
   if (best === undefined) return undefined;
   const { ringId, quorate, members } = best.report;
-  // A QDevice votes for only one membership, so its votes count for the one that corosync reports as quorate.
+  // Add the QDevice's votes only to a quorate corosync partition, because a QDevice votes for just one partition.
   const votes = best.votes + (quorate ? (config.qdevice?.votes ?? 0) : 0);
   return {
     ringId,

@@ -93,7 +93,7 @@ function isNew(config: CorosyncConfig, node: DesiredNode): boolean {
 function leave(published: Published, desired: Desired, observed: Observed, node: ConfigNode): Change {
   const { config, admitted } = published;
   const { name, nodeId } = node;
-  // If the ClusterNode was force-deleted, the removal waits only for the host to leave the corosync membership.
+  // A force-deleted ClusterNode is missing from `desired`, so it has no recorded obstacles to its removal.
   const leaving = desired.nodes.find((one) => one.name === name)?.leaving ?? {};
   const step = { step: "Leave", node: name };
   if (leaving.neededBy !== undefined) return { ...step, reason: leaving.neededBy };
@@ -106,8 +106,8 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
   if (admitted.includes(name)) {
     return { ...step, reason: `corosync of ${name} stops`, admitted: admitted.filter((one) => one !== name) };
   }
-  // Never drop a running member, even without votes. Hosts reload one by one, and while only some of them accept its
-  // packets, the ring breaks and the remaining nodes can lose quorum.
+  // Keep a node in corosync.conf while it is a running member. Hosts reload the file one by one, and while only some of
+  // them accept the node's packets, the cluster can lose quorum.
   if (observed.membership?.has(nodeId)) {
     const remedy = observed.nodes.get(name)?.alive
       ? "if this lasts, stop its guests, or power the host off"

@@ -94,7 +94,7 @@ function recover(published: Published | undefined, desired: Desired, observed: O
   const known = published?.version ?? 0;
   if (newest <= known) return undefined;
   const reason = `nodes run version ${newest}, and the published configuration is ${published ? "older" : "lost"}`;
-  // Hosts refuse a file unless its `config_version` is above theirs.
+  // A host loads a corosync.conf only if its `config_version` is higher than the one that the host runs.
   const version = newest + 1;
   const overwrite = published && publishing("Recover", reason, { ...published, version });
   const usable = names.filter((name) => observed.nodes.get(name)?.config !== "Foreign");
@@ -106,11 +106,11 @@ function recover(published: Published | undefined, desired: Desired, observed: O
     const remedy = `waiting for the agent of ${sources.join(" or ")} to report its corosync.conf; start or update it`;
     return (desired.override && overwrite) ?? { step: "WaitForAgents", reason: `${reason}; ${remedy}` };
   }
-  // The rollout would remove a node that has no ClusterNode. A quorum override suspends the rollout, and cannot wait.
+  // Wait until each node in the recovered corosync.conf has a ClusterNode, or it would be removed from the cluster.
   const missing = config.nodes.find(({ name }) => !desired.nodes.some((node) => node.name === name))?.name;
   if (missing !== undefined && desired.override === undefined)
     return { step: "WaitForNodes", node: missing, reason: `${reason}; apply the ClusterNode of their node ${missing}` };
-  // A stopped node without votes may have left. If it is joining instead, the rollout admits it.
+  // Do not start corosync on a node that has no votes: the node may have been leaving the cluster.
   const admitted = config.nodes.filter(({ name, votes }) => votes > 0 || observed.nodes.get(name)?.running);
   return publishing("Recover", reason, {
     version,
@@ -157,7 +157,7 @@ function form(desired: Desired, observed: Observed): Decision {
   const newest = newestVersion(observed, [...observed.nodes.keys()]);
   const recovered = newest > 0 && observed.membership !== undefined;
   const staying = desired.nodes.filter(({ leaving }) => leaving === undefined);
-  // If no host has a usable file, the rebuilt corosync.conf must include every running member, ready or not.
+  // When a lost corosync.conf is rebuilt from the specs, it must include every running member, even an unready one.
   const isMember = ({ name, nodeId }: DesiredNode) =>
     (observed.membership?.has(nodeId) ?? false) && isComplete(desired, name);
   const isReady = (node: DesiredNode) => staying.includes(node) && node.notReady === undefined;

@@ -255,7 +255,7 @@ function tryRead(read: () => Published | undefined): {
 function isNew(published: Published | undefined, nodes: readonly ClusterNode[]): boolean {
   const isOfAnother = ({ status }: ClusterNode) =>
     status?.corosync?.running === true || status?.found?.keyFingerprint !== undefined;
-  // A host's existing corosync cluster and key do not count if a user chose to discard them (`StartAsNew`).
+  // Ignore a host whose previous corosync cluster the user has chosen to discard (`StartAsNew`).
   return published === undefined && !nodes.some((node) => isOfAnother(node) && decidedOf(node) !== "StartAsNew");
 }
 

@@ -46,8 +46,8 @@ export function watchdogTimeouts(
     return stay(Math.max(wanted ?? cluster.spec.ha.watchdogTimeoutSeconds, given ?? 0, longestReported, shown, lost));
   }
   if (wanted === undefined) return stay(Math.max(noted, longestReported));
-  // Ask the CRM to allow for a longer timeout, which it acknowledges by raising `awaitedWatchdogTimeoutSeconds`. If
-  // that field is still high from an earlier rollout, first let it drop, or it would pass for the acknowledgement.
+  // Before hosts get a longer watchdog timeout, ask the CRM to wait that long when fencing. It confirms by raising
+  // `awaited`. Delay the request while `awaited` is high from an earlier change, which would look like a confirmation.
   if (wanted > noted) return stay(awaited >= wanted ? noted : wanted);
   if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, longestReported));
   if (wanted !== given)
@@ -62,7 +62,7 @@ function allHaveReported(nodes: readonly ClusterNode[], published: Published | u
     const { watchdog } = nodes.find(({ metadata }) => metadata.name === name)?.status ?? {};
     if (watchdog === undefined) return false;
     if (watchdog.longestTimeoutSeconds !== undefined || watchdog.timeoutSeconds !== undefined) return true;
-    // Older agents also report `armed: false` while the watchdog's state is unknown. Then `device` is unset.
+    // Trust `armed: false` only with a `device`: older agents also report false if the watchdog's state is unknown.
     return watchdog.armed === false && watchdog.device !== undefined;
   });
 }

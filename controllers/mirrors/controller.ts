@@ -97,7 +97,7 @@ function planMirrors(
   if (peers.length + mirrors.length + guestMirrors.length + open.length === 0) return { work: NOTHING };
   const cluster = clusterOf(snapshot);
   if (cluster === undefined) {
-    // Without a Cluster, only remove the finalizers of deleted GuestMirrors. Their guests remain unable to start.
+    // The Cluster is gone, so mirror nothing, but let the deletion of GuestMirrors finish by removing their finalizers.
     const deleted = guestMirrors.filter(
       ({ metadata }) => metadata.deletionTimestamp && metadata.finalizers?.includes(FINALIZER),
     );
@@ -121,8 +121,8 @@ function planMirrors(
   const roots = facts.roots === undefined ? memory?.roots : { pems: facts.roots, atMs: now.elapsedMs };
   const kept = now.elapsedMs - next.atMs >= RENEWED_MS ? { before: next.beats, next: present } : { before, next };
   const site = siteOf(snapshot, cluster, now, before);
-  // After a leader change, postpone deleting GuestMirrors until Lease renewals show which hosts are up. Without that
-  // evidence, this site cannot prove that it is the only primary, and the guests would be left unable to start.
+  // A new leader finalizes deleted GuestMirrors only after it has had time to observe Lease renewals. It needs them to
+  // prove that this site is the only primary; without that proof, the guests stay blocked from starting.
   const isEarly =
     site.overlap.renewed.length === 0 && kept.before === before && (memory === undefined || before === next.beats);
   const isDeleted = ({ metadata }: (typeof guestMirrors)[number]) => metadata.deletionTimestamp !== undefined;

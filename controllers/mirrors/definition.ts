@@ -31,8 +31,8 @@ const PORTABLE = {
     ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml", "hotPlug"],
     "freeze",
   ],
-  // References to cloud-init Secrets are not mirrored, because setting one in a Guest requires permission to read the
-  // Secret. Cloud-init has already applied the Secret's content to the guest's disks.
+  // Do not mirror references to cloud-init Secrets: writing one to a Guest requires permission to read the Secret. The
+  // peer does not need them, because cloud-init has already configured the guest's disks.
   cloudInit: ["user", "sshKeys", "nameservers"],
   container: [
     ...["privileged", "idMap", "nesting", "keyctl", "swap", "hostname", "nameservers", "searchDomains", "sshKeys"],
@@ -166,7 +166,7 @@ export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | und
 /** Applies the peer's mirrored fields to the local spec, and keeps the site-specific ones. */
 export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const { machine, container, volumes = [] } = theirs;
-  // Keep the local `machine.hotPlug` and `machine.freeze` if the peer's spec omits them, as an older Quorate's does.
+  // A peer with an older Quorate release does not send `hotPlug` and `freeze`, so their absence must not unset them.
   const replaced = [...PORTABLE.machine.filter((name) => name !== "hotPlug" && name !== "freeze"), "cloudInit"];
   const ownMachine = omitted(local.machine ?? {}, replaced);
   const references = omitted(local.machine?.cloudInit ?? {}, PORTABLE.cloudInit);

@@ -55,7 +55,7 @@ export function forecastPromotion(
     isLost: (node) => !alive.includes(node),
     guests: new Map(objects.guests.map((guest) => [guest.metadata.name, guest])),
     resources: new Map(objects.resources.map((resource) => [resource.metadata.name, resource])),
-    // The Mirrors and boot IDs matter only for actually switching primary and standby, so a dry run omits them.
+    // Placeholders: the dry run of a promotion does not need the remaining fields.
     mirrors: [],
     boots: [],
     liveBoots: [],

@@ -27,8 +27,8 @@ export function turnsOf(site: Site, { metadata, spec, status = {} }: Promotion):
     return runs ? { name, isBehind: atPeer === "Active" && caughtUp !== metadata.uid } : [];
   });
   return (guest) => {
-    // To shorten the downtime, the old primary stops no guest until all guests of the Promotion have fresh standby
-    // copies. Check only the other guests here: the primary itself checks the one that it stops.
+    // To shorten a planned Promotion's downtime, keep this guest running at the old primary until the standby copies of
+    // the Promotion's other guests have caught up.
     const behind = running.find(({ name, isBehind }) => isBehind && name !== guest);
     const later = running.findLast(({ name }) => orderOf(name) > orderOf(guest));
     return {

@@ -121,13 +121,13 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const { metadata, status: { peer, peerAlive: _, sent, transfer, nodes, ...was } = {} } = record;
   if (metadata.deletionTimestamp !== undefined) return finalize(site, record);
   const guest = guestOf(site, record);
-  // With `MIRROR_ANNOTATION`, a Guest starts only at its primary site. Set it once this site's role is known. A
-  // recreated Guest needs it at once, because it may be running at the peer.
+  // Whether the Guest needs `MIRROR_ANNOTATION`, which blocks its start unless this site is the primary. A recreated
+  // Guest needs it even before this site's role is known, because the guest may be running at the peer.
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
-  // Invalidate the annotations that allowed the Guest to start after an earlier mirror ended. If this GuestMirror were
-  // lost, they would let the guest start while the peer may run it.
+  // Ending a mirror leaves annotations that let the Guest start without a GuestMirror. Revoke them when it is mirrored
+  // again, or the loss of the new GuestMirror could let the guest run at both sites.
   const spent = guest && spendReleases(guest);
   if (guest !== undefined && was.phase !== undefined && spent !== undefined) return annotate(GUESTS, guest, spent);
   if (metadata.finalizers?.includes(FINALIZER) !== true)
@@ -159,7 +159,7 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const write = show(GUEST_MIRRORS, record, was, { ...next, conditions }, true);
   const stop = was.phase === "Demoting" && guest !== undefined ? forcedStop(site, guest) : [];
   if (before.length === 0) return inOrder(...write, roleEvent(record, whole), ...stop);
-  // First check with a no-op patch that the GuestMirror is current, or a stale cache could promote a guest twice.
+  // A stale cached GuestMirror could promote a guest twice. Begin with an empty patch that fails if it is stale.
   const { uid, resourceVersion } = metadata;
   const check = patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion } }, MANAGERS.mirrors, "status");
   return inOrder(check, ...before, ...write, roleEvent(record, whole));

@@ -74,7 +74,7 @@ export function startFrom(
   try {
     return placed(site, asPromoted(record, definition, node), haSpecHere(site, record.metadata.name, definition), node);
   } catch (error) {
-    // The peer's spec is not validated yet, so a missing field can cause a TypeError.
+    // The Guest spec that the peer sent is unvalidated, so treat a TypeError as a missing field in that spec.
     if (!(error instanceof TypeError)) throw error;
     return {
       reason: "NotAccepted",

@@ -132,7 +132,7 @@ function wait(asked: Case): Progress {
 function request({ site, promotion, record, entry, turn }: Case): Progress {
   const { phase, peer } = record.status ?? {};
   const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);
-  // Keep checking that the guest could start at this site: hours of mirroring may pass before the peer stops it.
+  // Recheck that the guest could start at this site until the peer gives it up, which can take hours of mirroring.
   const isDue = turn.stopsAfter === undefined && phase === "Following" && peer?.role === "Primary";
   const obstacle = found && "reason" in found ? found : isDue ? preflight(site, record, true) : undefined;
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };

@@ -80,7 +80,7 @@ export function jobWrites(
       const spec = { ...settings, guestName, targetNodeName } as ReplicationJob["spec"];
       return create(REPLICATION_JOBS, { metadata, spec }, MANAGERS.mirrors);
     };
-    // If the API server rejects the peer's job settings, fall back to the mirror's schedule.
+    // Create the ReplicationJob with the settings that it had at the peer. If they are invalid here, use the mirror's.
     return ifRefused(job(definition.jobs?.[i] ?? definition.jobs?.[0] ?? ofMirror), () =>
       ifRefused(job(ofMirror), ({ message }) =>
         recordEvent(`"${guestName}" is promoted without a job to ${targetNodeName}: ${message}`, {

@@ -147,16 +147,15 @@ function factsOf(
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_PEER_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
   const hasAnswered = isFresh(site, record, promotionRequest);
-  // Only the Guest for which the mirror was created may become the first primary without a reply from the peer. If the
-  // Guest was recreated with empty disks, the peer may be running the original.
+  // Whether the mirror was created for this Guest. Another Guest of the same name must wait for the peer's reply before
+  // it becomes primary, because the peer may be running the original.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
   const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
   const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
   // Agents check the GuestMirror before a start only if the Guest has `MIRROR_ANNOTATION`.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  // Whether the local Guest only shares its name with the mirrored guest, which has never existed at this site. A
-  // switch of roles need not wait for such a Guest to stop.
+  // An unrelated local Guest may have the mirrored guest's name. A change of roles need not wait for it to stop.
   const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
   const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;
@@ -180,11 +179,11 @@ function factsOf(
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
     isUnreported: isAdopted && guest.status?.state === undefined,
-    // The node on which a recreated Guest may reuse the primary's disks without a Promotion. Unset if this Guest object
-    // has ever run, because its spec may lack changes made while the peer was primary.
+    // The node on whose disks a recreated Guest may resume as the mirror's primary, without a Promotion. A Guest object
+    // that has run before does not qualify: its spec may predate changes made at the peer.
     adoptedOn: isAdopted && guest.status?.startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
     endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
-    // Whether this site cannot send the guest's last writes, which the peer's planned promotion needs.
+    // Whether this site is unable to send the guest's final snapshot to the peer, as a planned promotion requires.
     hasFailed:
       status.transfer?.state === "Failed" ||
       site.isLost(node) ||
@@ -297,7 +296,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
-    // If this site gave up the primary role without ever running the guest, the disks are unchanged: keep `dataTime`.
+    // Whether this site returned the primary role without running the guest. The time of its data is then unchanged.
     const isGivenBack = phase === "Released" && handover === undefined;
     const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {
@@ -316,10 +315,10 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
-  // Record the time of the copy being promoted. If the primary role returns to the peer before the guest runs here, the
-  // peer needs that time to check that its own copy lacks no writes.
+  // Record when the promoted copy's data was written. If the peer takes the primary role back before the guest runs
+  // here, it compares this time with its own copy's, to verify that no writes are lost.
   if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
-  // During a promotion, the local Guest may be outdated, so keep the nodes and volumes in the GuestMirror's status.
+  // While the sites swap roles, the local Guest may be outdated, so do not update the GuestMirror's status from it.
   if (
     guest?.status?.nodeName === undefined ||
     phase === "Promoting" ||
@@ -357,7 +356,7 @@ function definitionOf(
   if (phase === "Following" && peer?.phase === "Promoting" && peer.obstacle !== undefined)
     return definition ?? returnedDefinition(site, record);
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
-  // Just after a promotion the guest has yet to start. Keep its old definition, so it is not recorded as stopped.
+  // Do not read a just-promoted Guest into `status.definition`: it has yet to start, and would be recorded as stopped.
   const isStarting = before !== undefined && before !== "Active";
   if (phase !== "Active" || guest === undefined || isStarting) return definition;
   return describe(guest, site.resources.get(guest.metadata.name), site.jobs);

@@ -17,7 +17,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   let { volumes = [] } = status;
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
-    // A promotion uses the last fully copied spec, so keep its volumes even if the primary has since removed them.
+    // Keep volumes that the primary has removed since the last complete mirror run: a promotion uses that run's spec.
     const copied = status.copiedDefinition === undefined ? [] : acceptedVolumes(status.copiedDefinition, peer);
     volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
   } catch (error) {
@@ -32,7 +32,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
     };
   const { room } = peer.spec.accept ?? {};
   if (room === undefined) return { volumes };
-  // Count only older GuestMirrors against the ClusterPeer's `accept.room`, so that a new one cannot displace them.
+  // The peer's disk quota (`accept.room`) goes to the oldest GuestMirrors first, so a new one cannot displace another.
   const older = site.guestMirrors.filter(
     (other) => other.spec.peerName === spec.peerName && other.status?.role === "Standby" && byAge(other, record) < 0,
   );
@@ -69,11 +69,11 @@ export function holders(
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
   const hasNewest = (node: string) => dataMs(node) > 0 && fitting.every((other) => dataMs(other) <= dataMs(node));
   const isCopy = (node: string) => entryOf(node)?.role === "Standby";
-  // Whether `node` has an older standby copy than a node that is not currently chosen. Chosen nodes are not compared
-  // with each other: after the primary loses writes, a copy that has yet to be rolled back would look newer.
+  // Whether a node that is not a mirror target has a newer standby copy than `node`. Targets are not compared with each
+  // other: after the primary loses writes, a target that has yet to discard them would look newer.
   const isBehind = (node: string) =>
     isCopy(node) && fitting.some((other) => !had.includes(other) && isCopy(other) && dataMs(other) > dataMs(node));
-  // A peer that has given up the primary role sends nothing more, so prefer the node that has its last snapshot.
+  // Prefer the node that has the former primary's final snapshot, because the peer will not send that snapshot again.
   const last = peer?.phase === "Released" ? peer.snapshotName : undefined;
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
   const isOutdone = (node: string) =>

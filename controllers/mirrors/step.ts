@@ -82,7 +82,7 @@ function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn,
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
   );
   if (newest?.epoch === undefined || newest.epoch <= epoch) return undefined;
-  // Wait for the agent to report whether the guest runs. Wrongly assuming not would enter Promoting, and stop it.
+  // Wait until the agent reports a recreated Guest's state. Entering phase Promoting would stop the guest if it runs.
   if (newest.role === "Primary" && isUnreported) return {};
   const isInPlace = runs || endedEpoch === newest.epoch || adoptedOn === newest.name;
   const phase = newest.role !== "Primary" ? "Demoting" : isInPlace ? "Active" : "Promoting";
@@ -92,8 +92,8 @@ function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn,
 /** Adjusts this site's role when the peer reports a higher epoch. */
 function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
-  // Do not demote this site just because a recreated GuestMirror starts at epoch 0. Take the real epoch from the
-  // previous GuestMirror or, if the guest runs, wait until its agent reports the epoch stored on the disks.
+  // A recreated GuestMirror starts at epoch 0, so the peer's epoch only seems higher. Stay primary if this site's
+  // previous GuestMirror had reached the peer's epoch (`endedEpoch`).
   if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
   if (phase === undefined && runs && held === undefined) return undefined;
   const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
@@ -104,7 +104,7 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
       handover: undefined,
     };
   if (isStandby || !isFresh || peer.phase === undefined) return undefined;
-  // If the peer is a standby in a higher epoch, only this site can be its primary. Catch up to that epoch.
+  // The peer is a standby despite its higher mirror epoch, so this site stays primary and adopts that epoch.
   if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
 }
@@ -135,8 +135,8 @@ function isConfirmed(now: RoleState, facts: Facts): boolean {
   const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
   if (isWithoutPeer || isOnConfirmation(facts)) return true;
-  // The peer can run the guest only if it ever received a copy. A mirror epoch on the local disks shows that one was
-  // sent, even if the GuestMirror was lost.
+  // Whether the peer may have a copy from which it could run the guest. Check the local disks' mirror epoch too,
+  // because a recreated GuestMirror has no record of earlier transfers.
   const wasSent = now.epoch > 1 || sent !== undefined || volumes.some(({ epoch = 0 }) => epoch > 0);
   const hasNothing = peer?.role === undefined && peer?.running !== true && !wasSent;
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");
@@ -167,8 +167,8 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
   Releasing: (now, facts) => {
     const { isAtRest, held } = facts;
     if (!isAtRest) return undefined;
-    // This site stops being primary once its disks are marked Standby. If their host is lost, wait for the peer's
-    // promotion instead.
+    // Finish giving up the primary role once the agent has marked the local disks as Standby. That agent may be down,
+    // so also finish if the peer reports that it has become primary.
     return held?.role === "Standby" && held.epoch === now.epoch ? { phase: "Released" } : follow(now, facts);
   },
   Released: (now, facts) => follow(now, facts) ?? take(now, facts),
@@ -191,7 +191,7 @@ function giveUp(_: RoleState, { peer, hasFailed }: Facts): Change {
 function take({ epoch }: RoleState, { peer, held, isFresh }: Facts): Change {
   if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
     return undefined;
-  // Check that the standby copy has all of the peer's writes: by snapshot name, or by time if the peer names none.
+  // Whether the local copy has the former primary's final snapshot. If the peer names no snapshot, compare data times.
   const hasAll =
     peer.snapshotName === undefined
       ? Date.parse(held.sourceDataTime ?? held.dataTime ?? "") >= Date.parse(peer.dataTime ?? "")

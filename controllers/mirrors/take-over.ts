@@ -190,8 +190,8 @@ function withDisks(
   const { vmid, volumes = [], guestUid } = record.status ?? {};
   const here = volumes.filter(({ name }) => volumeNames.includes(name));
   const others = status.volumes?.filter(({ name }) => !volumeNames.includes(name)) ?? [];
-  // Add the Guest UIDs on the standby copy to `status.adoptedFrom`, so that this Guest may use it. The copy may carry
-  // the UID of a Guest that an earlier promotion created and an etcd restore erased.
+  // Collect the Guest UIDs with which the standby's disks are labelled. The promoted Guest may use disks of an earlier
+  // Guest object, such as one erased by an etcd restore, only if its `status.adoptedFrom` lists that UID.
   const onDisks = site.inventories.flatMap((inventory) =>
     inventory.metadata.name !== node
       ? []
@@ -206,7 +206,7 @@ function withDisks(
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
   return {
     ...(!isBound && { nodeName: node }),
-    // Set lastNodeName for the guest only. On a volume, this controller would own it, and agents could not remove it.
+    // Do not set `volumes[].lastNodeName`: this controller would be its field manager, so agents could not remove it.
     vmid,
     lastNodeName: node,
     volumes: [...here, ...others],

@@ -33,8 +33,8 @@ export function promoteUnplanned(asked: Case): Progress {
       : "its mirror has ended there, so stop it first";
     return { entry: failed(entry, "PeerIsUp", `the peer answers, and runs the guest; ${remedy}`) };
   }
-  // Remember in the Promotion's status that the peer is up. Its reply counts only for the current epoch, so once the
-  // promotion has raised the epoch, the peer would appear to be off.
+  // Record in the Promotion's status that the peer is reachable. Promoting raises the mirror's epoch, which invalidates
+  // the peer's earlier reply, so the peer would otherwise be mistaken for down.
   if (hasAnswered && peer?.role !== undefined && !isPeerUp)
     return {
       entry: now(entry, "Waiting", PEER_ANSWERS, "the peer answers, so the guest starts only when it has given way"),
@@ -44,7 +44,7 @@ export function promoteUnplanned(asked: Case): Progress {
   if (doubt !== undefined) return { entry: doubt, promotionRequest };
   if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
-  // If the node chosen for the promotion lacks the newest copy, wait until the GuestMirror has updated that choice.
+  // If another node has a newer standby copy, delay the promotion until the GuestMirror has chosen its node again.
   const isOutdone = record.status?.nodes?.some((node) => (node.dataTime ?? "") > (dataTime ?? ""));
   if (isOutdone && record.status?.contactRequest !== contactRequest(site, epoch, promotionRequest))
     return { entry, promotionRequest };

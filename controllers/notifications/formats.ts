@@ -39,7 +39,7 @@ export function payloadOf(
   const { name: cluster, namespace = "" } = metadata;
   const firing = changes.filter(({ status }) => status === "firing");
   const counts = Object.entries({ new: firing.length, resolved: changes.length - firing.length });
-  // The title goes into an HTTP header, so it contains only object names and counts.
+  // Keep free text out of the notification's title, which must be valid as an HTTP header value.
   const title = `Quorate ${namespace}/${cluster}: ${counts.flatMap(([what, count]) => (count > 0 ? `${count} ${what}` : [])).join(", ")}`;
   switch (receiver.format) {
     case "Slack": {

@@ -71,7 +71,7 @@ export function track(
     const isKnown = previous !== undefined && summarizes.length === kept.length;
     record.set(key, { ...(isKnown ? previous : entry), startTime: (previous ?? entry).startTime, summarizes });
   }
-  // A firing problem's entry in `since` measures how long it has been absent, so clear it while the problem is present.
+  // An alert resolves once its problem has been absent for a while. Reset that timer while the problem is present.
   for (const key of [...record.values()].flatMap(keysOf)) if (present.has(key)) since.delete(key);
   const existing = (names: readonly string[] = []) =>
     names.filter((name) => receivers.some((each) => each.name === name));

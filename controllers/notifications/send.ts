@@ -30,7 +30,7 @@ export async function send(
     if (name === undefined) return 'each line in the key "headers" of its Secret must be "Name: value", in ASCII';
     headers[name.toLowerCase()] = value;
   }
-  // Node throws on a login with a bare "%", which curl and browsers take literally.
+  // Decode the URL's user and password here, because Node.js would throw on a "%" that begins no escape sequence.
   const auth =
     url.username || url.password ? [url.username, url.password].map((part) => percentDecoded(part)).join(":") : null;
   url.username = "";

@@ -130,7 +130,7 @@ export function afterDeliveries(
     } else if (alerts !== undefined && REFUSALS.includes(error)) {
       const limit = { name, maxAlerts: Math.floor(alerts / 2), untilMs: now.elapsedMs + REFUSAL_MS };
       refusals.push(...changes.map(({ problem }) => ({ ...limit, key: problem.key })));
-      // A problem that has ended is given up, or it would stay in the record forever.
+      // If the receiver rejects a resolved alert even when sent alone, mark it delivered, to avoid endless retries.
       const problem = changes[0]?.problem;
       if (alerts === 1 && problem?.endTime) problems = delivered(problems, name, [{ problem, status: "resolved" }]);
       failures.set(name, error);

@@ -59,8 +59,8 @@ export function planGuestJobs(
   const { nodes, inventories, wallMs } = context;
   const { targets, maxDataAgeSeconds = Number.POSITIVE_INFINITY } = policy.spec;
   const copying = copyingOf(jobs, source, adoptedCopies(guest, inventories));
-  // A recreated job has lost its status, and with it possibly the record of which node has its copy. Wait for all
-  // online nodes' DiskInventories, so that the existing copy is found before a new target is chosen.
+  // A recreated ReplicationJob may have no record of which node holds its copy. Wait for every online node's
+  // DiskInventory, so that the existing copy is reused instead of a new target being chosen.
   const isUnreported = (node: ClusterNode) =>
     isOnline(node) && !inventories.some(({ metadata, status }) => metadata.name === node.metadata.name && status);
   const lacksTarget = guest.status?.adoptedFrom !== undefined && copying.some(({ target }) => target === undefined);
@@ -72,8 +72,7 @@ export function planGuestJobs(
   const wanted = [...byHand, ...made.filter(isChosen)];
   const surplus = made.filter((each) => !isChosen(each));
   const upToDate = wanted.filter((each) => isUpToDate(each, nodes, wallMs)).length;
-  // Delete a surplus ReplicationJob only once `targets.count` other copies are up to date. If the job's target is
-  // leaving the cluster, require only as many copies as the remaining nodes can hold.
+  // Delete a ReplicationJob that the policy does not need only once enough other copies are up to date.
   const replaced = surplus.filter(({ target }) => {
     const enough = isLost(nodes, target) ? Math.min(targets.count, byHand.length + chosen.length) : targets.count;
     return upToDate >= Math.max(1, enough);
@@ -82,7 +81,7 @@ export function planGuestJobs(
     guest: name,
     work: [
       ...chosen.flatMap((node) => reconcileJob(guest, node, policy, made, jobs) ?? []),
-      // A removed node cannot delete its copy, so only the job is deleted.
+      // Delete each replaced job and its copy. Leave the copy if its node is removed and offline, so cannot delete it.
       ...replaced.map(({ job, target }) =>
         isLost(nodes, target) && !isOnline(nodes.get(target)) ? remove(REPLICATION_JOBS, job) : removeWithCopies(job),
       ),

@@ -47,7 +47,7 @@ export interface ReplicationFacts {
 export function replicationController(client: Pick<KubeApi, "get">): Controller<never, ReplicationFacts> {
   return {
     name: "replication",
-    // Agents update these objects often, so only the fields that affect scheduling trigger a reconcile.
+    // Reconcile only when a field that affects replication scheduling changes, because agents write statuses often.
     reads: {
       configMaps: true,
       clusters: (cluster) => fingerprintOf(cluster, cluster?.spec.storages),
@@ -100,7 +100,6 @@ export function planReplication(
       return work;
     }),
   );
-  // A failed write of one job must not stop the others.
   return {
     work: apart(...brought),
     requeueAfterMs: requeueAfter.length > 0 ? Math.min(...requeueAfter) : undefined,

@@ -118,7 +118,7 @@ function decideDuplicate(
   return {
     status: {
       ...(generation === undefined ? {} : { observedGeneration: generation }),
-      // A duplicate job records the original job's current target, to reuse the copy there if the original is deleted.
+      // Record the other job's target node, so that this duplicate can reuse the copy there if that job is deleted.
       targetNodeName: original.status?.targetNodeName ?? spec.targetNodeName,
       conditions: conditionsOf([ready], status?.conditions, generation, rfc3339(wallMs)),
     },
@@ -295,7 +295,7 @@ function scheduled(
     };
     return refuse(plan.skip, messages[plan.skip]);
   }
-  // Stagger only replication runs that follow `spec.schedule`. A job's first run is due at its creation time.
+  // Runs due by `spec.schedule` get a per-job delay, so that jobs do not start together. Retries and first runs do not.
   const isScheduled =
     failCount === 0 && spec.intervalSeconds === undefined && !isAhead && status?.lastAttemptTime !== undefined;
   const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;

@@ -93,7 +93,7 @@ function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infi
   if (!isPassing && !ABSENT.has(failure) && !isSynchronous) return lastAttemptTime + longest;
   const doubled = backoffMs(failCount, { baseMs: QUICK_SECONDS * 1000, maxMs: Infinity }) / 1000;
   const grown = isPassing && failCount <= QUICK_TRIES ? QUICK_SECONDS * failCount : doubled;
-  // Cap the backoff at the time since the target came back online: failures during its outage must not prolong it.
+  // An outage of the target node inflates the retry backoff, so cap it at how long that node has been back online.
   const backFor = lastAttemptTime - targetSince;
   const sinceReturn = backFor < SETTLES_SECONDS ? QUICK_SECONDS : backFor;
   return lastAttemptTime + Math.min(grown, sinceReturn, longest);

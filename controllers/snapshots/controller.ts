@@ -55,8 +55,8 @@ export function snapshotsController(client: Pick<KubeApi, "get" | "list">): Cont
         JSON.stringify(guest && [stays(guest), guest.metadata.labels, guest.status?.nodeName, hadDisks(guest)]) ?? "",
     },
     gather: {
-      // Read uncached: a stale cache could hide that a deleted GuestSnapshot's Guest, Cluster or namespace is being
-      // deleted too, in which case the snapshot's data must be kept.
+      // Deleting a GuestSnapshot must keep its data if its Guest, Cluster or namespace is being deleted too. Read these
+      // from the API server, because the cache may not show their deletion yet.
       staying: async (snapshot) => {
         const { namespace } = snapshot;
         const [self, cluster, guests] = await Promise.all([

@@ -70,8 +70,8 @@ function ask({ metadata: { name: policy, namespace = "" } }: SnapshotPolicy, gue
 /** The snapshots that the policy's retention deletes. Only Ready ones count, so a failed one displaces no good one. */
 function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]): GuestSnapshot[] {
   const good = own.filter((one) => findCondition(one, "Ready")?.status === "True");
-  // If replication lags, pruning could delete every snapshot that the target nodes have. So also keep what the
-  // retention selects among the replicated snapshots alone.
+  // Apply the retention rules separately to the replicated snapshots. Otherwise, while replication lags, pruning could
+  // delete every snapshot that exists on another node.
   const copied = good.filter((one) => findCondition(one, "Replicated")?.status === "True");
   const timeOf = ({ status }: GuestSnapshot) => Date.parse(status?.creationTime ?? "");
   const kept = new Set(

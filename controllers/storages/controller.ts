@@ -24,8 +24,8 @@ export function planStorages(
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
   const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
-  // Listing a storage in `status.storages` makes its path or dataset immutable. So wait until the Cluster controls its
-  // hosts: a user who recreated it may still need to correct `spec.storages`.
+  // Write `status.storages` only once the Cluster has adopted its hosts. The write makes the storages' paths and
+  // datasets immutable, and a user who recreated the Cluster may still need to correct them.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const status = storagesStatus(cluster, guests.filter(hadDisks), rfc3339(wallMs));
   const isSo = !ownStatusDiffers(cluster.status, status, ["storages"], [STORAGE_IN_USE]);

@@ -204,8 +204,8 @@ function wasWritten(former: FormerName): string {
   const { was } = placeOf(former);
   const isClientSide = `${REQUESTER} == 'kubectl-client-side-apply'`;
   if (keepsName(former)) return `${isClientSide} && ${lastApplied(NEW)}.matches('"${was}":(true|false)')`;
-  // Only server-side apply removes an old field name from managedFields when the writer stops using it. For client-side
-  // apply, check the last-applied-configuration annotation too.
+  // Whether this request itself uses the old field name. managedFields proves that only for server-side apply. After
+  // client-side apply its entry may be a leftover, so check the last-applied-configuration annotation too.
   const isFresh = `m.operation == 'Apply' || (${isClientSide} && ${lastApplied(NEW)}.contains('"${was}":'))`;
   return `${managersOf(NEW)}.exists(m, ${owns(former)} && (oldObject == null || (m.manager == ${REQUESTER} && (${isFresh}))))`;
 }

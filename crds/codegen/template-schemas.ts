@@ -43,7 +43,7 @@ function copyOf(schema: Schema, path: string, isOverride: boolean): Schema {
   const { title, default: _default, "x-kubernetes-validations": rules, required, properties, items, ...rest } = schema;
   const leftOut = isOverride ? OF_NONE : [...OF_NONE, ...OF_ONE_GUEST];
   const below = Object.entries(properties ?? {}).filter(([name]) => !leftOut.includes(`${path}.${name}`));
-  // An override may omit any field but `name`. A reference to a Secret or ConfigMap `key` must stay complete.
+  // A Guest's template overrides are partial: require only `name`, except in references to a Secret or ConfigMap key.
   const needed =
     isOverride && required?.includes("key") !== true ? required?.filter((name) => name === "name") : required;
   const prefix = isOverride ? "Override" : "Template";

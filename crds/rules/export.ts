@@ -41,7 +41,7 @@ const unchanged = ({ spec }: { spec: object }) => ({ spec });
  * export is applied, it cannot take control of the hosts before all its Guests exist.
  */
 const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" | "OneShot" } = {
-  // Omit nodes with `spec.detach` (forced removal of a host that is off). Applied later, it could wipe a live host.
+  // Do not export a node under forced removal (`spec.detach`): applying the export later could wipe a running host.
   ClusterNode: ({ spec }) => (spec.detach === undefined ? { spec } : undefined),
   GuestImage: unchanged,
   GuestTemplate: unchanged,

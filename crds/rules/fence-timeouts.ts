@@ -5,11 +5,11 @@ const DEFAULT_SECONDS = 8;
 /** The limits for devices that are operated together. The slowest device determines them. */
 export function fenceTimeouts(devices: readonly { readonly timeoutSeconds?: number }[]) {
   const statusMs = Math.max(0, ...devices.map(({ timeoutSeconds = DEFAULT_SECONDS }) => timeoutSeconds)) * 1000;
-  // The action `off` takes up to three requests: fence_redfish queries the device twice before its order. The rest is
-  // for the parameter `delay`, and for devices that block until the power is off.
+  // A power-off takes up to three requests to the fence device, because fence_redfish sends two queries before it. The
+  // extra 7 s cover the fence agent's `delay` parameter, and devices that reply only once the power is off.
   const offMs = 3 * statusMs + 7_000;
-  // From the start of `off` until the devices must report that the power is off.
+  // The time from the power-off command until the fence devices must report that the power is off.
   const confirmMs = offMs + 10_000;
-  // The whole attempt adds the first and the last query, the fence agent's metadata, and the API requests.
+  // A fence attempt also queries the power state twice, and gets 8 s for fence agent metadata and Kubernetes requests.
   return { statusMs, offMs, confirmMs, attemptMs: confirmMs + 2 * statusMs + 8_000 };
 }

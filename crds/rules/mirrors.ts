@@ -83,8 +83,8 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
   const dataTime = mirror.status?.sourceDataTime ?? mirror.status?.dataTime;
   if (nodes.some((node) => (node.epoch ?? 0) > epoch)) return undefined;
   const running = guest !== undefined && isGuestOf(mirror, guest) && guest.status?.state === "Running";
-  // Report the last snapshot sent (`status.sent`) to the peer only if it is still relevant: it must be from the
-  // primary's current epoch, or be the final snapshot for which the peer's planned promotion waits.
+  // Do not report a snapshot to the peer that this site sent during an earlier period as primary. A standby reports
+  // only the final snapshot that it sent for the peer's planned promotion.
   const isOfThisRole =
     role === "Primary" ? sent?.epoch === epoch : handover !== undefined && sent?.handover === handover;
   return {

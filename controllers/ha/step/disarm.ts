@@ -23,8 +23,8 @@ export function followDisarm(world: World): readonly AnyChange[] | undefined {
 
 function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   const isDisarming = disarm.phase === "Disarming";
-  // Let guest starts and moves finish before suspending HA. Do not wait once the agents have been asked to disarm
-  // (`agreed`): they then execute no new commands, so the wait would never end.
+  // Let guest starts and moves finish before disarming the cluster. Once the agents have been asked to disarm
+  // (`agreed`), they execute no new commands, so waiting for a start or move would never end.
   const waits = isDisarming && !(world.policy.disarmSuspendsAll && disarm.agreed);
   const busy = waits ? world.guests.ids.find((id) => isUnderWay(id, world)) : undefined;
   if (busy !== undefined) {
@@ -72,8 +72,8 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
   if (mode === "Freeze" && mayFreeze(record, world))
     return [{ guest: id, to: "Freeze", record: { guarded: false }, shown: { cause: "disarm" } }];
   const suspended = mode === "Ignore" && !agreed ? [haEvent("guest.suspended", id, { cause: "disarm" })] : [];
-  // Record that the CRM has stopped relying on a watchdog for this guest. A new command signals this to the agent,
-  // which keeps its watchdog armed until then.
+  // An agent keeps its watchdog armed while the CRM relies on it for a guest. Check whether the agent still needs a new
+  // command that marks this guest as unprotected (`guarded: false`).
   const counts = record.guarded !== false || isAnswered(id, record, world);
   if (world.policy.disarmHeedsAgents && counts && isReporting(record.node, world))
     return [{ guest: id, events: suspended, record: { guarded: false }, reissuesCommand: true }];

@@ -187,8 +187,8 @@ export class Draft implements World {
   ): GuestCommand {
     this.#commandCount += 1;
     const found = named(this.view.guests, id)?.data;
-    // If the previous command chose to start a non-HA guest from an older copy, repeat that choice until it has run.
-    // Even a stop command needs it, because such a guest may start at host boot.
+    // If a guest without HA was allowed to start from an outdated copy, carry that permission over to the new command.
+    // Stop commands carry it too, because the guest may next start at host boot, without a start command.
     const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
     const data = chosen ?? (keepsChoice ? old.command.data : undefined) ?? { newest: true };
     const namesData = (state === "Started" || (withoutHa && !target)) && data !== "Any" && found !== undefined;

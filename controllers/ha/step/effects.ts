@@ -14,7 +14,7 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
     ...bindings(draft),
     ...draft.effects.filter(({ type }) => type === "removeLock"),
     ...records(before, draft),
-    // Agents disarm their watchdogs on `setDisarm`, so the guests' statuses must already show them as unguarded.
+    // Let the agents disarm their watchdogs only after the guests' statuses record that no watchdog protects them.
     ...(disarm === before.disarm ? [] : [{ type: "setDisarm", disarm } as const]),
     // Ending the pause after an etcd restore lets agents start guests, so the corrected guest statuses go first.
     ...(storeWentBack === before.storeWentBack ? [] : [{ type: "setStoreWentBack", record: storeWentBack } as const]),
@@ -24,8 +24,7 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
 
 /** The status writes of changed guests. They carry the commands, so guests with a higher priority go first. */
 function records(before: CrmState, { guests, view }: Draft): CrmEffect[] {
-  // Write no `Guest.status.lifecycle` for a new, stopped guest without HA. A missing one already means Stopped, and the
-  // guest often gets an HAResource next.
+  // Save a status write for a new, stopped guest without HA: a missing `Guest.status.lifecycle` means Stopped.
   const isImplied = (id: string, { withoutHa, state, requestId }: GuestRecord): boolean =>
     withoutHa === true &&
     state === "Stopped" &&

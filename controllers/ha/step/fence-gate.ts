@@ -136,8 +136,8 @@ export function silentFor(
   for (const [reporter, { renewed, changedAt, begunAt, saidAfter, lacking, report }] of Object.entries(observations)) {
     if (reporter === node || !renewed || now - changedAt > reportFreshness || lacking[node] === undefined) continue;
     if (saidAfter === undefined || saidAfter < lost.changedAt + leaseDuration) continue;
-    // Cap the lost host's silence at the time for which the CRM has watched the Leases. Earlier silence proves nothing,
-    // because the host may have had other quorum settings then.
+    // Record how long the reporter has received no packets from the lost host. Exclude the time before the CRM began to
+    // watch the Leases, because the host's quorum settings at that time are unknown.
     found.set(reporter, Math.min(report?.silences?.[node] ?? 0, saidAfter - begunAt));
   }
   return found;
@@ -161,7 +161,7 @@ function votesWithout(
     // The QDevice votes for a whole partition, and each host in it reports these votes. Count them only once.
     device = Math.max(device, Math.min(qdeviceVotes, observations[reporter]?.report?.qdeviceVotes ?? 0));
   }
-  // The node's longest absence is only displayed, so it may use reports from before the node's Lease expired.
+  // For display only: how long each host has missed the lost node, without waiting for that node's Lease to expire.
   const durations = [...missingFor(input, now, { ...parameters, leaseDuration: 0 }).values()];
   return { votes: sum + device, longest: durations.length === 0 ? undefined : Math.max(...durations) };
 }
@@ -192,7 +192,7 @@ function disagreements(observations: FenceObservations, now: Milliseconds, param
     .filter(([, seen]) => seen.renewed && now - seen.changedAt <= parameters.reportFreshness)
     .flatMap(([node, { report }]) => (report?.ringId === undefined || report.hasUnnamed ? [] : [{ node, report }]))
     .sort((a, b) => (a.node < b.node ? -1 : 1));
-  // Compare each report only with the first of its corosync ring. That finds a disagreement in linear time.
+  // Hosts that report the same corosync ring ID must list the same members. Compare each host with the ring's first.
   for (const [one, ...others] of Map.groupBy(reports, ({ report }) => report.ringId).values()) {
     for (const other of others) {
       if (one === undefined || isSameList(one.report.members, other.report.members)) continue;

@@ -52,7 +52,7 @@ export function nextFenceOrder(
   const [first] = levels;
   const order = given?.order;
   const isForThisBoot = order?.boot === boot && order.renewTime === renewTime;
-  // Keep an order that has powered the host off, even if no agent is left that could execute a new one.
+  // Keep a power-off order that has succeeded: it is the proof that the host is off.
   if (isForThisBoot && outcome === "Off") return given;
   if (first === undefined || agents.length === 0) return undefined;
   const give = (level: number, nodeName: string, failures: number): GivenOrder => ({

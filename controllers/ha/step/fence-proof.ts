@@ -66,7 +66,7 @@ export function fenceProof(
     ...(lost === undefined ? {} : { unchangedMilliseconds: whole(now - lost.changedAt) }),
     ...(contact === undefined ? {} : { contactMilliseconds: whole(contact) }),
   };
-  // Store no corosync memberships if the node is proven off by a confirmation, its released Lease or its reboot.
+  // The fence proof needs no reports from other hosts if the node is confirmed off, released its Lease or rebooted.
   if (input.hardwareConfirmed !== undefined || lost?.released === true || input.rebooted)
     return { decisionTime, lease };
   const evidence = isProvenSilent(input, now, question.parameters) ? "Silence" : "Membership";

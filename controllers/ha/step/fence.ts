@@ -73,8 +73,8 @@ function fenceEffects(
   { fence, hardwareFencing, guestsWait, lease }: NodeView,
   world: World,
 ): CrmEffect[] {
-  // If the node's guests must not fail over (`guestsWait`), the CRM does not take the Lease from its agent, so that the
-  // guests resume when the node returns. The CRM may still take a Lease that the agent has released.
+  // Taking a lost node's Lease from its agent makes the node's guests fail over. Do not take it if they are configured
+  // to wait for the node's return (`guestsWait`).
   const mayTakeLease = fence.proven && (guestsWait !== true || lease !== "agent");
   if (mayTakeLease) return [{ type: "takeLease", node, remaining: remainingOn(node, world) }];
   return hardwareFencing ? [{ type: "fenceHardware", node }] : [];
@@ -115,7 +115,7 @@ function cancelFence(node: string, guests: readonly string[], world: World): Any
 function resumeInPlace(guest: string, on: string, world: World): GuestChange {
   const { requested, runsOn = [] } = named(world.view.guests, guest) ?? {};
   if (requested !== "Started") return { guest, to: "RequestStop" };
-  // If the guest also runs on another node, use the state `RequestStart`, which waits until it has stopped there.
+  // Never start a guest twice: if another node reports it as running, wait in `RequestStart` until it stops there.
   return { guest, to: runsOn.every((node) => node === on) ? "Started" : "RequestStart" };
 }
 

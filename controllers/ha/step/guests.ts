@@ -141,7 +141,7 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
   // After a cluster boots, wait for the remaining agents, or all guests would be placed on the nodes that are up first.
   const isEarly = world.now - record.since < world.parameters.startGrace;
   if (world.policy.startWaitsForAgents && isEarly && isAgentMissing(world)) return WAIT;
-  // Do not move a new Guest before its agent has reported on it: its systemd unit may already be running.
+  // A new Guest may name a systemd unit that is already running, so do not move it before the agent reports its state.
   if (isEarly && view.isUnreported) return WAIT;
   return placeBeforeStart({ id, record, view }, world);
 }
@@ -182,8 +182,8 @@ function stopUnwanted({ view }: Case): Change | undefined {
 function startEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   const { node, triedNodes: tried } = record;
-  // Start commands from older controllers lack `command.data`, so the agent reports missing disks as `Failed`, instead
-  // of `WrongData`.
+  // Detect a start that failed for lack of current disks. The agent reports this as `WrongData` only if the command
+  // named the required data, which commands from older Quorate releases do not.
   const lacksData = record.command.data === undefined && !hasNewest(id, node, world);
   if (outcome === "WrongData" || (outcome === "Failed" && lacksData)) return placeAgain(guest);
   if (outcome === "Failed") return startElsewhere(guest, world);
@@ -224,7 +224,7 @@ function fenceWhatShallStop(guest: Case, world: World): Change | undefined {
   const { node } = guest.record;
   const state = world.nodes.get(node)?.state;
   const { hardwareFencing, fence } = named(world.view.nodes, node) ?? {};
-  // Never power a host off for a stopped guest: the host may have shut down cleanly, and may return.
+  // Do not use a fence device just to fail over a stopped guest: its host may have shut down cleanly, and may return.
   const needsDevice = hardwareFencing === true && fence?.proven !== true && state !== "Fence";
   if (guest.view.requested !== "Stopped" || state === "Maintenance" || needsDevice) return undefined;
   return fenceWithNode(guest, world);
@@ -242,6 +242,6 @@ function leaveWithoutRunning(guest: Case, world: World): Change | undefined {
 /** A guest leaves Error only when a user acknowledges the error with `spec.state: Disabled` in its HAResource. */
 function leaveErrorWhenDisabled({ view }: Case): Change | undefined {
   if (view.requested !== "Disabled") return undefined;
-  // Clear `guarded`: the guest may have kept running in state Error, while the agent disarmed the host's watchdog.
+  // Record the guest as not protected by the watchdog, which the agent may have disarmed while the guest was in Error.
   return { to: "Stopped", record: { triedNodes: [], relocations: 0, crashed: undefined, guarded: false } };
 }

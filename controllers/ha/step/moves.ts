@@ -77,8 +77,8 @@ export function unblockMove({ id, record, view }: Case, world: World): Change | 
 export function waitUntilItLeft({ id, record, view }: Case, world: World): Change | undefined {
   const { target } = record;
   if (target === undefined) return WAIT;
-  // Keep the guest bound to the source while the source's expired Lease lists it as running, which blocks its start
-  // elsewhere. Only a fence clears that list, and the CRM fences only nodes that have guests.
+  // The guest cannot start elsewhere while the source node's expired Lease lists it as running. Keep it bound to the
+  // source, so that the CRM fences that node, which clears the list.
   if (named(world.view.nodes, record.node)?.lastGuests?.has(id) === true) return WAIT;
   const arrives = view.requested === "Started" && answerOf(record, view.result)?.outcome === "Ok";
   if (!arrives || !world.policy.heedsWhatRuns) return undefined;
@@ -107,8 +107,8 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
           home: target === home ? undefined : home,
           moveBackoff: undefined,
           failover: undefined,
-          // `guarded` means that an armed watchdog covers the guest. An agent always arms it before a start, but a
-          // live-migrated guest may already run on the target without it.
+          // Record the guest as protected by the target's watchdog, which an agent arms before each start. A live
+          // migration involves no start, so the watchdog may not be armed yet.
           guarded: record.state !== "Migrate",
         },
         shown: { node: target },
@@ -164,7 +164,7 @@ export function startElsewhere(guest: Case, world: World): Change {
   const isFirst = record.triedNodes.length === 0;
   const balanceBackoff =
     world.policy.pausesAfterFailure && isFirst ? nextBalance(record, world) : record.balanceBackoff;
-  // If the agent had already reported this start as successful, the guest has crashed since.
+  // A failure that follows a successful result for the same start command means that the guest has crashed.
   const crashed = isDone(record) ? { crashed: true as const } : {};
   const tried = { triedNodes, relocations: triedNodes.length, balanceBackoff, ...crashed };
   if (triedNodes.length > view.maxRelocations) {

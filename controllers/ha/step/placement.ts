@@ -65,8 +65,8 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
   const { node: current, home, triedNodes } = record;
   const mayStay = purpose === "stay" && world.placeable.includes(current);
-  // Without an affinity rule or a node to return to after maintenance, the guest has no reason to move.
-  // A guest that is about to start from an older copy must stay too, because a move would not transfer that copy.
+  // Leave the guest on its node if no placement preference applies to it. Also leave it if it is about to start from an
+  // outdated copy there, because a move would not transfer that copy.
   if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
   const { newest, preferred } = shortlist(id, record, purpose, world);
   const [best] = newest;

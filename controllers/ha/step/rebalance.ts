@@ -171,7 +171,7 @@ function targetsOf(unit: readonly string[], source: string, world: World): reado
     const record = world.guests.get(member);
     const best = record === undefined ? [] : (onlineClasses(member, record, "start", world)[0]?.nodes ?? []);
     const allowed = targets.filter((node) => best.includes(node));
-    // Let the current node compete with the targets, so that a move never worsens the guests' topology spread.
+    // Include the guest's current node in the topology spread check, to reject targets that would spread guests worse.
     const spread = spreadOut(member, [source, ...keepApart(member, allowed, world)], world);
     const isLiveOnly = named(world.view.guests, member)?.migrationPolicy === "LiveOnly";
     targets = spread.filter((node) => node !== source && (!isLiveOnly || movesLive(member, node, world)));

@@ -121,7 +121,7 @@ export function applyRequest(guest: Case, world: World): Change | undefined {
 function applyMove(guest: Case, request: MoveRequest, world: World): Change {
   const { id, record } = guest;
   const { id: asked, target } = request;
-  // A guest with `migrationPolicy: LiveOnly` is restarted for a move only if its own Migration asks for a restart.
+  // `migrationPolicy: LiveOnly` forbids moving a guest by stop and start, unless a Migration explicitly requests that.
   const keepsRunning = mustNotRestart(guest) && (asked === undefined || request.mode === "live");
   const mode = keepsRunning ? "live" : request.mode;
   if (target === record.node || !world.placeable.includes(target)) {

@@ -34,7 +34,7 @@ function carryOut(action: RunRequest["action"], { record, view }: Case, world: W
   const wanted: Change = {
     record: { startBackoff: undefined, ...(onDemand && { desiredState: action === "Stop" ? "Stopped" : "Started" }) },
   };
-  // A guest without HA may be running in state `Stopped` too, if a user started it and the CRM has not noticed yet.
+  // Also act on a manually controlled guest that is recorded as Stopped: a user may just have started it on the host.
   const isAtRest = state === "Started" || (onDemand && state === "Stopped");
   if (action === "Restart") {
     const isDisarmed = world.cluster.disarm !== undefined && view.withoutHa === undefined;

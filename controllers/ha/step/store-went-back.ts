@@ -19,8 +19,8 @@ const REPORT_GRACE = 10_000;
 export function handleStoreWentBack(world: World): readonly AnyChange[] | undefined {
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
-  // After an etcd restore, an agent starts no guests until it sees the CRM handle that restore. If an agent missed this
-  // and keeps reporting the restore, handle it again.
+  // An agent that detects an etcd restore starts no guests until the CRM acknowledges it. The agent may miss the
+  // acknowledgement, so repeat the handling periodically while an agent still reports the restore.
   const isRepeatDue = now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isRepeatDue || !settledReturns.includes(each));
   if (known === undefined) {
@@ -80,9 +80,8 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
       ? `the agent of node ${name} does not report which guests run there; update it, or power the host off`
       : undefined;
   }
-  // A host that is confirmed powered off runs no guests. During `spec.quorumOverride`, no other proof counts.
   if (node.fence.confirmedOff === true) return undefined;
-  // The restored Lease is outdated, so restart the wait for the host's watchdog reset (`fenceTime`) at the restore.
+  // Count the wait for the absent host's watchdog reset from the etcd restore, or from a later quorum override.
   const { overriddenAt = since } = world.view;
   const away = world.now - Math.max(since, overriddenAt, world.nodes.get(name)?.lastOnline ?? since);
   const { fenceTime } = node;
@@ -92,7 +91,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet`;
   if (node.joined === "Never") return undefined;
   const guest = unaccountedWithoutHa(world);
-  // `kubectl quorate confirm-off` works only for a node with a Lease. Otherwise the user must delete the ClusterNode.
+  // Suggest `kubectl quorate confirm-off` only if the node has a Lease, because that command needs one.
   const remedy =
     node.joined === "Unknown" ? "delete its ClusterNode" : `confirm that: kubectl quorate confirm-off ${name}`;
   return (
@@ -144,8 +143,8 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   const view = named(world.view.guests, guest);
   const [node, ...others] = view?.runsOn ?? [];
   if (record !== undefined && view !== undefined && isOnDemand(view.withoutHa)) {
-    // This guest is started and stopped manually, so accept its current state. The start or stop command that the etcd
-    // restore brought back is outdated, and must not be executed.
+    // After an etcd restore, record a manually controlled guest where and as the agents report it. Its restored start
+    // or stop command is outdated, and must not be executed.
     const on = others.length > 0 ? view.owner : (node ?? nodeOfStopped(guest, view, world));
     const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
     return {
@@ -161,7 +160,7 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   if (node === undefined) {
     const data = dataOn(guest, record.node, world);
     const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
-    // If the guest ran elsewhere after the etcd backup, its recorded node has stale disks. `RequestStart` avoids them.
+    // An etcd restore may bind a guest to a node with outdated disks. State `RequestStart` chooses its node again.
     const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
     return hasRunElsewhere && wouldStart ? { ...asked, to: "RequestStart" } : asked;
   }

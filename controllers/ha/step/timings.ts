@@ -204,8 +204,8 @@ export function deriveTimings(settings: TimingSettings): TimingsResult {
       milliseconds: 3 * renewal,
       because: "three renewals; one lost write must not start the proof again",
     },
-    // With a QDevice, the faster fence after `silenceDelay` may be impossible. It needs a majority of the votes to
-    // report that the lost node sends no packets, and the QDevice makes no such report.
+    // With a QDevice, the worst-case failover time cannot assume the shorter fence delay `silenceDelay`. That delay
+    // needs a majority of votes to report no packets from the lost node, and a QDevice sends no reports.
     recoveryBound: recoveryBound(t, m, device === 0 ? silence : Number.POSITIVE_INFINITY, l),
   };
   return checkTimings(timings) ?? { ok: true, timings };
@@ -214,8 +214,8 @@ export function deriveTimings(settings: TimingSettings): TimingsResult {
 /** The worst-case failover time, from `membershipChange` t, `fenceDelay` m, `silenceDelay` s and `leaseDuration` l. */
 function recoveryBound(t: number, m: number, s: number, l: number): Derived {
   const known = t + ANSWER_AGE + REPORT_DELAY;
-  // The surviving hosts' corosync membership can be `ANSWER_AGE` old when they report it, so proving that the lost node
-  // was absent for `fenceDelay` takes that much longer.
+  // The time to prove that the lost node was out of the corosync membership for `fenceDelay` (m). `ANSWER_AGE` is added
+  // because an agent's last reading of the membership can be that old.
   const byMembership = known + m + ANSWER_AGE;
   const bySilence = Math.max(SILENCE_DELAY + s, known);
   const [proof, because] =
