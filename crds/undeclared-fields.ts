@@ -12,7 +12,7 @@ export function undeclaredFields(kind: string, manager: string, written: object,
   return fieldsOf(written).filter((field) => {
     const declared = may.filter((one) => isWithin(field, one));
     if (declared.length === 0) return true;
-    // Permission to write all of `status` excludes the status fields that other field managers own.
+    // A field manager that declares `status` as a whole may still not write a status field that another declares.
     return (
       declared.every((one) => one === "status") && others.some((other) => other !== "status" && isWithin(field, other))
     );

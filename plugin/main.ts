@@ -20,7 +20,7 @@ export async function main(args: string[]): Promise<void> {
   try {
     if (args[0] === "__complete") {
       const words = args.slice(1);
-      // The last word is still being typed, so ignore it when choosing which subcommand's module to load.
+      // In shell completion the last word is incomplete, so choose the subcommand to load from the words before it.
       return print(`${(await completions(await program(words.slice(0, -1)), words)).join("\n")}\n`);
     }
     await (await program(args)).parseAsync(args, { from: "user" });

@@ -182,7 +182,7 @@ export class Corosync {
     const daemon = this.#daemons.get(name);
     if (daemon?.loaded === undefined || daemon.frozen) return;
     const members = this.#reached(name);
-    // If the members loaded different corosync.conf versions, expected votes default to the highest total among them.
+    // The members may have loaded different corosync.conf versions. Quorum then depends on the highest vote total.
     const configs = members.flatMap((other) => this.#daemons.get(other)?.loaded ?? []);
     const qdeviceVotes = this.#qdeviceFavours(members) ? (daemon.loaded.config.qdevice?.votes ?? 0) : 0;
     const expected = daemon.loaded.config.expectedVotes ?? Math.max(...configs.map(totalVotes));

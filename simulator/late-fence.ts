@@ -114,8 +114,8 @@ export class LateFence {
     this.#noteRings();
     const untimed = this.#ringsSince === time.now ? 0 : UNTIMED_MS;
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
-    // The fencing deadline if hosts report only their corosync membership, and no ping times. The first and the last
-    // report that the CRM uses may each be a second old.
+    // The time that the CRM may take to fence a lost host if its only evidence is the other hosts' reports of their
+    // corosync membership. Add a second each for the age of the first and the last report.
     const byMembership =
       (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + 2 * RESOLUTION;
     for (const host of nodes.values()) {
@@ -200,7 +200,7 @@ export class LateFence {
   #ground(host: SimulatedNode, majority: { ground: string }): string | undefined {
     const lease = this.#lease(host);
     if (!lease || !this.#holdsLease(host) || Object.values(this.#obstacles(host)).includes(true)) return undefined;
-    // Restart the fencing deadline when a frozen host resumes (`wokeUp`): it may report a stale corosync membership.
+    // Include `wokeUp` to give the CRM more time when a frozen host resumes: it may report a stale membership.
     return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${this.#speaks(host)}`;
   }
 

@@ -62,7 +62,7 @@ export class NeedlessReset {
     if (api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.isolation === "Reset") return false;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return false;
-    // If the agent told the keeper to let the watchdog expire, the reset is intentional.
+    // A host's reset is intentional if its agent asked the keeper to stop petting the watchdog (`expiring`).
     const state = host.disk.read(STATE_PATH);
     return state === undefined || (JSON.parse(state.toString()) as StoredState).expiring !== true;
   }

@@ -57,7 +57,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
           announce: (guest, signal) => permit.announce(guest, signal),
           ended: (guest) => permit.ended(guest),
           confirm: async (guest: string) => caches.guest(guest) as Guest,
-          // Skip recording the start too, or its resourceVersion check would catch this injected stale read.
+          // Do not record the guest's start: that write would conflict on the stale Guest, and mask this defect.
           recordStart: async () => undefined,
         });
         owner.start = (name, command, signal, permit, chosen) => start(name, command, signal, byCache(permit), chosen);

@@ -57,7 +57,7 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
     disksOf(guest, status?.disks ?? []).map(({ run = 0 }) => run),
   );
   const highest = Math.max(0, ...runs);
-  // If a disk has a higher run number than the Guest's status, as after an etcd restore, trust the disk.
+  // Detect a guest run that a disk's stamp records, but the Guest's status does not, as after an etcd restore.
   const unknownRun = highest > (guest.status?.run?.number ?? 0) ? highest : undefined;
   const required = new Set(requiredVolumes(sources.cluster, guest).map(({ name }) => name));
   const facts = { volumes: volumesOf(guest), fresh: newVolumes(guest), required, unknownRun };
@@ -90,8 +90,8 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
   const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
   const older: DiskReport[] = [];
   let isOutdated = false;
-  // Until its disks are imported, a guest from another hypervisor can start only on its bound node. Other nodes have at
-  // most that hypervisor's stale replicas.
+  // A guest that is being imported from another hypervisor may start only on the node in `status.nodeName`. Its disks
+  // on other nodes, if any, are stale replicas made by that hypervisor.
   const isBarred = awaitsImport(guest) && node !== (guest.status?.nodeName ?? node);
   for (const volume of volumes) {
     const { name, storageName } = volume;
@@ -152,7 +152,8 @@ function isUsable({ role, run }: DiskReport): boolean {
 
 function isSameMoment(a: DiskReport, b: DiskReport): boolean {
   if (a.final === true || b.final === true) return a.final === b.final && a.run === b.run;
-  // Disks promoted from a synchronous copy have writes beyond their snapshots, so compare only their stamps.
+  // After a failover to a synchronous copy, the disks are newer than their snapshots. So two such disks are from the
+  // same moment if their stamps are equal, whatever their snapshots' names.
   if (a.role === "Own" && b.role === "Own" && a.sequence !== undefined && rankOf(a) === rankOf(b)) return true;
   return a.run === b.run && a.snapshotName === b.snapshotName;
 }

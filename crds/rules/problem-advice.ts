@@ -60,7 +60,7 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Check its power and its cluster network. Its guests under HA are recovered once it is fenced.",
     NODES,
   ],
-  // Critical, because this notification replaces "Host is not a member", and must not lower its severity.
+  // Once a lost host is fenced, this problem replaces "Host is not a member", so it must be Critical too.
   "ClusterNode Fenced": [
     "Critical",
     0,

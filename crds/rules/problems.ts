@@ -104,7 +104,8 @@ export function findIncidents(
   const fences = nodes.flatMap(({ metadata: { name }, status = {} }) => {
     const { fenceTime, reason = "it was lost", by = "unknown" } = status.fence?.lastFence ?? {};
     if (fenceTime === undefined) return [];
-    // The incident ends when the fenced node returns. A state change over a minute after the fence implies a return.
+    // A fence stops being a problem once the node has returned, even if it was lost again later. A state change more
+    // than a minute after the fence is taken as evidence of such a return.
     const isAway = status.state === "Fence" || status.state === "Unknown";
     const isOver = !isAway || Date.parse(status.lastTransitionTime ?? "") > Date.parse(fenceTime) + 60_000;
     return incident("ClusterNode Fenced", name, fenceTime, `${reason} (at ${fenceTime}, proof: ${by})`, isOver);
@@ -168,9 +169,9 @@ function isNormal(kind: string, { type, status, reason }: Condition): boolean {
   // Being suspended, or not having run yet, is normal for backups, snapshot policies and FailoverTests.
   if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
   if (kind === "RecoveryPoint") return type !== "Expiring";
-  // For a ReplicationPolicy, only Fresh=False is a problem. Its other failures are reported on its ReplicationJobs.
+  // Report a ReplicationPolicy only for stale copies (Fresh=False). Its ReplicationJobs show all other failures.
   if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
-  // Report ToleratesHostLoss only for a lack of memory. The conditions TopologySound and Fresh cover its other causes.
+  // If a host's loss could not be tolerated, report only a lack of memory. Other causes have conditions of their own.
   if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
   if (type === IN_SYNC) return reason === SYNC_REASONS.secondary || reason === "Inactive";
   if (type === "VolumesMoved") return reason === "Moving";
@@ -211,7 +212,7 @@ function typeOf(kind: string, { type, reason }: Finding): string {
 function badConditions(object: Subject, nowMs: number): Finding[] {
   const { kind, status } = object;
   const bad: Finding[] = (status?.conditions ?? []).filter((one) => isBad(one) && !isNormal(kind, one));
-  // Ready usually summarizes the other conditions. On a GuestMirror, Ready has the cause and Fresh is the symptom.
+  // The condition that only repeats failures shown by the others: usually Ready, but Fresh on a GuestMirror.
   const summary = kind === "GuestMirror" ? "Fresh" : "Ready";
   const causes = bad.filter((one) => one.type !== summary || typeOf(kind, one) === "HAResource Recovery");
   const shown = causes.some((one) => ADVICE[typeOf(kind, one)]?.[0] !== "Info") ? causes : bad;

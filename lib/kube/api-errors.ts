@@ -90,7 +90,7 @@ export function errorOfAnswer(status: number, body: unknown, doing: string): Api
     case 429:
       return new UnreachableError("TooManyRequests", status, message);
     case 500:
-      // The server reports an unknown field in an apply as 500, although it is the caller's error.
+      // A server-side apply with an unknown field fails with HTTP 500, although it is the caller's error.
       return detail.startsWith("failed to create typed patch object")
         ? new InvalidError("UnknownField", status, message)
         : new UnreachableError({ class: "transient", reason: answer.reason ?? "ServerError" }, status, message);

@@ -84,7 +84,7 @@ export class ApiServers {
   async #supervise(signal: AbortSignal): Promise<void> {
     const { transport, clock, log } = this.#options;
     let switchedAt: number[] = [];
-    // Back off while no discovered API server answers: a firewall may allow only the kubeconfig's address.
+    // Probe the API servers' own addresses less and less often while none answers: a firewall may block them all.
     for (let attempts = 0; ; await clock.sleep(backoffMs(attempts + 1, PROBES), signal)) {
       if (this.#origins.length < 2 && transport.server === undefined) continue;
       switchedAt = switchedAt.filter((at) => clock.elapsedMs() - at < SWITCHES.recentMs);

@@ -94,8 +94,8 @@ export class KubeClient {
   /** Fails over between API servers until the signal aborts, for long-running programs. See `ApiServers`. */
   async followServers(memory: ServerMemory, signal: AbortSignal): Promise<void> {
     const { server = "", proxyUrl, skipTLSVerify } = this.#credentials.cluster ?? {};
-    // Never switch to other API servers if that would bypass the kubeconfig's proxy, or send credentials to a server
-    // without verifying its TLS certificate.
+    // Failover connects directly to each API server's address. Disable it if the kubeconfig requires a proxy, or does
+    // not verify TLS certificates, since credentials could then go to an impostor.
     if (!server.startsWith("https:") || proxyUrl || skipTLSVerify) return;
     await new ApiServers({ transport: this.#transport, memory, clock: this.#clock, log: this.#log }).follow(signal);
   }
@@ -162,7 +162,7 @@ export class KubeClient {
         repeatable: true,
         ...this.#limits({ timeoutMs: this.#timeoutMs * 3, ...options }),
       });
-      // List items of built-in kinds lack `apiVersion` and `kind`.
+      // In a list of a built-in kind, the API server omits each item's `apiVersion` and `kind`.
       for (const item of answer.items ?? []) items.push({ ...item, apiVersion: type.apiVersion, kind: type.kind });
       page = answer.metadata.continue;
       const isAll = page === undefined || page === "" || options.atMost !== undefined;

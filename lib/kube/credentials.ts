@@ -147,7 +147,7 @@ function certificateIn(pem: https.RequestOptions["cert"], file: string): ClientC
     const { validFrom, validTo } = new X509Certificate(pem);
     return { file, beginsAtMs: Date.parse(validFrom), endsAtMs: Date.parse(validTo) };
   } catch {
-    // An invalid certificate is reported when it is used to connect.
+    // Ignore an unparsable client certificate here. Connecting to the API server will report the error.
     return undefined;
   }
 }

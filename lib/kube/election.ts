@@ -169,8 +169,8 @@ export class LeaderElection {
     const onStop = () => wake.resolve();
     stop.addEventListener("abort", onStop, { once: true });
     try {
-      // Wait only briefly for the Lease's watch cache, whose first list may hang for 30 s. Continuing without the cache
-      // is safe, because `#take` reads the Lease from the API server before acquiring it.
+      // Starting to watch the leader's Lease can hang for 30 s, so limit the wait. The election is safe without the
+      // watch, because a candidate reads the Lease from the API server before acquiring it.
       await this.#sleepOr(this.#deadlineMs / 3, Promise.race([cache.start().catch(() => {}), wake.promise]));
       while (!stop.aborted) {
         wake = Promise.withResolvers<void>();

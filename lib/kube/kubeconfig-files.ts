@@ -53,7 +53,7 @@ export function mergeFiles(files: readonly string[]): Merged {
 
 function addFile(merged: Merged, file: string): void {
   const bytes = readFileSync(file);
-  // Windows PowerShell redirects output as UTF-16.
+  // Detect UTF-16 by its byte order mark: a kubeconfig saved with `>` in Windows PowerShell has that encoding.
   const text = new TextDecoder({ 255: "utf-16le", 254: "utf-16be" }[bytes[0] ?? 0]).decode(bytes);
   const document = mappingOf(loadAll(text, { schema: YAML11_SCHEMA, json: true })[0], "its content");
   if ((document.kind || "Config") !== "Config") throw new Error("its kind is not Config");
@@ -113,7 +113,7 @@ export function selectContext(files: readonly string[], wanted: string | undefin
   const cluster = merged.cluster.get(context.cluster ?? "");
   if (!/^https?:\/\//i.test(cluster?.server ?? ""))
     throw invalid(`has no cluster with a server URL for context "${name}": correct that context, or choose another`);
-  // Give a context without a user an empty one. Otherwise @kubernetes/client-node ignores the cluster's CA.
+  // Default to an empty user, because @kubernetes/client-node ignores the cluster's CA if a context has no user.
   const user = merged.user.get(context.user ?? "") ?? {};
   const { tokenFile } = user;
   const fromFile = tokenFile && { token: undefined, "auth-provider": { name: "tokenFile", config: { tokenFile } } };

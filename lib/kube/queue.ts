@@ -190,7 +190,7 @@ export class WorkQueue {
   }
 
   #ended(key: string, { abort, error, failures, retryAt }: Task): void {
-    // After a successful reconcile, remove the key from the TaskRunner. Only failed keys stay, for their backoff.
+    // Forget the task of a key that was reconciled successfully. A failed key's task stays, to track its backoff.
     if (error === undefined) void this.#tasks.cancel(key);
     else if (!abort.signal.aborted) this.#failed(key, error, failures, retryAt - this.#clock.elapsedMs());
     if (this.#again.delete(key)) this.#enqueue(key);
@@ -224,7 +224,7 @@ export class WorkQueue {
     }
     const alarm = { atMs, cancel: new AbortController() };
     this.#alarm = alarm;
-    // Sleep at least 1 ms: the clock ticks every 10 ms, so a timer may fire early and have to be set again.
+    // The clock advances in 10 ms steps, so the timer can seem to fire early and be set again. Wait at least 1 ms.
     const ms = Math.max(1, atMs - this.#clock.elapsedMs());
     this.#clock.sleep(ms, alarm.cancel.signal).then(
       () => this.#ring(alarm),

@@ -212,7 +212,7 @@ export class WatchCache<T extends KubeObject> {
         if (stop.aborted) return;
         const { reason } = classify(error);
         if (reason === "ListAgain") continue;
-        // Relist if the API server failed to end the watch at its timeout: it may have failed to send changes too.
+        // A watch that outlived its timeout may have hung and missed changes, so list all objects again.
         this.#endedWithoutEvent ||= reason === "WatchOverdue";
         failures = this.#worked() ? 1 : failures + 1;
         this.#note(error, failures);
@@ -301,8 +301,8 @@ export class WatchCache<T extends KubeObject> {
     const { client, type, namespace, labelSelector, fieldSelector } = this.#options;
     if (this.#waiting.length > 0) return;
     const { watchSeconds = 30 } = this.#options;
-    // End the watch `watchSeconds` after the cache was last known to be current. A watch that ends without events
-    // triggers a full list, so this bounds the cache's staleness.
+    // Limit how stale the cache can get if the watch silently stalls. The watch times out `watchSeconds` after the
+    // cache was last known to be current; if it delivered no event, all objects are listed again.
     const limitSeconds = Math.max(
       Math.min(watchSeconds, SHORTEST_WATCH_SECONDS),
       watchSeconds - this.lastSeenAgeMs() / 1000,
@@ -349,7 +349,7 @@ export class WatchCache<T extends KubeObject> {
       while (!stream.signal.aborted) {
         const now = this.#clock.elapsedMs();
         if (now >= endMs) throw new QuorateError("WatchOverdue", `watch ${this.name}: the server did not end it`);
-        // Any response to this client proves that the server is alive, and postpones the probe.
+        // Probe the API server's liveness only after a period with no response to any of this client's requests.
         const answeredMs = client.answeredAtMs ?? Number.NEGATIVE_INFINITY;
         const dueMs = Math.max(this.#lastDataMs, askedMs, answeredMs) + probeAfterMs;
         if (now < dueMs) {

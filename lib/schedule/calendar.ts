@@ -40,8 +40,8 @@ export function nextRun(schedule: Schedule, after: number, timeZone: string): nu
     const wall = nextWallTime(schedule, unseen);
     const end = nextChange(t, t + DAY, offsetAt);
     if (wall !== undefined && wall - offset < end) return wall - offset;
-    // Advance the search to two days before the schedule's next matching local time. The UTC offset may change until
-    // then, but by at most a day, so no match is skipped.
+    // The schedule does not fire before `end`, so jump ahead instead of searching day by day. Stop two days short of
+    // its next firing, as a margin for changes of the time zone's UTC offset.
     const ahead = nextWallTime(schedule, end + offset - DAY);
     if (ahead === undefined) return undefined;
     t = Math.max(end, ahead - offset - 2 * DAY);
@@ -63,7 +63,7 @@ export function jobScheduleProblem(schedule: Schedule, after: number, timeZone: 
     const next = nextRun(schedule, last, timeZone);
     if (next === undefined && runs === 0)
       return `${named} never fires; write a date that is still to come, or leave the date out`;
-    // A weekly schedule must pass this check even when daylight saving time ends, which makes a week an hour longer.
+    // Allow a week plus an hour between runs, because the week in which daylight saving time ends is that long.
     if (next === undefined || next - last > WEEK + 3600)
       return `${named} leaves more than a week between two runs; write a schedule that fires at least weekly, for example "sun 02:00"`;
     last = Math.max(next, last + DAY);

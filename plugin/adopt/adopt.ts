@@ -87,8 +87,8 @@ export async function adoptGuest(
     );
   if (node !== undefined) await requireDisksOn(client, guest, node);
   const decided = asNew ? startAsNew(uid) : node === undefined ? uid : adoptOn(uid, node);
-  // `quorate.dev/provisioned`, as on a Guest from `kubectl quorate export`, forbids creating empty disks for the guest.
-  // Remove that annotation if the user asks for new disks.
+  // If the user asks for new, empty disks, remove the annotation `quorate.dev/provisioned`, which forbids creating
+  // them. `kubectl quorate export` sets that annotation.
   const isMarked = guest.metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined;
   const unmarked = asNew && isMarked && { [PROVISIONED_ANNOTATION]: null };
   await client.mergePatch(

@@ -59,7 +59,7 @@ export async function attachSnapshot(at: Connection, snapshot: GuestSnapshot, fl
   if (snapshotName === undefined)
     throw new QuorateError("DataMissing", `${what} has not been taken yet; see kubectl quorate snapshot list`);
   const spec = definitionOf(snapshot);
-  // Offer only the snapshot's volumes that are in `spec.volumes`, which excludes the UEFI and TPM state volumes.
+  // Exclude a machine's UEFI and TPM state, which are volumes of the snapshot, but not in the Guest's `spec.volumes`.
   const disks = volumes.filter((each) => spec?.volumes?.some(({ name }) => name === each.name) !== false);
   const volume = flags.volume ?? onlyVolume(what, disks);
   requireVolume(what, volume, disks);

@@ -70,9 +70,9 @@ export function newVolume(
       `${node} has no storage "${storageName}" that ${subject} can use; choose one with --storage: ${usable.join(", ")}`,
     );
   // Put a machine's new disk on the bus of its first disk, for which the guest OS has a driver.
-  // 1Mi is a placeholder for an unknown size: `awaitFill` replaces it with the size that the agent reports.
   const place = container === undefined ? first?.bus && { bus: first.bus } : { mountPath };
   const replicate = volumes.some((each) => each.replicate);
+  // If the size is unknown, 1Mi is a placeholder until `awaitFill` sets the size that the agent reports.
   return { name, storageName, size: sizeOf(offer) ?? "1Mi", replicate, source: offer.source, ...place };
 }
 
@@ -117,7 +117,7 @@ function nameOf({ metadata, spec, status }: Guest, { volume }: SourceVolume, { v
     const message = `Guest "${metadata.name}" has or had a volume "${volumeName}"; choose another --volume-name`;
     throw new QuorateError("NameTaken", message);
   }
-  // Limit the name to 20 characters. Only the first 20 become the disk's serial number, which must be unique.
+  // Keep the volume's name within 20 characters: the disk's serial number is cut to that length, and must be unique.
   for (let number = 1; ; number++) {
     const suffix = number === 1 ? "" : `-${number}`;
     const name = `restored-${volume}`.slice(0, 20 - suffix.length).replace(/-+$/, "") + suffix;

@@ -9,7 +9,7 @@ export function sharedNetworks(hosts: Hosts): { networks: string[]; leftOut: str
   const all = new Set([...hosts.values()].flatMap(detailsOf).map(({ address }) => networkOf(address)));
   const rank = (network: string) =>
     [isSingle(network), network.includes(":"), endsOf(hosts, network).some(({ expires }) => expires), network].join();
-  // A network of one host alone, such as its pod subnet, is not worth a note.
+  // Silently ignore a network that only one of several hosts has, such as that host's pod subnet.
   const candidates = [...all].filter((network) =>
     isSingle(network) ? hosts.size === 1 : endsOf(hosts, network).length >= Math.min(2, hosts.size),
   );

@@ -81,7 +81,8 @@ function fromPipe(leave: AbortController, idleMs: number): Attach {
     stdin.off("end", awaitSilence).unpipe(tunnel);
     clearTimeout(idle);
     if (stdin.readableEnded) return end();
-    // Keep reading stdin while disconnected, putting any data back: a paused stream would never report its EOF.
+    // Detect the end of stdin while the console is disconnected. A paused stream would not emit "end", so resume it. If
+    // input arrives instead, `putBack` saves it for the next connection.
     stdin.once("end", end).once("data", putBack).resume();
   };
 }

@@ -59,7 +59,7 @@ export class UsageSession {
       const { reason, message } = classify(error);
       const older = (what: string) =>
         new QuorateError("NotSupported", `${what} of an older release, which reports no usage; upgrade Quorate`);
-      // An older agent treats a ConsoleSession of type Usage as one for an unknown guest, and answers WrongNode.
+      // An agent too old to report resource usage takes the request for an unknown guest's console: hence WrongNode.
       if (reason === "WrongNode") throw older(`the agent of node "${this.#node}" is`);
       if (message.includes('Unsupported value: "Usage"')) throw older("the CRDs are");
       throw error;

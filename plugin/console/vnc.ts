@@ -9,7 +9,7 @@ import type { SessionContext } from "./session.ts";
 /** Serves a guest's VNC screen on a loopback port. Each viewer gets its own tunnel to the guest's current node. */
 export async function serveScreen(place: SessionContext, name: string, port: number): Promise<void> {
   const notify = (line: string) => process.stderr.write(`[${sanitize(line)}]\n`);
-  // Connect once, to report a missing permission or screen before a viewer connects.
+  // Open a trial VNC connection, to fail at once if the user lacks permission or the guest has no screen.
   (await openScreen(place, name, notify)).tunnel.destroy();
   const show = async (viewer: Socket) => {
     const left = new AbortController();

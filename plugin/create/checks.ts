@@ -43,8 +43,7 @@ export function check(request: Request, context: CreateContext): Verdict {
     isSelected(spec.guestSelector, { metadata: { labels: { [GUEST_LABEL]: name } } });
   const policy = context.replicationPolicies.find(selectsIt)?.metadata.name;
   if (copies > 0) checkCopies(copies, storage, context.nodes);
-  // Refuse `--copies`, which creates a ReplicationPolicy, if another policy already selects the guest. A policy with
-  // the guest's own name is a name conflict instead, which the server-side dry run reports.
+  // `--copies` creates a ReplicationPolicy named after the guest. Refuse if another policy already selects the guest.
   if (copies > 0 && policy !== undefined && policy !== name)
     throw usageError(`ReplicationPolicy "${policy}" selects ${name} and decides on its copies; leave out --copies`);
   const starts = request.ha === true || context.haPolicies.some(selectsIt);

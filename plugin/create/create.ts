@@ -31,7 +31,7 @@ export async function readCreateContext(client: Pick<KubeApi, "list">, namespace
 
 /** Validates each object with a server-side dry run. @throws QuorateError if one is rejected */
 export async function validate(client: Pick<KubeApi, "create">, objects: readonly NewObject[]): Promise<void> {
-  // Validate the Guest first, because its errors are the most informative.
+  // Reverse the order to validate the Guest before its supporting objects: its errors are the most informative.
   for (const { type, object } of objects.toReversed()) {
     await client.create(type, object, { ...AS_PLUGIN, dryRun: true }).catch((error: unknown) => {
       const { name, namespace } = object.metadata;
@@ -60,7 +60,8 @@ export async function createAll(
     await finish?.();
   } catch (error) {
     const failure = classify(error);
-    // Do not roll back if the API server is unreachable: the Guest may exist, and need the objects created before it.
+    // Delete the objects created so far, unless the API server was unreachable. In that case the Guest may have been
+    // created despite the error, and would need them.
     const isUndone = !(error instanceof UnreachableError) && (await deleteAll(client, made));
     const left = isUndone ? "nothing was created" : `some objects may exist; remove them: ${howToDelete(objects)}`;
     throw new QuorateError(failure, `${failure.message}; ${left}`, { cause: error });

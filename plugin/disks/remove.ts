@@ -73,15 +73,15 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   requireUnused(vmid, others);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
   const listed = listDisks(inventories, [guest]).filter((disk) => disk.vmid === vmid);
-  // Find the nodes where a disk has this vmid and no Guest uid, but is not this guest's. On those nodes, spare all
-  // disks without a uid: `DiskInventory.spec.remove` selects by vmid and uid, so it would destroy the foreign disk too.
+  // Disks are destroyed by vmid and Guest uid, so two with the same vmid and no recorded uid can only go together. Find
+  // the nodes where such a disk is not this guest's; there, all disks without a uid are kept.
   const mixed = new Set(listed.flatMap(({ uid, guestName, nodeName }) => (uid || guestName ? [] : nodeName)));
   const staying = listed.filter(({ uid, nodeName, role }) => !uid && mixed.has(nodeName) && role !== "Missing");
   const disks = listed.filter((disk) => disk.guestName === name && (disk.uid || !mixed.has(disk.nodeName)));
   requireConfirmed(name, disks, removal);
   const shared = await sharedFolders(guest, removal);
 
-  // Delete the Guest before its ReplicationJobs. Otherwise each job's finalizer would wait for its copy's removal.
+  // Delete the Guest before its ReplicationJobs: while it exists, a job's finalizer waits until the copy is destroyed.
   const { items: jobs } = await client.list(REPLICATION_JOBS, { namespace });
   await deleteAll(client, [
     remove(GUESTS, guest),
@@ -94,8 +94,8 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
     printer.line(`${nodeName}: vm-${vmid}-${volume} in storage "${storageName}" names no Guest, and stays`);
   for (const folder of shared) printer.line(`${folder} is on a shared storage, and stays; remove it by hand`);
   if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
-  // Ask every node to destroy the disks that record this Guest's uid, even if its DiskInventory lists none. Disks
-  // without a uid are destroyed only on the nodes that list one for this guest.
+  // The owner uids whose disks a node must destroy. Every node gets the Guest's uid. `undefined` selects disks with no
+  // recorded owner, so it goes only to nodes where such a disk is known to be this guest's.
   const uidsOn = (node: string) =>
     uidsOf(guest).filter((uid) => uid !== undefined || disks.some((disk) => disk.nodeName === node && !disk.uid));
   await destroy(vmid, uidsOn, removal);
@@ -238,7 +238,7 @@ async function destroy(
     }
     return true;
   }).catch(async (error: unknown) => {
-    // After a timeout on one node, still clear the disk removal request of each node that has finished.
+    // The wait stops at the first unfinished node. On a timeout, check the rest too, to clear their fulfilled requests.
     if (classify(error).reason === "NotInTime") for (const name of pending) await isDoneOn(name);
     if (pending.size > 0) throw error;
   });

@@ -63,7 +63,7 @@ export function findFailover(objects: FailoverObjects, name: string | undefined)
     .filter((node) => decided(node) !== "" && (name === undefined || node.metadata.name === source))
     .sort((a, b) => (decided(a) > decided(b) ? -1 : 1));
   const facts = lost && failoverFacts(lost, name === undefined ? objects : { ...objects, resources: guest });
-  // A ClusterNode stores only its last fence, so a guest's failover after an earlier fence cannot be reconstructed.
+  // Return nothing if the guest's failover predates its old node's last fence: earlier fences are not recorded.
   return name !== undefined && facts?.guests.length === 0 ? undefined : facts;
 }
 
@@ -107,8 +107,8 @@ function resetOf({ evidence, timings }: FenceProof, witnesses: readonly Witness[
   if (timings === undefined) return undefined;
   const { quorumProofAgeMilliseconds: f, watchdogMilliseconds: w } = timings;
   const isSilence = evidence === "Silence";
-  // Count from when the last surviving node dropped the fenced host from its corosync membership. Until then, the host
-  // may have had quorum with that node, and kept petting its watchdog.
+  // When the fenced host was cut off. Its last watchdog pet is estimated from this time. If the evidence is corosync
+  // membership, use the last node to drop the host, since the two may have had quorum until then.
   const from = isSilence ? beganMs : Math.max(...witnesses.map(({ withoutMs }) => withoutMs));
   const lastPetMs = from + (isSilence ? timings.contactAgeMilliseconds : timings.membershipChangeMilliseconds) + f;
   return { lastPetMs, offMs: lastPetMs + w };
@@ -137,8 +137,8 @@ function movedGuest(
   const ordered = first("Recovered", fencedMs);
   const orderedMs = ordered ?? fencedMs;
   const recordedMs = startTime === undefined ? undefined : Math.max(orderedMs, Date.parse(startTime));
-  // Prefer the Started Event's time, unless it is later than the start time in the HAResource's status: the Event is
-  // stamped by the agent's clock, which may be ahead.
+  // Take the guest's start time from its Started Event. Ignore an Event that is dated after the start time in the
+  // HAResource's status, because the agent's clock may be ahead.
   const started = first("Started", orderedMs, recordedMs === undefined ? undefined : recordedMs + 1_000);
   const isExact = ordered !== undefined && (started !== undefined || recordedMs === undefined);
   return { name, target, orderedMs, runsMs: started ?? recordedMs, isExact };

@@ -153,8 +153,8 @@ function votesStep({ input }: GateQuestion, attested: readonly Attestation[], ev
   const proving = attested.filter(({ proven, needed }) => proven >= needed);
   const ofNodes = proving.reduce((sum, { reporter }) => sum + (input.votes[reporter] ?? 0), 0);
   const given = proving.map(({ reporter }) => input.observations[reporter]?.report?.qdeviceVotes ?? 0);
-  // If the proof rests on a majority having no contact with the lost node, omit the votes of the QDevice (corosync's
-  // external arbiter): it may still be voting for that node.
+  // "Silence" evidence shows only that the other nodes had no contact with the lost node. The QDevice may still have
+  // been voting for that node, so its votes do not count toward the majority needed for fencing.
   const ofDevice = evidence === "Silence" ? 0 : Math.min(input.qdeviceVotes, Math.max(0, ...given));
   const votes = ofNodes + ofDevice;
   const total = totalVotes(input);

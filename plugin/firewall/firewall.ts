@@ -42,7 +42,7 @@ export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallI
   if (rulesOnly) return lines([...head, ...rules]);
   return lines([
     ...head,
-    // Delete the old nftables table on a reload. Declare it first, because deleting a missing table is an error.
+    // Replace any existing nftables table. Deleting a missing table is an error, so this line ensures that it exists.
     "table inet quorate",
     "delete table inet quorate",
     "table inet quorate {",
@@ -92,7 +92,7 @@ function addressesIn(from: string, nodes: readonly ClusterNode[]): string[] {
   if (!isNetwork(from)) return valid;
   const onLinks = valid.filter((address) => isInNetwork(address, from));
   if (onLinks.length > 0) return onLinks;
-  // `from` contains no corosync link address, as with a dedicated replication network. Search all host addresses.
+  // Corosync does not use this network, which may be for replication only. Search the hosts' other addresses.
   const others = nodes.flatMap(({ status }) =>
     (status?.addresses ?? []).map(({ address }) => address.split("/")[0] ?? ""),
   );

@@ -38,7 +38,7 @@ export async function writeHostConfig(
   const isDeclared = (await client.get(CLUSTER_NODES, { namespace, name: node })) !== undefined;
   const user = `quorate:agent:${namespace}:${node}`;
   const cluster = clusterOf(connection, request.server);
-  // Create the kubeconfig file first. Kubernetes cannot revoke a certificate, so request none that cannot be saved.
+  // Create the file before requesting the certificate: if saving failed later, Kubernetes could not revoke it.
   const output = newFile(file);
   try {
     const keys = await webcrypto.subtle.generateKey(CURVE, true, ["sign", "verify"]);
@@ -120,7 +120,7 @@ async function signed(client: KubeApi, pem: string, request: HostConfigRequest, 
   } catch (error) {
     await client.delete(CERTIFICATE_SIGNING_REQUESTS, key).catch(() => undefined);
     if (!(error instanceof ForbiddenError)) throw error;
-    // Replace the usual advice to bind a Quorate role, because none of those roles allows issuing certificates.
+    // Other Forbidden errors advise binding one of Quorate's RBAC roles, but none of those may issue certificates.
     throw new QuorateError("Forbidden", `${error.message}\nYou need cluster-admin to issue a host's certificate.`);
   }
 }

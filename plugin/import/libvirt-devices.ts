@@ -177,7 +177,7 @@ function networksOf(devices: Element, { notices, isQ35 }: Domain): object[] {
         .one("vlan")
         ?.all("tag")
         .map(({ attributes }) => Number(attributes.id)) ?? [];
-    // A Guest's network card cannot be a VLAN trunk. A trunk whose only VLAN is untagged counts as an access port.
+    // VLAN trunks cannot be imported. A trunk with just one untagged VLAN can, because it acts as an access port.
     const isTrunk = card.of("vlan").trunk === "yes" && card.one("vlan")?.of("tag").nativeMode !== "untagged";
     const isOneVlan =
       !isTrunk && tags.length <= 1 && tags.every((tag) => Number.isInteger(tag) && tag >= 1 && tag <= 4094);
@@ -199,7 +199,7 @@ function networksOf(devices: Element, { notices, isQ35 }: Domain): object[] {
       );
     const macAddress = isMacAddress(mac) && !networks.some((other) => other.macAddress === mac) ? mac : undefined;
     if (macAddress === undefined) addNotice("the card has no MAC address of its own, and gets a new one");
-    // Keep the card's PCI slot if it is on an i440fx root bus, because Linux derives the interface name from it.
+    // Keep the network card's PCI slot where possible (i440fx root bus): Linux names the interface after the slot.
     const address = card.of("address");
     const at = !isQ35 && Number(address.bus) === 0 && Number(address.function ?? 0) === 0 ? Number(address.slot) : 0;
     const slot =

@@ -113,7 +113,7 @@ function plainMachine(domain: Element, os: Element, type: Element, notices: Noti
     machineType: /^pc-q35-[0-9]{1,3}\.[0-9]{1,3}$/.exec(board)?.[0],
   };
   const devices = domain.one("devices") ?? domain;
-  // Do not warn of libvirt devices that every Quorate machine has, or that only serve others, like bus controllers.
+  // Mark these libvirt devices as read, to suppress import warnings: Quorate provides its own, or needs none.
   devices.all("emulator", "controller", "input", "memballoon", "rng", "panic", "watchdog");
   domain.all("on_poweroff", "on_reboot", "on_crash", "pm", "resource", "genid");
   for (const { name, place } of [domain, os, devices].flatMap((parent) => parent.unread()))

@@ -7,7 +7,7 @@ import { lostTargetText } from "../simulate/sync-targets.ts";
 
 /** Warns of guests that would pause while one of these nodes is down, because it has their synchronous copy. */
 export async function warnOfPauses({ client, namespace }: Connection, nodes: readonly string[]): Promise<void> {
-  // Skip the warning if these reads fail, so that a user who may not list ReplicationJobs can still start maintenance.
+  // Ignore read errors, so that a user who may not list ReplicationJobs can still start maintenance.
   const jobs = await client.list(REPLICATION_JOBS, { namespace }).catch(() => undefined);
   if (!jobs?.items.some(({ spec }) => spec.onTargetFailure === "Pause")) return;
   const view = await readCluster(client, namespace, clock.wallMs()).catch(() => undefined);

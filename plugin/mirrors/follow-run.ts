@@ -60,8 +60,8 @@ function outcomeOf(
 ): Outcome | undefined {
   const { role, sent, transfer, dataTime = "" } = status;
   if (role === "Standby") {
-    // At the standby site, the only sign of a finished transfer is a new `status.dataTime`. That time is rounded down
-    // to whole seconds, so it may be up to a second before the request.
+    // At the standby site, the requested mirror run has finished once `status.dataTime` reaches the time of the request
+    // (`runNow`). Allow one second, because `dataTime` is rounded down.
     const isNew = dataTime !== before?.dataTime && Date.parse(dataTime) > Date.parse(runNow) - 1000;
     return isNew ? { succeeded: true, text: `received from ${spec.peerName}` } : undefined;
   }

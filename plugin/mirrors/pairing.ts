@@ -99,7 +99,8 @@ export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
   await check(here, wanted, flags.replace);
   await put(here, wanted);
   if (token !== undefined) print(`ClusterPeer ${here.name} trusts ${fingerprintText(token.trustRoots)}\n`);
-  // Adding the peer's token to an existing ClusterPeer ends the pairing. Otherwise the peer still needs our token.
+  // Two sites pair by exchanging tokens. Print this site's token, unless this call completes the exchange by adding the
+  // peer's token to an existing ClusterPeer.
   if (token === undefined || isNew) printToken(await localRoots(here, flags), flags.address ?? [], "");
   else if (flags.wait) await untilConnected(here, flags);
 }

@@ -159,8 +159,8 @@ function follow(
     const lost = volumes.find((one) => (targetOf(one) ?? storageOf(one)) !== to);
     if (lost !== undefined)
       throw new QuorateError("Aborted", `${name}: the move of volume "${lost}" was cancelled by a change of the spec`);
-    // Wait until the agent has seen a volume move's cancellation, as `observedGeneration` shows. `status.volumeMoves`
-    // is not enough, because the agent may have begun the move without listing it there yet.
+    // A cancelled volume move is over only once the agent has seen the changed spec (`observedGeneration`). Until then,
+    // the agent may be working on the move even if `status.volumeMoves` does not list it.
     const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
     const isStale = status === "False" && observedGeneration !== guest.metadata.generation;
     const left = volumes.filter(

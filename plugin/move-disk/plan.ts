@@ -78,10 +78,10 @@ export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mi
   const own = { cluster, jobs: jobs.filter(({ spec }) => spec.guestName === name), isMirrored: mirrored.has(name) };
   const [why] = moves.flatMap((move) => whyNotMovable(guest, move, own) ?? []);
   if (why !== undefined) throw refusal(why.reason, `${name}: ${why.message}`);
-  // Update template overrides too, or the templates controller would restore the old storage.
+  // Change the storage in `spec.template.overrides` too, or reapplying the GuestTemplate would revert the change.
   const overrides = guest.spec.template?.overrides?.volumes ?? [];
   const template = overrides.some(isChanged) && { template: { overrides: { volumes: retarget(overrides) } } };
-  // Take pending volume moves from the status too, which still lists one that was just cancelled in the spec.
+  // The unfinished volume moves. One that was just cancelled is gone from the spec, but is still in the status.
   const begun = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   const moving = moves.map((move) => move.name);
   const cancelled = chosen.filter(

@@ -48,7 +48,7 @@ async function rebootHost(name: string, rebooting: Rebooting): Promise<void> {
   const { client, namespace, clock, printer } = rebooting;
   const beganMs = clock.elapsedMs();
   const first = await step(name, "the cluster", (view) => obstacle(view, name) ?? etcdRisk(view, name), rebooting);
-  // Before starting maintenance, test that the user may set the reboot annotation. Agents ignore the value "pending".
+  // Fail before draining the host if the user may not request reboots. The trial value "pending" triggers no reboot.
   await annotate(name, "pending", rebooting);
   const wasActive = nodeIn(first, name).spec.availability === "Active";
   try {

@@ -119,7 +119,6 @@ export async function findCluster(client: Reader, namespace: string): Promise<Cl
   const { items } = await client.list(CLUSTERS, { namespace });
   const published = await publishedFor(client, namespace);
   const continued = theCluster(items, published);
-  // If the Cluster that owns the ConfigMap with corosync.conf was deleted, fall back to the oldest existing Cluster.
   const cluster = continued ?? theCluster(items, undefined);
   if (cluster !== undefined) return cluster;
   const elsewhere = await namespacesWithClusters(client);

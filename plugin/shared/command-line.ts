@@ -63,7 +63,7 @@ export function show(format: Format, data: object, text: (nowMs: number, style: 
 /** Renders a report in the `--output` format: `data` as JSON or YAML, or else the human-readable `text`. */
 export function formatted({ output }: Format, data: object, text: (nowMs: number, style: Style) => string): string {
   if (output === undefined || output === "wide") {
-    // Sanitize the data rather than the rendered text, whose colour codes must survive.
+    // Sanitize control characters before rendering. Doing so afterwards would destroy the report's own colour codes.
     sanitizeReport(data);
     return text(clock.wallMs(), styleOf(output === "wide"));
   }
@@ -71,7 +71,6 @@ export function formatted({ output }: Format, data: object, text: (nowMs: number
     UNESCAPED,
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-  // YAML is made from the JSON, which has dropped undefined fields.
   return sanitize(output === "json" ? `${json}\n` : toYaml(JSON.parse(json)));
 }
 

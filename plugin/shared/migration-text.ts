@@ -6,7 +6,7 @@ const ENOUGH_FOR_A_RATE = 32 * 1024 * 1024;
 /** The phase and progress of a migration that has not ended. */
 export function migrationText(migration: Migration): string {
   const { phase, state = "Pending", progress } = migration.status ?? {};
-  // Label the progress figures, because they cover disks and memory together, not only the migration's current phase.
+  // The byte counts cover disks and memory together. Without this label, they would seem to cover only this phase.
   const scope = phase === "Disks" || phase === "Memory" ? " (disks and memory)" : "";
   const detail =
     progress === undefined ? findCondition(migration, "Succeeded")?.message : progressText(settled(progress)) + scope;

@@ -20,7 +20,7 @@ export function lostTargets(
     if (!job || status?.state !== "Running" || whyNotSynchronous({ spec })) return [];
     const guestOutcome = outcomes.find((each) => each.guest === guest);
     const target = job.status?.targetNodeName ?? job.spec.targetNodeName;
-    // If the guest would move to its ReplicationJob's target, the job would reverse, and replicate to the old node.
+    // The node that would hold the synchronous copy. If the guest moves to the copy's node, the two swap places.
     const node = guestOutcome?.to === target ? guestOutcome.from : target;
     const paused = job.spec.onTargetFailure === "Pause";
     const isAffected = guestOutcome?.outcome !== "Down" && (lose.includes(node) || (paused && drain.includes(node)));

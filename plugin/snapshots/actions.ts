@@ -63,7 +63,7 @@ export async function createSnapshot(
       report(`${name}: ${ready?.message ?? "taking the snapshot"}`);
       return requireAgent(at, guest.status?.nodeName);
     }
-    // The agent cannot take the snapshot now. Delete the GuestSnapshot, or a retry would take it at an unexpected time.
+    // The snapshot failed. Delete the GuestSnapshot, or the agent would retry, and take it at an unexpected time.
     await client.delete(GUEST_SNAPSHOTS, { namespace, name });
     throw refused(name, ready);
   });
@@ -210,7 +210,7 @@ export async function clone(
   return waitForObject(at, { type: GUESTS, name }, waiterOf(flags), (guest, report) => {
     const { source, nodeName } = guest.status ?? {};
     const ready = findCondition(guest, "Ready");
-    // Every new Guest is briefly without a node. Fail only if the clone's Ready condition blames `initialNodeName`.
+    // Fail if the new Guest cannot be placed on `spec.initialNodeName`. Merely having no node yet is normal.
     if (nodeName === undefined && ready?.message.includes("spec.initialNodeName")) throw refused(name, ready);
     if (source?.state === "Failed") throw refused(name, source);
     if (hadDisks(guest)) return `${name}: made from ${snapshotName} on ${initialNodeName}`;

@@ -96,8 +96,7 @@ export async function ask(client: Api, namespace: string, name: string, action: 
       "NotPromoted",
       `${mirror.spec.peerName} is the primary of ${name}; to run it here: kubectl quorate promote ${name} -n ${namespace}`,
     );
-  // Refuse a start or restart while a promotion moves the guest to the peer site. The request would be lost: it is not
-  // sent to the peer, and it is overwritten when the guest returns to this site.
+  // Refuse a start or restart while a promotion moves the guest to the peer site: neither site would carry it out.
   if (action !== "Stop" && (mirror?.status?.phase === "Stopping" || mirror?.status?.phase === "Sending"))
     throw new QuorateError(
       "NotPromoted",

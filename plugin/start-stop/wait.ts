@@ -36,15 +36,15 @@ export async function waitForGuest(
     if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
     const resource = (await client.get(HA_RESOURCES, { namespace, name })) ?? implicitResource(guest);
     const { nodeName, state: present = "Pending" } = guest.status ?? {};
-    // Skip the HAResource's message while the guest has no node: it would show routine placement as a problem.
+    // Show the HAResource's message only once the guest has a node. Before that, it makes a normal wait look wrong.
     const detail =
       manualLockMessage(guest) ?? (nodeName && resource.status?.message) ?? guest.status?.message ?? obstacleOf(guest);
     const text = `${name}: ${present}${nodeName === undefined ? "" : ` on ${nodeName}`}${detail === undefined ? "" : `: ${detail}`}`;
     if (state === "Stopped" && nodeName === undefined) return `${name} is stopped`;
     if (resource.status?.state === "Error") throw new QuorateError("GuestInError", `${text}; ${see}`);
     if (parseRequest(guest) === undefined) {
-      // Stop waiting if `HAResource.spec.state` is no longer the awaited state. A user has changed it, or it was reset
-      // because a guest without automatic restart failed.
+      // Give up if the requested state (`HAResource.spec.state`) has changed during the wait. Either a user changed it,
+      // or the guest failed and is not set to restart automatically.
       if (resource.spec.state !== state)
         throw new QuorateError("Aborted", `${text}. It failed, or its requested state was changed; ${see}`);
       if (hasReached(goal, guest, resource))

@@ -56,7 +56,7 @@ async function upgradeStored(flags: UpgradeFlags): Promise<void> {
       if (!flags.dryRun) await convertStored(client, each);
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      // Abort the upgrade at the first failure: objects are converted in dependency order, so later ones must wait.
+      // Stop at the first object that cannot be converted, because the remaining objects may depend on it.
       const patch = `kubectl edit ${each.type.plural}.quorate.dev ${metadata.name} -n ${metadata.namespace} --field-manager=${UPGRADE_MANAGER}`;
       throw new QuorateError(
         error,
@@ -70,7 +70,7 @@ async function upgradeStored(flags: UpgradeFlags): Promise<void> {
 }
 
 function report(what: string, edits: readonly Edit[], dryRun: boolean): void {
-  // If a field exists under both its old and its new name, print only the rename, not the overwritten field's removal.
+  // Renaming a field onto an existing one takes two edits, a removal and a rename. Print only the rename.
   const replaced = edits.map(({ path, name }) => [...path.slice(0, -1), name].join("."));
   const shown = edits.filter(({ path, name }) => name !== undefined || !replaced.includes(path.join(".")));
   const lines = shown.map(({ path, name, value }) => {

@@ -33,7 +33,7 @@ export function editsOf(object: unknown): Edit[] {
 /** Returns a deep copy of the object, with its fields renamed or removed as `edits` specify. */
 export function edited<T>(object: T, edits: readonly Edit[]): T {
   const copy = structuredClone(object);
-  // Resolve all parent objects first, because one edit may rename a field on another edit's path.
+  // Look up each field's parent before applying any edit, because a rename can invalidate another edit's path.
   const found = edits.map(({ path }) => path.slice(0, -1).reduce((at, step) => at[step] as Data, copy as Data));
   for (const [index, { path, name, value }] of edits.entries()) {
     const holder = found[index] ?? {};
@@ -79,8 +79,7 @@ function fieldEdits(holder: Data, parent: Path, former: FormerName): Edit[] {
   if (now === undefined || before === null) return [{ path }];
   // If a field is set under both its old and its new name, the old one wins: the new one may be just a default.
   const overridden = now !== was && now in holder ? [{ path: [...parent, now] }] : [];
-  // Some fields also changed their type: a boolean became an enum, or a number became a string with a unit. Leave
-  // values of other types for the API server to validate.
+  // Convert the value if the field's type changed too: a boolean to an enum, or a number to a string with a unit.
   const value =
     typeof before === "boolean" ? values?.[Number(before)] : unit && typeof before === "number" && `${before}${unit}`;
   return [...overridden, { path, name: now, ...(value ? { value } : {}) }];

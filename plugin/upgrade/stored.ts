@@ -59,7 +59,7 @@ export async function findUnconverted(api: Api, namespace: string | undefined): 
 /** Rewrites one stored object with the current field names. @throws ApiError if the API server refuses it */
 export async function convertStored(api: Api, { type, object, edits }: Unconverted): Promise<void> {
   const wanted = converted(object, edits);
-  // Write the status first. A Guest's `nodeName` moves from spec to status, and an interruption must not lose it.
+  // Write the status before the spec, so that an interruption cannot lose a field that moves from spec to status.
   const written = await api.replace(type, wanted, { ...AS_UPGRADE, subresource: "status" });
   await handOver(api, type, await api.replace(type, at(written, wanted), AS_UPGRADE), wanted);
 }

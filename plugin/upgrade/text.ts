@@ -116,7 +116,7 @@ function removal(text: string, inFlow: boolean, start: number, end: number): Spl
   const lineStart = before.lastIndexOf("\n") + 1;
   const lineEnd = text[end - 1] === "\n" ? end : end + length(/^[^\n]*\n?/, after);
   if (before.slice(lineStart).trim() === "") return { start: lineStart, end: lineEnd, text: "" };
-  // The removed YAML key follows a list item's dash, so the next key moves up to take its place.
+  // The key to remove begins a YAML list item (`- key: value`). Keep the dash, and pull the next key up behind it.
   return { start, end: lineEnd + length(/^ */, text.slice(lineEnd)), text: "" };
 }
 

@@ -50,7 +50,7 @@ export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Gue
   const { state, view: seen } = onRecord({ ...view, leases: view.leases ?? [] }, view.nowMs);
   const world = worldOf(state, seen);
   const record = named(state.guests, id) ?? { node: guest?.status?.nodeName ?? "", triedNodes: [] };
-  // Evaluate placement twice: a planned move can send the guest's data along, but a failover needs it in place.
+  // Judge nodes separately for a planned move, which can send the disks, and a failover, which needs a copy there.
   const inMove = place(id, record, "retry", world).verdicts();
   const others = { ...world, placeable: world.placeable.filter((node) => node !== record.node) };
   const inRecovery = place(id, record, "recover", others).verdicts();

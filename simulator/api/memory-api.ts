@@ -348,7 +348,7 @@ export class MemoryApi {
       );
     if (before !== undefined) {
       requireVersion(type, before.object, applied.metadata);
-      // The API server ignores the uid when a status is applied.
+      // Like the real API server, do not check `metadata.uid` in a server-side apply to the status subresource.
       if (part === "") requireUid(type, before.object, applied.metadata);
     }
     const { name, namespace } = applied.metadata;

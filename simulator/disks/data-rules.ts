@@ -145,8 +145,8 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs });
     if (!isLoss) return;
     this.#sync.loses(guest, node, content);
-    // Cap the data loss that `lastFailover` must report at the age of the copy that the guest started from. A diverged
-    // copy also lacks older writes, but the status cannot show that.
+    // Record the data loss that the HAResource's `status.lastFailover` must report. That field shows only the age of
+    // the copy that the guest started from, so expect no more, even if older writes were lost too.
     this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)));
   }
 
@@ -261,8 +261,8 @@ export class DataRules implements DiskObserver {
 
   #newerHolder(guest: Writer, content: Content): Holder | undefined {
     const holders = this.#holders(guest);
-    // Ignore synchronous copies if the guest has `maxDataAgeSeconds`. The CRM may then rightly skip such a copy, unless
-    // the copy's node has confirmed it.
+    // With a limit on the data's age (`maxDataAgeSeconds`), do not expect a failover to choose a synchronous copy: the
+    // CRM may lack proof that the copy is recent enough.
     const targets = limitMs(this.#resource(guest)) < Infinity ? [] : holders;
     const clones = targets.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
@@ -302,7 +302,7 @@ export class DataRules implements DiskObserver {
     const limit = limitMs(this.#resource(guest));
     if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;
     const at = content?.at ?? 0;
-    // A failover accepts data within `maxDataAgeSeconds`. Without that limit, it must not be far behind the peer site.
+    // With `maxDataAgeSeconds` set, a failover may use only data younger than that. The 2 s are a safety margin.
     if (limit < Infinity) return this.#world.time.now - at + 2000 < limit;
     return !this.#world.isFarBehindPeer(guest.name, at);
   }
@@ -340,7 +340,7 @@ export class DataRules implements DiskObserver {
     const { api, disks, time } = this.#world;
     const withinMs = time.now - at + RETRY_MS;
     const jobs = api.all(REPLICATION_JOBS).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    // If the other site has been promoted, this site's copies need not get the stopped guest's last writes.
+    // Require a stopped guest's last writes to be replicated only while this site is still its primary.
     if (!this.#world.isPrimary(guest.name)) return;
     for (const target of targets) {
       const hasJob = jobs.some(
@@ -349,7 +349,7 @@ export class DataRules implements DiskObserver {
       if (!hasJob) continue;
       const has = disks.at(target).startable(guest.volumes)?.content;
       const shown = { node, target, has: numberOf(has), newest: numberOf(content), withinMs };
-      // The copy must match the guest's data at its stop, or its current data if a snapshot or backup was restored.
+      // The copy must hold the guest's data as of its stop, or the snapshot or backup that was restored since then.
       this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
     }
   }

@@ -133,7 +133,7 @@ export class Disks {
       pool: (...place) => this.pool(...place),
       snapshots: this.snapshots,
       images: this.images,
-      // Check each deletion of volume data for data loss. Skip FailoverTests and unfinished clones, which never write.
+      // Check whether deleting a volume loses guest writes. Skip vmids with no simulated writes, as in a FailoverTest.
       onRemoved: (node, id, contents) => this.writerOf(id.vmid, node) && this.observer?.removed(node, id, contents),
       onChange: () => this.migrations.changed(),
       onRestored: (...restore) => this.#restored(...restore),
@@ -258,8 +258,8 @@ export class Disks {
   declared(name: string, before: readonly string[], after: readonly string[]): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
-    // Compare the new spec with the volumes in use, not only with `before`: a Guest that is recreated from an old
-    // manifest can drop a volume that `before` does not list.
+    // Mark all known volumes as removed, then unmark those in the new spec. The old spec (`before`) may lack a volume
+    // that is in use, if the Guest was recreated from an old manifest.
     for (const volume of [...before, ...guest.volumes.map((id) => id.volume)]) guest.removed.add(volume);
     for (const volume of after) guest.removed.delete(volume);
     const idle = [...guest.idle, ...guest.volumes.map(({ volume }) => volume)];

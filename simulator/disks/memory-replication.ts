@@ -147,7 +147,7 @@ export class MemoryReplication implements ReplicationStorage {
     const volume = pool.find(id);
     if (volume === undefined) return;
     if (volume.replicaOf !== job) throw new QuorateError("NotOurs", `${volumeName(id)} is no copy of job ${job}`);
-    // The volume's recovery points outlive it, so drop their dependency on its snapshots.
+    // Recovery points must survive the volume's removal, so detach them from the snapshots that they were cloned from.
     for (const [name, point] of pool.recoveryPoints)
       if (volumeName(point.volume) === volumeName(id)) pool.clones.delete(name);
     requireNone(discard(pool, volume, job, volume.snapshots));

@@ -63,8 +63,8 @@ export class MemorySnapshots implements SnapshotAccess {
     const [volume, point] = [pool.get(id), pool.recoveryPoints.get(basename(source))];
     const { content } = point?.kept ?? readImage(this.#access, source);
     this.#keep(pool, id, wallMs);
-    // Writing an image restores a snapshot or backup, which the simulation must record. Writing a recovery point is not
-    // such a restore: it brings back the guest's own writes after a live migration.
+    // If the source is an image, record that a snapshot or backup was restored. If it is a recovery point, record
+    // nothing: the guest only gets its own writes back after a live migration.
     volume.content = point === undefined ? pool.world.onRestored(pool.node, volume, content) : content;
   }
 

@@ -129,7 +129,7 @@ export class Transfers {
       throw classify(error);
     } finally {
       over.abort();
-      // Withhold the response from a frozen or dead agent: its `sleep` resolves only once the process runs again.
+      // A frozen or killed agent must not receive the response. Its simulated `sleep` blocks while it is not running.
       if (!agent.runs) await agent.sleep(1);
     }
   }

@@ -43,7 +43,8 @@ export class TrueReports {
     const vmid = volumes[0]?.vmid;
     if (vmid === undefined || found.length === 0) return "";
     const data = pool.startable(volumes);
-    // A volume that the promoted peer site has removed may still determine which snapshot is complete at this site.
+    // While the guest runs at the peer site, this site may not know that a volume was removed there. The agent here may
+    // then still require that volume when it looks for the newest snapshot that all volumes have.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const dependsOn = (volume: string) => pool.startable([...volumes, { vmid, volume }])?.name !== data?.name;
     if (isLeftBehind && [...removed].some(dependsOn)) return "a part";
@@ -53,7 +54,7 @@ export class TrueReports {
 
   #reports({ volumes }: Writer, node: string): string {
     const { disks = [] } = this.#world.api.peek(DISK_INVENTORIES, { namespace: NAMESPACE, name: node })?.status ?? {};
-    // Compare only volumes in use. A volume removed from the spec keeps its disk, which the DiskInventory still lists.
+    // Ignore the DiskInventory's entries for disks that the guest does not use, such as those of removed volumes.
     const placed = this.#world.disks.at(node);
     const isUsed = (disk: DiskReport) =>
       volumes.some(({ vmid, volume }) => vmid === disk.vmid && volume === disk.volume) &&

@@ -101,7 +101,7 @@ function withoutRealHost({ consoles: _, ...parts }: GuestParts, simulated: Simul
         return usageOf(parts.guests, simulated);
       },
     },
-    // Skip the guest health check, unless the scenario needs it to apply volume changes to running guests.
+    // The agent's health check also applies volume changes to running guests. Stub it in scenarios that have none.
     ...(!simulated.hasProtection && { health: { check: () => undefined } }),
     // If no guest has volumes, omit the agent's replication and its watches, to speed up the simulation.
     ...(simulated.disks.writers.size === 0 && {

@@ -235,7 +235,7 @@ export class SimulatedNode {
     );
     this.#agent = started;
     agentStarted();
-    // Restart the agent as systemd would when it exits, which it does after an error or a cancelled host shutdown.
+    // Like systemd, restart the agent whenever it exits.
     const ended = () => {
       if (this.#agent === started) this.restartAgent();
     };

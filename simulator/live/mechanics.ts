@@ -84,7 +84,7 @@ export class MemoryMechanics implements Mechanics {
     const { agent } = this.#world;
     const { op, move } = request;
     if (op !== "abort") await this.#step(op, move);
-    // An agent that started without the API server can reach the target only by addresses that it saved on disk.
+    // Without the Guest from the API server, the agent can reach the migration's target only by saved `addresses`.
     const peer = (addresses ?? this.#options.guest(move.guest)) && this.#peer(move);
     if (peer === undefined) {
       await agent.sleep(CONNECT_WITHIN_MS, signal);
@@ -197,7 +197,7 @@ export class MemoryMechanics implements Mechanics {
 
   async complete(move: Move): Promise<void> {
     await this.#step("flush", move);
-    // A real target cannot distinguish a dead or unreachable migration source from a slow one, so keep waiting.
+    // Block while the migration's source host is dead or unreachable: to a real target host, it would just seem slow.
     const isReachable = () =>
       this.#world.disks.transfers.reaches(move.source, move.target) &&
       this.#world.disks.migrations.peers.get(move.source)?.agent.runs;

@@ -55,7 +55,7 @@ const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
     const { request = 0, state, message } = status?.restore ?? {};
     const isRestoring = (spec.restoreRequest ?? 0) > request || state === "Running" || (state && !message);
     if (isRestoring) return ["snapshot-restore", spec.guestName];
-    // Even a False condition counts as finished, because the agent would retry a failed snapshot operation forever.
+    // Count taking or deleting a snapshot as finished once it has any result, since a failure is retried forever.
     const isAnswered = findCondition(object, metadata.deletionTimestamp === undefined ? "Ready" : "DataRemoved");
     return !isAnswered && ["snapshot", spec.guestName];
   },

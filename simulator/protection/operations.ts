@@ -48,7 +48,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   "backup.restore": (op, world) => {
     const backup = named(op, world, BACKUPS, ({ status }) => status?.phase === "Completed");
     const inPlace = op.as === undefined;
-    // Only a machine can be restored under a new name. A restored service would share the original's systemd unit.
+    // Restore a backup as a new guest only for machines. A second service would share the original's systemd unit.
     if (backup === undefined || !(inPlace || world.scenario.services[guestOf(op)]?.machine)) return;
     create(world, RESTORES, {
       metadata: newName({ op: "restore" }, world),

@@ -97,7 +97,7 @@ export class Results {
       if (guest.newest === record) continue;
       this.#promised.delete(guest);
       if (includes(guest.newest, record) || guest.restores.at(-1)?.record !== record) continue;
-      // Skip a guest that was promoted at the other site: its copy there may predate the restored snapshot or backup.
+      // Promoting the peer site may rightly undo a snapshot or backup restore, because the peer's copy can be older.
       if (this.#world.isAtPeer(guest.name)) continue;
       const { health } = this.#rules;
       if (health.serves(node, time.now - at) && health.isOnline(node, time.now - at))
@@ -114,8 +114,8 @@ export class Results {
       const { snapshots = [] } = this.#world.disks.at(node).find({ vmid, volume }) ?? {};
       return snapshots.flatMap(({ name, content }) => (name === snapshotName ? { id: { vmid, volume }, content } : []));
     });
-    // A snapshot must have all writes from before its GuestSnapshot was created, unless an agent created that object
-    // for an existing snapshot that it found on disk.
+    // A snapshot is too old if it lacks writes made before its GuestSnapshot was created. Exempt a GuestSnapshot that
+    // an agent created afterwards, for a snapshot that it found on disk.
     const isOld = numberOf(data[0]?.content) < asked && metadata.annotations?.[FOUND_ANNOTATION] === undefined;
     if (data.length < volumes.length || !isOneMoment(data) || isOld)
       this.#judge.check("status.snapshot-false", spec.guestName, { node, name: metadata.name, asked, ...shown(data) });
@@ -125,7 +125,7 @@ export class Results {
     const { metadata, spec, status } = backup;
     const asked = this.#survivor(spec.guestName, newest);
     const data = this.#stored(status?.id);
-    // Skip a Backup that was discovered in the repository (`spec.id`): the other site may have deleted its data.
+    // A Backup with `spec.id` refers to data already in the repository, which the other site may since have deleted.
     if (data.length === 0 && spec.id !== undefined) return;
     const isOld = numberOf(data[0]?.content) < asked && findCondition(backup, "Ready")?.reason !== "Found";
     if (!this.#isOfTime(data, status?.dataTime) || isOld)
@@ -170,7 +170,7 @@ export class Results {
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;
     if (disks.at(node).startable(guest.volumes)?.content !== restore.record)
       this.#judge.check("status.restore-false", name, { node });
-    // Expect the restored snapshot or backup to be replicated, like a guest's last writes after an orderly stop.
+    // Data restored from a snapshot or backup must reach the guest's copies. Reuse the check that follows a stop.
     this.#rules.stopped(guest, node);
   }
 
@@ -213,7 +213,7 @@ export class Results {
   #volumesOf({ spec, status }: Guest): Volume[] {
     const pool = this.#world.disks.at(status?.nodeName ?? "");
     const source = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: spec.source?.copyOf ?? "" });
-    // Ignore a clone's empty volume if the original guest dropped that volume before it could be copied.
+    // In a guest made from another guest's data, a volume may be empty if it was removed from the original's spec.
     const wasRemoved = ({ id, content }: Volume) =>
       content === undefined && source?.spec.volumes?.every(({ name }) => name !== id.volume) === true;
     return (spec.volumes ?? [])

@@ -149,13 +149,13 @@ export const FENCING: readonly Motif[] = [
     [0, ...random.some([{ op: "fence.device", node, works: random.chance(0.8), only: true }], 0.9)],
     [0.1, { op: "watchdog.break", node }],
   ],
-  // A host with a broken watchdog is cut off for long enough to be fenced, and reconnects without a reboot.
+  // Scenario: a host loses its network long enough to be fenced, but its watchdog fails to reset it. It reconnects.
   ({ random, node }) => [
     [0, { op: "watchdog.break", node }, network(node, false)],
     [random.between(45, 70), { op: "agent.restart", node }, network(node, true)],
   ],
-  // A host loses its watchdog device while HA is disarmed. After HA is rearmed, a migration of its guest fails, and the
-  // host loses its network.
+  // Scenario: an HA guest is stuck on a host without a watchdog, which then loses its network. The watchdog device
+  // vanishes while HA is disarmed, and the attempt to move the guest away fails.
   () => [
     [0, { op: "disarm", mode: "ignore" }],
     [15, { op: "watchdog.gone", node: "$host" }, { op: "arm" }],
@@ -232,7 +232,7 @@ export const SETTINGS: readonly Motif[] = [
   newTimings,
   followed(newTimings, lost),
   once("votes.set", ({ random, node }) => ({ node, votes: random.int(0, 3) })),
-  // Sets and removes a quorum override. A host that was cut off meanwhile may still consider itself quorate.
+  // Scenario: a host is cut off during a quorum override, misses its removal, and may still consider itself quorate.
   ({ random, nodes, node }) => [
     [0, { op: "quorum.override", expected_votes: random.chance(0.6) ? 1 : random.int(1, nodes.length) }],
     [random.between(0, 20), ...random.some([network(node, false)], 0.7)],

@@ -129,8 +129,8 @@ const interrupted: Motif = (scene) => {
   ];
   const fault = scene.random.pick(faults);
   const away = followed(() => [[0, fault("$copy", false)]], change, followed(change, change))(scene);
-  // Test that no failover uses an outdated synchronous copy. The faults must come just as the replication target
-  // returns, because that copy is replaced within seconds.
+  // When the replication target comes back, its synchronous copy is outdated for a few seconds. Inject more faults at
+  // that moment, to test that no failover uses the outdated copy.
   const back = together(...scene.random.some([syncFault, copy(move), change], 0.5))(scene);
   return [...away, ...shifted([[0, fault("$copy", true)], ...back], endOf(away) + scene.random.int(3, 12))];
 };

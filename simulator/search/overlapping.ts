@@ -108,7 +108,7 @@ export function overlapping(hasSites: boolean): Motif {
     const more = [...random.some([random.pick(TRANSFERS)], 0.6), ...random.some([random.pick(OPERATIONS)], 0.5)];
     const all = new Set([...(random.chance(0.5) ? operations : operations.toReversed()), ...more]);
     const recipes = [...all].filter(isPossible).map((name) => RECIPES[name](random, seconds));
-    // If a Stop is one of the operations, do not stop the guest in advance, or that Stop would have nothing to do.
+    // Some operations' setup stops the guest. Omit that step if Stop itself is under test: it needs a running guest.
     const isKept = (op: Op) => !(operations.includes("Stop") && op.state === "stopped");
     const gap = random.pick([0, 0, random.between(0, 1), random.between(0, 3), random.between(0, seconds / 3)]);
     const latency = Math.max(...recipes.map(({ latency = 0 }) => latency));

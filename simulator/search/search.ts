@@ -90,7 +90,7 @@ async function smallest(found: Found, player: Player, isLate: () => boolean): Pr
     if (violation?.kind === found.violation.kind) best = { ...found, plan, violation };
     return best.plan === plan;
   };
-  // Begin minimizing by dropping the operations after the violation, which rarely matter.
+  // Try cutting the failing scenario off just after its invariant violation, since later operations rarely matter.
   const until = Math.ceil(found.violation.at) + 1;
   await fails({ ...found.plan, until, history: found.plan.history.filter(({ at }) => at <= until) });
   await shrink(best.plan, fails, REPLAYS);

@@ -48,8 +48,8 @@ export function randomSetup(random: Random, has: Features): Omit<Plan, "history"
         mirror: { ...random.pick(SCHEDULES.slice(0, 3)), from: has.lateMirrors ? BACKED_UP + 1 : 0 },
       }),
     };
-    // The simulated pools need a mirrored guest to have the same vmid at both sites. The standby site assigns vmids
-    // from 100 upwards, so number mirrored guests the same way.
+    // The number in a simulated guest's name is its vmid, which must be the same at both sites. The standby site
+    // assigns vmids from 100 upwards, so mirrored guests are numbered that way too.
     return [`${isMachine ? "m" : "s"}${has.sites && !isMirrored ? 500 : 100 + i}`, guest] as const;
   });
   const group = { restricted: random.chance(0.3), nofailback: random.chance(0.3), by_label: random.chance(0.4) };
@@ -107,8 +107,7 @@ function randomGuest(random: Random, has: Features) {
 }
 
 function randomDisks(random: Random, has: Features, others: readonly string[], isMachine: boolean) {
-  // Sometimes make all the guest's ReplicationJobs daily, to test failovers to old data. A single frequent job would
-  // prevent that, because a failover takes the newest copy.
+  // To test failovers to old data, sometimes make all the guest's ReplicationJobs daily, so that no copy is recent.
   const schedules = has.dailyJobs || random.chance(0.2) ? SCHEDULES.slice(-1) : SCHEDULES;
   const job = () => randomJob(random, has.sync && isMachine, schedules);
   const jobs = random.some(others, 0.85).slice(0, 3);

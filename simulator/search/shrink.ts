@@ -42,8 +42,8 @@ async function shrinkHistory(world: Plan, accept: Accept): Promise<void> {
 /** Generators of simpler variants of a failing scenario. The first that still fails is kept, and simplified again. */
 const SIMPLER: readonly ((world: Plan) => Generator<Plan>)[] = [
   function* fewerServices(world) {
-    // With two sites, remove only the last guest, to leave no gap in the vmids. The standby site numbers guests
-    // consecutively, and the simulator needs a guest to have the same vmid at both sites.
+    // Try the scenario without each guest in turn. With two sites, try only without the last guest: a gap in the vmids
+    // would make the standby site number the guests differently, which the simulator does not support.
     for (const id of Object.keys(world.services).slice(world.hasSites ? -1 : 0)) {
       if (world.history.some(({ op }) => op.service === id)) continue;
       const { [id]: _gone, ...services } = world.services;

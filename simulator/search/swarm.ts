@@ -66,13 +66,13 @@ export function randomPlan(kind: Kind, seed: number, index: number): Plan {
     const atStandby = has.sites && FAULTS.any.includes(motifs) && random.chance(0.3);
     const own = episodeOf(random.pick(motifs), { random, setup, episode, atStandby });
     steps.push(...shifted(own, at));
-    // Usually delay further faults until an etcd restore has finished, since a second restore would cut it short.
+    // If the scenario opens with an etcd restore, usually let it finish before the next fault can interrupt it.
     const isAlone = episode === 0 && (motifs === RESTORES || motifs === SITE_RESTORES) && random.chance(0.8);
     if (isAlone) at += endOf(own) + 20;
     else if (isCrowded) at += duration(random, random.chance(0.08) ? 45 : 3);
     else at += random.chance(0.5) ? endOf(own) + random.between(0, 25) : random.between(0, endOf(own) + 3);
   }
-  // Sometimes append 80 s without faults: a wrong DiskInventory is a violation only if it stays wrong for a while.
+  // Sometimes end the scenario with 80 s without faults, long enough to detect a DiskInventory that stays wrong.
   if (has.disks && random.chance(0.1)) steps.push([endOf(steps) + 80, { op: "delay" }]);
   return withHistory(setup, steps);
 }

@@ -58,7 +58,7 @@ export class BoundedLoss {
         const copyAt = Math.max(...this.#copies(guest, path).map((content) => content?.at ?? 0));
         if (!this.#works(cluster, source ?? "", path)) Object.assign(state, { faultAt: time.now, hasAdvanced: false });
         else state.hasAdvanced ||= copyAt > state.faultAt;
-        // After a live migration, the source's disks revert to their last snapshot. That restarts the lag measurement.
+        // A copy can get older: after a live migration, the old node's disks revert to their last snapshot.
         const isRolledBack = copyAt < state.copyAt;
         state.copyAt = copyAt;
         if (isRolledBack || !guests.runsOn(guest.name, source ?? "") || guests.hangs(guest.name, source ?? ""))
@@ -106,8 +106,8 @@ export class BoundedLoss {
       const name = `mirror ${metadata?.uid} ${epoch}`;
       paths.push({ name, kind: "mirror", intervalSeconds: spec.intervalSeconds, nodes: peer.names, receivers });
     }
-    // After a promotion, also check the lag between the new primary site's hosts, if it keeps several copies. The limit
-    // is the longest interval of the guest's ReplicationJobs at the original site.
+    // A promoted site with several copies must replicate between its own hosts too. Expect it to do so at least as
+    // often as the guest's least frequent ReplicationJob at the original site.
     const intervalSeconds = Math.max(...Object.values(jobs).map(({ interval = Infinity }) => interval));
     if (cluster !== home && Number.isFinite(intervalSeconds) && sites.scenario.cluster.standbyCopies > 1) {
       const nodes = cluster.names.filter((node) => node !== source);

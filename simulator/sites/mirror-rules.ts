@@ -61,8 +61,8 @@ export class MirrorRules {
           const record = sites.record(cluster, guest);
           const ends = [record?.status?.nodeNames?.[0], boundNode(sites.peerOf(cluster), guest)];
           if (this.#areConnected(ends)) continue;
-          // The user wrongly confirmed that the other site is off. If that site may have the primary role, the guest is
-          // expected to run twice.
+          // In this unplanned promotion, the user confirmed that the other site is off, but it is only unreachable. If
+          // it may still be the primary, do not count the guest running at both sites as Quorate's fault.
           if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
             this.#falselyConfirmed.add(guest);
         }

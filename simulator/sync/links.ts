@@ -117,7 +117,7 @@ export class SyncLinks {
 
   #joined(guest: string, node: string): Link | undefined {
     const link = this.links.get(`${guest}@${node}`);
-    // Use the connection even if the guest's process is gone: its last write at shutdown is simulated after its exit.
+    // Keep replicating synchronously after the guest exits, because the simulator makes its last write only then.
     return link?.clones && link.open === (this.#disks.openOn(guest, node) ?? link.open) ? link : undefined;
   }
 }

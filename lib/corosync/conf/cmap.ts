@@ -33,7 +33,7 @@ export class Cmap {
     const parent = this.#open.at(-1);
     const kind = kindOf(path);
     if (path === "nodelist") this.#node = 0;
-    // Corosync treats a section that it does not know as a part of the one around it.
+    // Like corosync, parse the settings in an unknown section by the rules of the enclosing section.
     if (kind === undefined) this.#open.push({ ...(parent ?? newSection("other")), path });
     else this.#open.push({ ...newSection(kind), path, members: kind === "member" ? (parent?.members ?? []) : [] });
     return undefined;
@@ -52,7 +52,7 @@ export class Cmap {
         return undefined;
       case "logger_subsys":
       case "logging_daemon":
-        // In a logger section, a repeated key keeps its first value. Only the key that names the logger is overwritten.
+        // Corosync keeps the first value of a repeated key in a logger section, but the last for the logger's name.
         if (!own.has(key) || key === "subsys" || (key === "name" && kind === "logging_daemon")) own.set(key, value);
         return undefined;
       case "uidgid":

@@ -139,7 +139,7 @@ class Reading {
 
   readonly number = (path: string): number | undefined => {
     const value = this.#settings.get(path);
-    // Corosync accepts text for some numeric settings. Leave those unread, to be listed in `ConfDescription.unknown`.
+    // Corosync accepts text for some numeric settings. Such a setting is reported in `ConfDescription.unknown`.
     if (value === undefined || !/^\d+$/.test(value)) return undefined;
     this.#left.delete(path);
     return Number(value);

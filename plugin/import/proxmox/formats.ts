@@ -45,7 +45,7 @@ export function parseSections(file: string, text: string | undefined, notices: N
   let entries: Entry[] | undefined;
   for (const { line, content } of linesOf(text ?? "")) {
     if (content.startsWith("#")) continue;
-    // Headers are recognized by syntax, not by indentation, which can be lost when a file is pasted.
+    // Recognize a section header by its `type: id` form. Indentation is unreliable, as pasting a file can lose it.
     const [, type, id = ""] = /^([a-z][\w-]*):\s*(\S+)$/i.exec(content) ?? [];
     const [, key, value = ""] = /^([a-z][\w-]*)(?:\s(.*))?$/is.exec(content) ?? [];
     if (type !== undefined) {

@@ -171,7 +171,7 @@ function reportSections({ sections, raw, settings, isContainer }: Config, { noti
       if (changes.length > 0)
         notices.add(place, `the pending changes (${changes.join(", ")}) are not applied; make them in the Guest`);
     } else if (name.startsWith("special:")) {
-      // `special:cloudinit` only caches the last cloud-init settings, and needs no notice.
+      // Skip the section `[special:cloudinit]` silently: Proxmox VE only caches the last cloud-init settings in it.
       if (name !== "special:cloudinit")
         notices.add(place, `the section ${quoted(name)} is not taken over; let running tasks end, and import again`);
     } else {

@@ -6,8 +6,7 @@ const MAX_IOPS = 100_000_000;
 export function diskLimitsOf(options: Settings): object | undefined {
   const iops = (key: string) => options.integer(key, 0, MAX_IOPS) || undefined;
   const [bandwidth, total] = [bandwidthOf(options, "mbps"), iops("iops")];
-  // QEMU limits a disk's I/O either in total, or separately for reads and writes. If both kinds are set, import the
-  // total. The read and write limits then get the usual warning about unused settings.
+  // QEMU cannot combine a disk's total I/O limit with read and write limits. If both are set, import only the total.
   const limits = {
     ...(bandwidth
       ? { bandwidth }

@@ -74,8 +74,8 @@ function volumeOf(
     options.say(
       `${quoted(file)} is imported from an archive. With the container off: vzdump ${vmid} --stdout >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,
     );
-  // Advise archiving a mount point from inside the container. On the host, under Proxmox VE's `pct mount`, tar would
-  // record file owners as shifted by the container's user namespace.
+  // Advise running tar inside the container. On the host, tar would record the wrong file owners, because the
+  // container's user namespace shifts uids and gids.
   else
     options.say(
       `${quoted(file)} is imported from an archive. Before you shut the container down, with its services stopped: pct exec ${vmid} -- tar -c --numeric-owner --acls --xattrs -C ${shellWord(mountPath)} . >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,

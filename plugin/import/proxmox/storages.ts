@@ -57,8 +57,8 @@ export function storagesOf(context: Context): Storages {
   const placeOf = ({ spec }: Storage) => spec && `${spec.dataset ?? spec.path}/`;
   const storages = new Map<string, Storage>();
   const kept: Storage[] = [];
-  // Of nested storages, such as rpool and rpool/data, only one is imported. Take the longest path first, because the
-  // inner storage usually holds the guests' disks.
+  // If one storage contains another, such as rpool and rpool/data, import only the inner one, which usually holds the
+  // guests' disks. Sorting by descending path length gives it precedence.
   for (const storage of all.toSorted((a, b) => (placeOf(b)?.length ?? 0) - (placeOf(a)?.length ?? 0))) {
     const [{ id, settings, spec }, place] = [storage, placeOf(storage)];
     const other = kept.find((each) => place !== undefined && placeOf(each)?.startsWith(place));

@@ -16,6 +16,6 @@ export function gitOpsWarning({ kind, metadata }: KubeObject): string | undefine
   if (helmRelease !== undefined) return synced("Flux", `HelmRelease ${helmRelease}`);
   if (release !== undefined)
     return `Helm manages ${kind} ${name} (release ${release}), and can revert this change at the next upgrade. Change the chart or its values instead.`;
-  // Argo CD can mark its objects with `app.kubernetes.io/instance`, but so do other tools: the manager is only a guess.
+  // Argo CD, Helm charts and other tools all set the label `app.kubernetes.io/instance`, so the warning has to guess.
   return instance === undefined ? undefined : synced("Argo CD or Helm probably", `instance ${instance}`);
 }

@@ -28,7 +28,7 @@ const SLACK: Partial<Record<Rule, number>> = { monthly: 31 / 28, yearly: 372 / 3
  * @throws QuorateError InvalidSchedule
  */
 export function shortenedRule(before: Keeping, after: Keeping, nowSeconds: number): Rule | undefined {
-  // Evaluate the old and the new schedule from 1 January, so that the result does not depend on when the user edits.
+  // Measure how far back each retention rule reaches from a fixed date, so that the result is the same all year.
   const from = Date.UTC(new Date(nowSeconds * 1000).getUTCFullYear(), 0) / 1000;
   const spansOf = ({ schedule, retention }: Keeping) =>
     (Object.keys(PERIODS) as Rule[]).flatMap((rule) => {

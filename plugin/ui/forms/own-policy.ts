@@ -50,8 +50,8 @@ export async function ownChanges<P extends Policy>(
     : newObject(type, { name, namespace, labels }, { spec: { guestSelector: { matchLabels: labels }, ...spec } });
   if (guest.metadata.labels?.[GUEST_LABEL] === name) return [change];
   const labelled = edited(GUESTS, guest, {}, labels);
-  // Adding the label `quorate.dev/guest` can change which policies select the Guest. Refuse if it would lose its
-  // HAPolicy or ReplicationPolicy; losing the latter can destroy its copies.
+  // Refuse to label the Guest if that would remove it from its current HAPolicy or ReplicationPolicy. Leaving a
+  // ReplicationPolicy can destroy the guest's copies.
   const kinds = [await list(context, REPLICATION_POLICIES), await list(context, HA_POLICIES)];
   const isAffected = (policies: readonly Policy[]) => {
     const present = policyOf(guest, policies);

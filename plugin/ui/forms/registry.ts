@@ -22,7 +22,7 @@ const OTHERS = { machine, container, fromTemplate, download, upload, group } sat
 export async function openForm(name: string, context: Context): Promise<OpenForm | undefined> {
   const setting = await named(SETTINGS, name)?.open(context);
   if (setting === undefined) return named(OTHERS, name)?.open(context);
-  // Check again on submit that the Guest is editable: a promotion may have made this site its standby meanwhile.
+  // Recheck the Guest on submit. It cannot be edited here if the peer site was promoted while the form was open.
   return { ...setting, plan: (input) => guestOf(context).then(() => setting.plan(input)) };
 }
 
@@ -42,8 +42,8 @@ export async function settingsOf(scene: Scene, guest: Guest | undefined): Promis
   if (guest === undefined || awaitsTemplate(guest) || guest.metadata.labels?.[DRILL_LABEL] !== undefined) return [];
   const mirrors = scene.safeguards.filter((each) => each.kind === "GuestMirror");
   if (mirrors.some((mirror) => isStandby(mirror, guest))) return [];
-  // Offer the forms only to users who may create Guests. The permission to update them is not enough: the role
-  // `quorate-operator` has it, but may only start and stop guests.
+  // Show a Guest's settings forms only to users who may create Guests. Testing for update permission would also admit
+  // the role `quorate-operator`, whose updates are limited to starting and stopping guests.
   if (!(await mayUse(scene, [GUESTS]))) return [];
   const { name } = guest.metadata;
   const { groupName } = scene.cluster.resources.find(({ metadata }) => metadata.name === name)?.spec ?? {};

@@ -177,8 +177,8 @@ async function requireSameHistory(
     throw usageError(
       `with this schedule, "${RULES[rule]}" covers a shorter time, which deletes older ${things}; raise the numbers to cover the same time, or use: ${editCommand(policy)}`,
     );
-  // Retention keeps one backup or snapshot per calendar period, such as a day. In another time zone, two that are kept
-  // can fall into the same period, and one of them would be deleted.
+  // Changing a policy's time zone can delete backups or snapshots. A retention rule such as `daily` keeps one per day,
+  // and two from different days may fall on the same day in the new zone.
   const usesCalendar = Object.entries(retention).some(([name, count]) => name !== "last" && count > 0);
   if (next.timeZone !== timeZone && usesCalendar && (await hasMadeSome(context)))
     throw usageError(`another time zone can delete ${things} that are kept now; to do that: ${editCommand(policy)}`);

@@ -49,7 +49,7 @@ export function loadView(cluster: Objects, subject: Subject, answers: ReadonlyMa
   const nodes = nodesOf(cluster, subject);
   const problems = nodes.flatMap((node) => answers.get(node)?.problem ?? []);
   const runs = [...answers].flatMap(([node, { history }]) => (history ? runsOf(node, history, startMs) : []));
-  // If querying the agent failed, hide the last storage pool figures. They have no time axis, so would look current.
+  // If the host's agent cannot be queried, hide its storage pools' usage: the old values would look current.
   const pools = section === "hosts" && problems.length === 0 ? answers.get(name)?.pools : undefined;
   return {
     startMs,
@@ -116,7 +116,7 @@ function sharesOf({ used, volumes, snapshots, recoveryPoints }: PoolSpace): Shar
     ...(snapshots === undefined ? [] : [{ kind: "snapshots", label: "Snapshots", bytes: snapshots } as const]),
     { kind: "points", label: "Recovery points", bytes: recoveryPoints },
   ];
-  // Keep the pool's "other" space from going negative: clones share blocks, so the categories can exceed the total.
+  // Used space in none of the categories. Clamp it to 0, because blocks shared by volumes may be counted twice.
   const bytes = Math.max(0, used - sum(known));
   return [...known, { kind: "other", label: snapshots === undefined ? "Snapshots and other" : "Other", bytes }];
 }

@@ -93,8 +93,8 @@ function stayConnected(path: string, viewer: Viewer, onStatus: (status: Badge) =
     socket.addEventListener("close", () => {
       signal.removeEventListener("abort", close);
       connected = undefined;
-      // Stop reconnecting after a permanent error. If the error may be either permanent or transient, retry only if the
-      // console was connected before, because the guest may be restarting.
+      // Stop reconnecting if the server refuses the console with `retry: false`. If the console worked earlier, the
+      // guest may only be restarting, so stop only if the refusal is also marked as final.
       if (refusal?.retry === false && (refusal.isFinal || !wasConnected))
         return onStatus({ text: refusal.error, tone: "bad" });
       onStatus({

@@ -59,7 +59,7 @@ function Form({ link, dialog }: { link: FormLink; dialog: HTMLDialogElement }): 
     el(
       "div.body",
       { ref: body },
-      // During the preview, hide the fields instead of removing them, or a file input would lose its selection.
+      // Keep the fields in the DOM while the user reviews the changes, or a file input would lose its chosen file.
       sheet &&
         el(
           "div.fields",

@@ -118,7 +118,7 @@ function figure(
     const { left, width } = (event.currentTarget as HTMLElement).getBoundingClientRect();
     choose(startMs + Math.max(0, Math.min(1, (event.clientX - left) / width)) * (endMs - startMs));
   };
-  // Lifting a finger fires pointerleave, so a touch selection is kept until the focus moves.
+  // Deselect the graph's time when the mouse leaves. Ignore touch, where just lifting the finger fires pointerleave.
   const onPointerLeave = ({ pointerType }: PointerEvent) => pointerType !== "touch" && choose(undefined);
   const drawing = { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img" };
   return el(

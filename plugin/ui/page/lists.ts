@@ -8,7 +8,6 @@ export function problemCard(problems: readonly Problem[]): Content {
 }
 
 function problem({ title, tone, objects, more, remedy, command: text }: Problem): VNode {
-  // Objects with the same message share a line.
   const lines = [...Map.groupBy(objects, ({ message }) => message)].map(([message, same]) =>
     el(
       "p",

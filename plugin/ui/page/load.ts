@@ -19,7 +19,7 @@ export function Load({ path }: { path: string }): Content {
   const [view, setView] = useState<LoadView | undefined>(undefined);
   useEffect(() => {
     chosenRange = range;
-    // Keep showing the previous storage pool figures until new ones arrive, which is later than the graphs' data.
+    // An update may have the graphs, but no storage pool usage yet. Keep the previous usage, unless a query failed.
     const take = (next: LoadView) =>
       setView((last) => ({ ...next, pools: next.pools ?? (next.notes.length > 0 ? undefined : last?.pools) }));
     return follow(`Usage/${path}/${range}`, take);

@@ -122,7 +122,7 @@ function ofRun({ metadata, spec, status = {} }: ReplicationJob): Transfer {
   const runs = status.state === "Running";
   return {
     guest: spec.guestName,
-    // Name no target for a finished replication run: source and target swap if the guest has moved since.
+    // Show the target node only during a replication run. A past run's target may differ, if the guest has moved.
     what: runs ? `Replication to ${status.targetNodeName ?? spec.targetNodeName}` : `Replication ${metadata.name}`,
     state: runs ? { text: "Running", tone: "busy" } : badgeOf(outcome),
     time: runs ? (status.lastAttemptTime ?? startTime) : (completionTime ?? startTime),

@@ -121,7 +121,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
         const id = to.status?.nodeId ?? 0;
         if (to === from) return "self";
         if (report?.unreachedNodeIds?.includes(id)) return "down";
-        // `unreachedNodeIds` covers only hosts that have joined corosync, so the link to any other host is unknown.
+        // A host that has not joined corosync is never reported as unreachable, so do not conclude that its link is up.
         if (report?.unreachedNodeIds === undefined || to.status?.state === undefined) return "unknown";
         return report.slowPeers?.some(({ nodeId }) => nodeId === id) ? "slow" : "up";
       });
