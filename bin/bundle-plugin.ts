@@ -35,7 +35,7 @@ export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<v
     write: false,
     logLevel: "silent",
   });
-  // npm replaces a library as a whole, so checking its package.json is enough to detect a change.
+  // The files whose change makes the bundle stale. For a library, package.json suffices: npm replaces it as a whole.
   const inputs = Object.keys(metafile.inputs).map((file) =>
     join(root, file.replace(/(.*node_modules\/(@[^/]+\/)?[^/]+)\/.*/, "$1/package.json")),
   );

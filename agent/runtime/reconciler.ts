@@ -51,7 +51,7 @@ export async function runReconciler(
     reconcile: async (key, stopping) => (caches.isAdopted() ? reconcile(key, stopping) : undefined),
   });
   let isDue = false;
-  // A watch cache's relist notifies once per object, so compare the fingerprints only once for the whole burst.
+  // Coalesce a burst of change notifications into one `queue.sync`: a cache that relists sends one per object.
   const onChange = () => {
     if (isDue) return;
     isDue = true;

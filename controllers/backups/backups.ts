@@ -33,8 +33,8 @@ export function planBackups(world: World): Work[] {
       if (spare.includes(backup) || storeIsGone(world, backup)) return [remove(BACKUPS, backup)];
       if (backup.spec.id !== undefined) return [];
       const label = backup.metadata.labels?.[BACKUP_IN_USE_LABEL];
-      // A Backup that is finished by its label but not by its status was reapplied from a manifest. Delete the object,
-      // so that it does not run again. It is then recreated from the restic repository.
+      // Only a finished Backup gets the label value "false", so this one lost its status by being reapplied from a
+      // manifest. Delete it, or it would run again. The object is then recreated from the restic repository.
       if (label === "false" && !hasEnded(backup)) return [remove(BACKUPS, backup)];
       const wanted = String(!hasEnded(backup) || isBase(world, backup, all, guest));
       if (label === wanted) return hasEnded(backup) ? [] : advance(world, backup, guest);
@@ -80,7 +80,7 @@ function advance(world: World, backup: Backup, guest: Guest | undefined): Work[]
   if (guest === undefined) return fail("UnknownGuest", `there is no Guest "${guestName}"`);
   if (store === undefined) return fail("StoreMissing", `there is no BackupStore "${storeName}"; create it`);
   const home = guest.status?.nodeName;
-  // If the guest changed nodes during `Snapshotting`, fall through, and assign the Backup to its new node.
+  // Wait for the node that is making the backup. If the guest left it before the snapshot, a new node is chosen below.
   if (phase === "Running" || (phase === "Snapshotting" && home === nodeName))
     return world.isLost(nodeName) ? fail("NodeLost", `${nodeName} was lost while it made the backup`) : [];
   if (phase === "Waiting") return chooseReader(world, backup, guest, store);
@@ -112,7 +112,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
   const jobs = world.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
   const isCopied = snapshotName !== undefined && backedUpVolumes(guest).every(({ replicate }) => replicate);
   const others = isCopied ? nodesOf(world, store).filter((node) => node !== home) : [];
-  // A copy replicated after the backup's snapshot was taken has that snapshot: replication sends older snapshots too.
+  // Find the nodes whose copy is newer than the backup's snapshot. Replication has sent them that snapshot too.
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const current = others.filter((node) =>
     copies.some(({ nodeName, creationTime }) => nodeName === node && Date.parse(creationTime) > timeOf(backup)),
@@ -121,7 +121,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
     world.backups.filter(({ status }) => status?.phase === "Running" && status.nodeName === node).length;
   const canHome = reachesStore(home, store) && !world.isLost(home);
   const earlier = newest(backupsOf(world, guest).filter(hasEnded));
-  // Upload from the guest's own node for a manual backup, and after a failed backup, which may have read a bad copy.
+  // Read the guest's own disks, not a copy, if the backup is manual or the last one failed (perhaps on a bad copy).
   const isHurried = canHome && (backup.spec.policyName === undefined || earlier?.status?.phase === "Failed");
   const [copy] = isHurried ? [] : current.toSorted((a, b) => load(a) - load(b));
   if (copy !== undefined) return to("Running", "Uploading", `it is read from the copy on ${copy}`, copy);

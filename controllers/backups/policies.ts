@@ -53,7 +53,7 @@ export function planPolicy(world: World, policy: BackupPolicy): Work[] {
   };
   if (!isDeepStrictEqual(wanted, status))
     return [applyStatus(BACKUP_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.backups)];
-  // Backups are named after the policy's stored `lastScheduleTime`, so a stale cache cannot cause a duplicate Backup.
+  // Create Backups only once `lastScheduleTime` is stored. Their names derive from it, which prevents duplicates.
   if (problem !== undefined || spec.suspend || lastScheduleTime === undefined) return [];
   return guests.flatMap((guest) => backupIfDue(world, policy, guest, own(guest), lastScheduleTime));
 }
@@ -139,7 +139,7 @@ export function planStore(world: World, store: BackupStore): Work[] {
   const wanted = { observedGeneration: metadata.generation, nodeName, request, nextVerificationTime };
   if (Object.entries(wanted).some(([key, value]) => (status[key as keyof typeof wanted] ?? null) !== value))
     return [statusPatch(BACKUP_STORES, store, wanted)];
-  // The condition Verified also reports an invalid schedule, but that must not hide a failed repository check.
+  // Report an invalid verification schedule in the condition Verified, unless that shows a failed repository check.
   const invalid =
     "problem" in due && !isDamaged(store) && !isUnverified(store)
       ? conditionWrites({ type: "Verified", status: "Unknown", reason: "InvalidSchedule", message: due.problem })

@@ -158,7 +158,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
   const was = definitionOf(restore);
   const name = restore.status?.guestName ?? "";
   const isSame = name === was.metadata.name;
-  // A Guest restored under a new name records the original name, from which the Libvirt driver detects a clone.
+  // If the backup is restored under a new name, record the old one, so that the Libvirt driver treats it as a new VM.
   const guestName = isSame ? was.spec.source?.backup?.guestName : was.metadata.name;
   const source = {
     backup: { storeName: backup.spec.storeName, id: backup.status?.id ?? "", ...(guestName && { guestName }) },
@@ -188,7 +188,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     })),
     ...(machine !== undefined && { machine: withoutReferences(machine) }),
     ...(container !== undefined && { container: withoutImage(container) }),
-    // Drop `template.overrides`: the backed-up spec includes them, and they would undo the Restore's changes to it.
+    // Omit `template.overrides`. They are already merged into the spec, and merging them again would undo these edits.
     ...(template?.takenSpec && { template: { name: template.name, takenSpec: template.takenSpec } }),
     ...(runStrategy !== undefined && { runStrategy: runStrategy === "Always" ? ("Halted" as const) : runStrategy }),
     ...(isSame && isFree && vmid !== undefined && { vmid }),
@@ -211,8 +211,8 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
  */
 function mirrorIdOf({ guestMirrors }: World, restore: Restore, { metadata }: Guest): string | undefined {
   const record = guestMirrors.find((each) => each.metadata.name === metadata.name);
-  // At a standby site, give the restored Guest a mirror ID that matches no GuestMirror. Otherwise the disks from the
-  // backup would replace the mirror's standby copy.
+  // At a standby site, the restored disks must not replace the mirror's standby copy. Return the Restore's uid, which
+  // matches no GuestMirror, so that the mirror treats the restored Guest as unrelated.
   if (record?.status?.role === "Standby") return restore.metadata.uid;
   return record?.spec.id ?? metadata.annotations?.[MIRROR_ANNOTATION];
 }

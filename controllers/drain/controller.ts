@@ -66,7 +66,7 @@ export function runDrain(parts: DrainParts): RunningController {
 function objectsIn(caches: ClusterCaches, namespace: string): DrainObjects {
   const clusters = caches.clusters.list(namespace);
   const followed = caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`)?.data?.[CLUSTER_UID];
-  // A recreated Cluster does not own the corosync ConfigMap yet. Use it anyway: its hosts still have guests to drain.
+  // Prefer the Cluster that published corosync.conf. A recreated one has not done so yet, but has guests to drain too.
   const cluster = theCluster(clusters, followed) ?? theCluster(clusters, undefined);
   return {
     cluster,

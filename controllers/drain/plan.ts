@@ -64,8 +64,8 @@ export function appearsDrained({ pod, nodes }: Pick<DrainView, "pod" | "nodes">)
 
 export function planDrain(view: DrainView, { releaseNamespace, drainImage }: DrainSettings): DrainPlan {
   const { kubeNode, nodes, pod, wallMs } = view;
-  // Only the ClusterNode in the namespace that the Node's label names counts. Otherwise anyone could block the Node's
-  // drain by creating a ClusterNode of the same name in their own namespace.
+  // Take the cluster's namespace from the Kubernetes Node's label. If any namespace counted, a user could block the
+  // Node's drain by creating a ClusterNode of the same name in their own.
   const namespace = kubeNode?.metadata.labels?.[CLUSTER_NAMESPACE_LABEL];
   const node = nodes.find(({ metadata }) => metadata.namespace === namespace);
   const clearOthers = (kept?: ClusterNode) => nodes.filter((one) => one !== kept).map((one) => show(one, [], wallMs));
@@ -85,8 +85,8 @@ export function planDrain(view: DrainView, { releaseNamespace, drainImage }: Dra
         : create(PODS, podFor(kubeNode, releaseNamespace, drainImage), MANAGERS.drain);
     if (pod.metadata.deletionTimestamp === undefined)
       return pod.metadata.finalizers?.includes(FINALIZER) === true || isCordoned ? NOTHING : discard(pod);
-    // `kubectl drain` waits for this evicted pod. Keep its finalizer until the cached ClusterNode has the condition
-    // Drained, or nothing would show that the host is being drained.
+    // Removing the evicted pod's finalizer lets `kubectl drain` finish. Wait until the ClusterNode has the condition
+    // Drained, which is the only record of the drain once the pod is gone.
     return !isDraining || (!holds && findCondition(node, DRAINED) !== undefined) ? release(pod) : NOTHING;
   };
   const work = apart(
@@ -118,7 +118,7 @@ function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "m
   const message = `the drain waits: ${remainingText(remaining)}`;
   if (remaining.some(({ isStuck }) => isStuck)) return { reason: "GuestsCannotLeave", message };
   if (remaining.length > 0) return { reason: "GuestsLeaving", message };
-  // Skip the quorum checks once the drain has completed: kubectl has returned, so the host may go down at any time.
+  // A completed drain must not go back to waiting for quorum: `kubectl drain` has returned, and the host may be down.
   if (objects.cluster === undefined || view.drained.has(name) || findCondition(node, DRAINED)?.status === "True")
     return undefined;
   const risk = quorumRisk(node, objects, view);

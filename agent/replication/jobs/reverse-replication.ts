@@ -132,10 +132,10 @@ export class ReverseReplication {
     for (const ref of pending.volumes) {
       const state = await this.#inspect(ref);
       const base = state?.versions.find(({ id }) => id === pending.versions[ref.volume]);
-      // Snapshots that jobs or a mirror took during the live migration do not count as later changes to the disk.
+      // Whether a snapshot predates the end of the live migration, during which jobs and mirrors still take snapshots.
       const isOfMigration = ({ order, job, stamp }: Snapshot) =>
         order <= (base?.order ?? 0) || (job !== undefined && !isUserId(job) && stamp?.run === base?.stamp?.run);
-      // Skip the rollback if a disk changed after the live migration. Ordinary replication then handles the disks.
+      // If a disk has changed since the guest migrated away, convert no disk to a copy. Leave that to replication runs.
       if (base?.job === undefined || !state?.versions.every(isOfMigration) || (state.stamp?.run ?? 0) >= pending.run)
         return void this.#pending.delete(vmid);
       if (state.replicaOf === undefined) disks.push({ ref, job: base.job, base });

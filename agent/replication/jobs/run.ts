@@ -138,8 +138,8 @@ class Run {
     const disks = await this.#inspect();
     const reasons = maySetAside ? conflictsToSetAside(this.#request, disks, copies) : [];
     if (reasons.some((reason) => reason !== undefined)) {
-      // Conflicting copies are about to be turned into recovery points and resent. First plan as if they were gone, so
-      // that any other conflict fails the replication run before a copy is changed.
+      // Dry run: `#plan` throws if replication would fail even after the conflicting copies become recovery points. In
+      // that case, no copy should be changed.
       this.#plan(
         disks,
         copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
@@ -229,7 +229,7 @@ class Run {
       const [source, copy] = [here[i], there[i]];
       if (source === undefined || copy === undefined)
         throw new QuorateError("InternalError", `no state of ${volumeName(ref)}`);
-      // Never send from a copy. Just after a migration, the Guest and its jobs may still name the old node as source.
+      // Just after a migration, a job may still run on the guest's old node, which must not send its outdated copy.
       if (source.replicaOf !== undefined && mirror === undefined)
         throw new QuorateError("TargetNotReady", `${volumeName(ref)} is a copy here, and is not sent`);
       const intermediates = mirror === undefined ? undefined : [];
@@ -283,8 +283,8 @@ class Run {
       inspect,
       quiesce,
       stamp,
-      // `newestOn` makes the guest's other jobs send this snapshot too. With several volumes, do not set it yet: an
-      // interruption could leave the snapshot on only some of them.
+      // Record `target` as having this snapshot, so that the guest's other ReplicationJobs send it too. With several
+      // volumes that must wait, because a crash here could leave some of them without the snapshot.
       newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
       skipsFreeze,
       signal: this.#signal,

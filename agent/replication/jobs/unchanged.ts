@@ -71,8 +71,8 @@ export async function unchangedBySharedCheck(
   const stamp = await source.stamp(disks, surveyed.wallMs);
   const current = stamp && confirmable(request, disks, copies, stamp);
   if (stamp === undefined || current === undefined) return undefined;
-  // Do not newly mark a copy as having a stopped guest's last writes (`final`): the guest may have written and stopped
-  // since the shared storage query.
+  // The guest is stopped now, but may have written after `surveyed` was read. So those results cannot prove that a copy
+  // has the guest's last writes, as a `final` stamp would claim.
   if (stamp.final && current.some(({ last }) => last.stamp?.final !== true)) return undefined;
   if (current.some(({ last }) => Date.parse(last.stamp?.dataTime ?? "") > surveyed.wallMs)) return undefined;
   return (await areCurrent(source, current, surveyed.disks)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
@@ -106,10 +106,10 @@ function confirmable(
   for (const [i, ref] of volumes.entries()) {
     const [disk, copy] = [disks[i], copies[i]];
     const last = copy?.versions.at(-1);
-    // A target that reports no stamps runs an older agent, which cannot refresh a copy without a new snapshot.
+    // An older agent on the target reports no stamps. It needs a new snapshot even if the guest wrote nothing.
     if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
     const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
-    // A newer snapshot of a GuestSnapshot, Backup or mirror must reach the copy, even if the guest wrote nothing.
+    // Do not skip the replication run if the copy lacks a snapshot taken for a GuestSnapshot, Backup or mirror.
     if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isRetainedId(newer.job))) return undefined;
     // For a mirror, read the run number from the local snapshot: the peer site's run numbers are not comparable.
     const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};

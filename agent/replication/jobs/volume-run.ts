@@ -167,7 +167,7 @@ export class VolumeRun {
       // If the resumed stream advanced before failing, keep the partial receive for the next replication run to resume.
       else if (!(await this.#isStuckAt(resumeToken))) throw error;
       else if (plan.resumes) {
-        // Skip an intermediate snapshot whose resumed stream makes no progress: later snapshots may still be readable.
+        // Resuming this snapshot's interrupted transfer makes no progress. Skip it: newer snapshots may be readable.
         this.#log(`${step.to.name} cannot be resumed, and is left out: ${message}`);
         return "Skipped";
       } else this.#log(`it cannot be resumed, and starts from the beginning: ${message}`);
@@ -202,7 +202,7 @@ export class VolumeRun {
     if (plan.beyond !== "RollBack") return false;
     this.#log(`taking the target back to ${plan.base.name}`);
     await parts.target.rollBack(request.job, this.ref, plan.base).catch((error: unknown) => {
-      // If the rollback cannot destroy the copy's newer snapshots (`Locked`), keep them in a recovery point instead.
+      // `Locked`: a newer snapshot of the copy cannot be destroyed, as with a ZFS hold. Move it to a recovery point.
       if (classify(error).reason !== "Locked") throw error;
       return this.#rollBackWithRecoveryPoint(plan.base);
     });
@@ -281,7 +281,7 @@ export class VolumeRun {
 
   /** Prunes old snapshots on the source, and keeps the one just sent available as a base for later runs. */
   async tidySource(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
-    // Await pruning and the bookmark update even if one fails: both must end while the guest's snapshot mutex is held.
+    // With `Promise.all`, one step's failure would release the guest's SnapshotMutex while the other step still runs.
     const outcomes = await Promise.allSettled([
       this.#removeOld(source, old),
       this.#baseTracker.moveCursor(source, this.#begun().newest, this.#context.request.jobs),

@@ -60,8 +60,8 @@ export class Endings {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
         const current = this.#parts.ledger.withoutSpentReleases(guest);
-        // Keep the mirror's snapshots if the Guest has lost its mirror annotation, as in an etcd restore. They are then
-        // the only evidence that the guest may be running at the peer site.
+        // An etcd restore can erase the GuestMirror and the Guest's mirror annotation. Refuse to delete the mirror's
+        // snapshots then: only they still show that the guest may be running at the peer site.
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(held.map(({ state }) => state)));
         if (hold !== undefined) throw new QuorateError("Locked", hold.message);
         for (const { volume, state } of held.filter(isOwn)) {

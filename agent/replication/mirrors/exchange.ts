@@ -108,7 +108,7 @@ export class Exchange {
     };
     for (const mirror of before) {
       const { metadata, spec } = mirror;
-      // If the peer has just stopped listing this GuestMirror, poll again to ask whether the guest still runs there.
+      // The peer's answer lacks this GuestMirror. Before recording that, ask the peer whether the guest runs there.
       if (!this.#lastReports.has(metadata.name) && !ended.includes(spec.id)) again = true;
       else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
@@ -178,7 +178,7 @@ export class Exchange {
 
   async #create({ name, id }: GuestReport): Promise<void> {
     const { client, caches, mirrors, namespace, node } = this.#parts;
-    // Refuse a peer's guest whose name or id is in use here. The id is the Guest uid that identifies its volumes.
+    // Create no GuestMirror for the peer's guest if a different guest at this site has the same name or uid (`id`).
     const isTaken =
       mirrors().some(({ metadata, spec }) => (metadata.name === name) !== (spec.id === id)) ||
       mirrors().some(({ metadata, spec }) => metadata.name === name && spec.peerName !== this.#peer) ||

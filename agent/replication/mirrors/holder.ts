@@ -109,9 +109,9 @@ export class Holder {
     let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };
     try {
       const volumes = this.#volumesOf(mirror);
-      // No volumes are known if the ClusterPeer's `spec.accept` rejects the guest. Keep the GuestMirror's status.
+      // The list is empty if `ClusterPeer.spec.accept` rejects the guest. Do not report its copies as missing then.
       if (volumes.length === 0) return;
-      // Finish ending synchronous replication to this node, or its copies could be mistaken for the guest's disks.
+      // End any synchronous replication to this node, or the copies here could be mistaken for the guest's disks.
       if (isReleased(mirror)) await replication.saveClones(vmid);
       await this.#reassign(mirror, volumes);
       let held = await this.#ours(mirror, volumes);

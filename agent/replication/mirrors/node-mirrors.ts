@@ -199,7 +199,7 @@ export class NodeMirrors {
     try {
       work();
     } catch {
-      // Ignored: the once-a-second reconcile loop hits the same error, and logs it.
+      // Ignore the error of `work`: the reconcile loop repeats the work every second, and logs its errors.
     }
   }
 
@@ -210,7 +210,7 @@ export class NodeMirrors {
     for (const name of this.#contacts.keys()) if (this.#parts.peer(name) === undefined) this.#contacts.delete(name);
     if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).reconcile(peer);
     if (isInTouch()) this.#demotions.reconcile(this.#mayAct());
-    // A host that shuts down sends to the peer even without quorum, which is lost when a whole cluster shuts down.
+    // A cluster shutdown loses quorum. Allow mirror runs anyway, so that the guests' last writes reach the peer site.
     if (this.#mayAct() || (isInTouch() && this.#parts.shutdown.requested)) this.#sender.reconcile();
     if (!this.#mayAct()) return;
     this.#holder.reconcile();
@@ -235,7 +235,7 @@ export class NodeMirrors {
   /** Updates the connections to peer sites. Applies CA revocations first, so a failed renewal cannot delay them. */
   async #keepLinks(): Promise<void> {
     const { namespace, caches, clock, replication } = this.#parts;
-    // The Cluster's annotations list revoked peer CAs. Without the Cluster, no peer is trusted.
+    // Revoked CAs of peer sites are listed on the Cluster object, so trust no peer site while that object is missing.
     const cluster = caches.claimant();
     const peers = this.#peers.list(namespace).map(({ metadata: { name }, spec: { trustRoots, addresses = [] } }) => {
       return { name, trustRoots: cluster ? withoutRevoked(trustRoots, cluster.metadata.annotations) : [], addresses };
@@ -279,7 +279,7 @@ export class NodeMirrors {
 
   #target(mirror: GuestMirror): ReplicationTarget {
     const { peerName } = mirror.spec;
-    // Until the peer names a receiving node, try any connected node: its refusal explains why the peer is not ready.
+    // If the peer site has not chosen a node to receive the guest, use any: it refuses with an error that explains why.
     const node = mirror.status?.peer?.nodeName ?? this.#links.of(peerName)[0]?.node;
     if (node !== undefined) return this.#links.target(mirror, node);
     const why = this.#links.failureOf(peerName)?.message ?? "see its status";

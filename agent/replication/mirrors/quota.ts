@@ -64,7 +64,7 @@ export class Quota {
       discard: async () => {
         this.#streams.delete(counted);
         await receiving.discard();
-        // Free the partial data of an over-quota stream. `discard` keeps them for resuming, but a new receive does not.
+        // If the stream exceeded the quota, free its resumable partial data by starting and discarding a new receive.
         const { resumes: _, ...fromScratch } = stream;
         if (isRefused) await (await replication.receive(volume, fromScratch)).discard();
       },

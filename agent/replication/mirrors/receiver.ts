@@ -93,8 +93,8 @@ export class Receiver {
       const carryOut = () => answer(local, sender.peer, connection, served, { receives: this.#receives });
       return this.#keepingMarks(local, volume, state, carryOut);
     };
-    // Serialize the requests for each guest. After a failover at the peer, two of its hosts may be sending, and one
-    // could delete a snapshot that the other needs. A `receive` is exempt: it only adds data, and may take hours.
+    // Handle a guest's requests one at a time: after a failover at the peer site, two hosts may be sending, and delete
+    // each other's base snapshots. `receive` requests skip the queue, as they only add data and may take hours.
     return async (request) =>
       request.op === "receive"
         ? respond(request)
@@ -195,13 +195,13 @@ export class Receiver {
         const kept = [this.#parts.clock, hostClock(this.#parts.clock)].flatMap((clock) => [
           ...keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", clock.wallMs()),
         ]);
-        // Never delete the newest snapshot that all volumes have. The sender may request that by mistake, if another
-        // host of the peer has rolled the volumes back since the sender listed them.
+        // Keep the newest snapshot that all of the guest's volumes have, because a promotion starts from it. A sender
+        // with an outdated list of snapshots may ask to delete it.
         const whole = latestSet(context.states)?.name;
         const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));
         return { op: "discard", ...target, versions: present.map(own).filter(({ id }) => !keptIds.has(id)) };
       }
-      // A peer must never destroy this site's writes, so its rollback keeps them as a recovery point.
+      // The peer site must not destroy data here, so turn its rollback request into one that keeps a recovery point.
       case "roll-back":
         return { op: "branch-off", ...target, to: own(request.to), unlessDuplicates: true };
       case "branch-off":
@@ -219,14 +219,14 @@ export class Receiver {
    * number instead, and are ordered by the time in their names.
    */
   #stamp(name: string, received: Stamp | undefined, { sender, grant, states }: Context): Stamp {
-    // The snapshot's epoch must not exceed the sender's. It may be lower, if an old stream is being resumed.
+    // Accept a snapshot from an earlier mirror epoch than the sender's: an interrupted transfer may be resuming.
     if (received?.epoch === undefined || received.epoch > sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
     const snapshots = states.flatMap((state) => state.versions);
     const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
-    // Reuse the run number of this epoch's earlier snapshots only if it exceeds the Guest's. `recordEpoch` also gives
-    // the epoch to an old snapshot, and with its number, stale disks on another node would count as the newest.
+    // The received snapshot's run number must exceed the local Guest's, even if a snapshot of the same mirror epoch has
+    // a lower one. Otherwise stale disks on another node of this site would count as the newest data.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const isReused = last > counted && snapshots.some((one) => hasCome(one) && one.stamp?.run === last);
     const run = isReused ? last : Math.max(counted, last) + 1;

@@ -60,8 +60,8 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
  * last snapshot that all volumes share, and its inconsistent data are kept as a recovery point.
  */
 async function abandonRestore(vmid: number, held: readonly HeldData[], parts: MirrorParts): Promise<void> {
-  // Ignore the snapshots that the interrupted disk restore took (job id `<vmid>-0`). It takes them one volume at a
-  // time, so they are not a consistent set.
+  // Never roll back to a snapshot with the job id `<vmid>-0`. A disk restore takes those before it overwrites each
+  // volume, so they show the volumes at different times.
   const states = held.map(({ state }) => ({
     ...state,
     versions: state.versions.filter(({ job }) => job !== `${vmid}-0`),
@@ -70,7 +70,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
   for (const { volume, state } of held.filter(isOwn)) {
     const { replication } = driverOf(parts, volume);
     const snapshot = state.versions.find(({ name }) => name === set?.name);
-    // Recovery points are named by the second. Wait, in case the interrupted disk restore has just created one.
+    // Avoid a name clash with a recovery point that was just created: the names contain the time in whole seconds.
     await parts.clock.sleep(1_000);
     if (snapshot === undefined) await replication.setAside(volume, parts.clock.wallMs());
     else
@@ -90,7 +90,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
 export async function recordEpoch(copies: readonly HeldData[], epoch: number, parts: MirrorParts): Promise<void> {
   for (const { volume, state } of copies) {
     const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
-    // Store the epoch on the mirror's last snapshot if possible: the peer's next transfer may remove later snapshots.
+    // Prefer the last snapshot received from the peer site. Newer local ones may be deleted, and the epoch with them.
     const snapshot = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
     if (snapshot?.stamp !== undefined && epochOn([state]) < epoch)
       await driverOf(parts, volume).replication.stamp(volume, { ...snapshot.stamp, epoch }, snapshot);
@@ -114,10 +114,10 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   if (set === undefined || held[0] === undefined)
     throw new QuorateError("DataMissing", `node "${node}" has no complete copy of the guest`);
   const job = ownerId(held[0].volume.vmid, "mirror");
-  // If all volumes are copies, any journal of an interrupted snapshot or backup restore is obsolete. Remove it, or it
-  // would block the guest's start or roll its disks back.
+  // An interrupted disk restore may have left its journal file here. If the disks have since become standby copies,
+  // remove the file, or it would block the promoted guest's start or roll its disks back.
   if (!found.some(isOwn)) await parts.host.removeFile(journalFile(held[0].volume.vmid));
-  // Copies from an incomplete mirror run become recovery points, as they are inconsistent with the other volumes.
+  // A copy that lacks the snapshot being promoted is inconsistent with the other volumes. Make it a recovery point.
   for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {
     await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());
     ofNode.onRecoveryPoint();

@@ -194,7 +194,7 @@ export class RecoveryPoints {
   async #hasMoved(found: Found): Promise<boolean> {
     const name = storageOfVolume(found);
     const other = name === undefined || name === found.storage.name ? undefined : this.#options.storages.of(name);
-    // Ignore a failure of the volume's new storage, so that the recovery points on its old storage are still listed.
+    // If the storage that the volume moved to is unreadable, return false rather than fail to list recovery points.
     const [state] = (await other?.inspect([found.stored.volume]).catch(() => undefined)) ?? [];
     return state?.exists === true;
   }

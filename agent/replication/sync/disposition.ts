@@ -19,21 +19,20 @@ export function dispositionOf(
   const { nodeName, lastNodeName = copy.source, run } = guest?.status ?? {};
   if (!copy.wasInSync) return "Discard";
   if (copy.use === "RecoveryPoint") return "SetAside";
-  // A guest start has applied the synchronous copy to this node's volumes, so discarding it loses no data.
+  // `isPromoted`: the synchronous writes are already in this node's volumes, so discarding their clones loses nothing.
   if (copy.isPromoted && (guest === undefined || lastNodeName === node)) return "Discard";
   const laterRuns = (run?.number ?? 0) - copy.run;
-  // A start attempt applied the synchronous copy to the local volumes. With no later run, they may be the newest.
+  // The synchronous writes were applied here, but the guest has not started since, so they may be its newest data.
   if (copy.isPromoted && laterRuns <= 0) return nodeName === copy.source ? "AskSource" : "Wait";
   if (copy.isPromoted) return nodeName === node ? "Wait" : "SetAside";
-  // The synchronous copy is obsolete once this node has the guest's own disks: either a migration brought newer data,
-  // or a mirror's promotion has already saved the copy.
+  // If a volume here has become the guest's disk, the synchronous copy is obsolete. Either a migration brought newer
+  // data, or the synchronous writes were saved before a mirror's promotion.
   if (volumes.some(({ exists, replicaOf }) => exists && replicaOf === undefined)) return "Discard";
   if (haveAllOfRun(volumes, copy.run)) return "Discard";
-  // Leave the volumes alone while `status.lastNodeName` is this node: a live migration may be writing to them. For a
-  // recreated Guest, the next start saves the synchronous copy as recovery points.
+  // Saving the synchronous copy would roll back this node's volumes, to which a live migration may be writing.
   if (lastNodeName === node) return "Wait";
-  // Keep the synchronous copy as recovery points if the source node may lack its writes. Two later guest runs are
-  // enough for that: a failover to an older copy, then a move back to the source.
+  // Save the synchronous writes as recovery points (`SetAside`) if the guest may have run without them: it last ran on
+  // another node than the replication source, or has started twice since, and so may have been away and back.
   return lastNodeName === copy.source && laterRuns <= 1 ? "AskSource" : "SetAside";
 }
 
@@ -92,8 +91,8 @@ export function baseToRestore(volume: VolumeState, { run, bases }: SyncCopy): Ba
     (each) => each.volume === id.volume && versions.some((snapshot) => snapshot.id === each.id),
   );
   const newest = versions.at(-1);
-  // A copy needs a rollback only if an interrupted guest start left the synchronous writes on it. Such a copy has the
-  // placeholder job id `<vmid>-0`, and a snapshot after `base`.
+  // Leave a copy alone unless an interrupted guest start applied the synchronous writes to it. That leaves two signs:
+  // `replicaOf` is the placeholder `<vmid>-0`, and there is a snapshot newer than `base`.
   if (replicaOf !== undefined && (replicaOf !== `${id.vmid}-0` || newest?.id === base?.id)) return undefined;
   return ((replicaOf === undefined ? volume : newest)?.stamp?.run ?? 0) > run ? undefined : base;
 }

@@ -58,7 +58,7 @@ export class NodeSync {
     const copy = await syncCopies.ofVmid(ref.vmid);
     if (copy === undefined || !covers(copy, ref)) return;
     if (!(await this.#target.reconcile(copy.guest))) return;
-    // If `job` does not own the replicated volume, leave the refusal to the storage driver.
+    // If the volume is not a copy made by `job`, do not throw here: the storage driver refuses to remove it anyway.
     if ((await storages.of(ref.storage)?.inspect([ref]))?.[0]?.replicaOf !== job) return;
     if (copy.use === "RecoveryPoint") throw notSaved(this.#parts, copy);
     const message = `${node} keeps the synchronous copy of "${copy.guest}" until its writes are safe elsewhere`;
@@ -124,7 +124,7 @@ export class NodeSync {
       ...caches.guests().flatMap(({ metadata, status }) => (status?.synchronous ? metadata.name : [])),
     ].filter((name) => caches.guest(name)?.status?.nodeName === node);
     if (this.#knowsSessions && wanted.length + this.#sources.size === 0) return;
-    // Skip guests whose reconcile is running now: it could change their replication state after `observe` has read it.
+    // Note which guests are being reconciled, to skip them below: the session state read next may be stale for them.
     const busy = new Set(this.#busy.keys());
     const [sessions, held] = await Promise.all([this.#mechanics.source.observe(), this.#mechanics.source.held()]);
     this.#knowsSessions = true;

@@ -135,8 +135,8 @@ export class Source {
     const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
     const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
     const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
-    // A restarted agent treats the lock for mirror promotions (`Activation`) as held until it has loaded the
-    // GuestMirrors. Ignore that lock for a guest that already replicates synchronously: it cannot be in a promotion.
+    // An agent restart must not end synchronous replication. So ignore the lock for mirror promotions (`Activation`),
+    // which every mirrored guest appears to hold until the agent has loaded the GuestMirrors.
     const busy = session && locks.isHeld(this.#name, "Activation") ? undefined : locks.whyBusy(this.#name, LOCK);
     const changeMs = caches.cluster()?.status?.timings?.membershipChange?.milliseconds ?? Infinity;
     return {
@@ -186,8 +186,8 @@ export class Source {
     if (action.type === "Hold") return this.#hold(guest, job);
     if (action.type === "Join") return this.#join(guest, job, signal);
     if (action.type !== "Replicate") return;
-    // Avoid a deadlock: the replication run would queue behind an operation that waits for our `Synchronous` lock.
-    // Unlocking is safe, because the guest's driver also refuses changes that would break synchronous replication.
+    // If another operation waits for the guest's lock, release it, or the replication run would queue behind that
+    // operation forever. The guest's driver still refuses changes that would break synchronous replication.
     if (view.conflict !== undefined) this.#unlock();
     void this.#replicate(guest, job, signal);
   }
@@ -254,7 +254,7 @@ export class Source {
     const run = { run: currentRun(guest) ?? 0, reservedRun: guest.status?.reservedRun ?? 0 };
     await this.#record(guest, { state: "Joining", id, sourceNodeName: node, targetNodeName: targetOf(job), ...run });
     try {
-      // The target clones the snapshot sent here. Until then, block other replication runs, which could replace it.
+      // Block other replication runs until the target has cloned the snapshot sent below, which they could prune.
       using turn = await lockForRun(this.#parts, job, signal);
       const replicate = () => sendRun(this.#parts, guest, job, turn.signal);
       const prepare = () => ask(guest, targetOf(job), id, signal).finally(turn.release);
@@ -263,7 +263,7 @@ export class Source {
     } catch (error) {
       const reason = signal.aborted ? "OtherOperation" : "JoinFailed";
       if (!signal.aborted) this.#failedJoins++;
-      // Disconnecting before the status is OutOfSync is safe here: no failover uses a copy that was never InSync.
+      // Disconnect the target before updating the Guest's status. Its copy was never InSync, so no failover can use it.
       await source.leave({ guest: this.#name, id });
       await this.#leave(await this.#read(), undefined, { type: "Leave", reason, message: classify(error).message });
     }

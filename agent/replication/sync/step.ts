@@ -79,7 +79,7 @@ export function sourceStep(view: SourceView): Action {
   if (session !== undefined) {
     if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
     const { reservedRun = 0, synchronous } = guest?.status ?? {};
-    // A live migration reserves a run number before it locks the guest, so a higher `reservedRun` reveals it.
+    // Detect a live migration that has not locked the guest yet: it has already raised `Guest.status.reservedRun`.
     const isMigrating = session.state === "Joined" && reservedRun > (synchronous?.reservedRun ?? Infinity);
     if (isMigrating || synchronous?.reason === "OtherOperation")
       return leave("OtherOperation", "a migration has begun");
@@ -129,8 +129,8 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))
     return leave("OtherOperation", `volume "${grown.name}" grows`);
   if (!needsRenewal(view)) return WAIT;
-  // `onTargetFailure: Pause` allows no unreplicated write, so pause the guest while synchronous replication restarts. A
-  // replication run just before that keeps the pause short.
+  // Synchronous replication is about to restart with new clones. With `onTargetFailure: Pause`, no write may go
+  // unreplicated, so pause the guest (`Hold`). Replicating beforehand keeps the pause short.
   if (pauses(view) && !view.isHeld) return afterRun({ type: "Hold" });
   return afterRun(leave("Renewing", "the target gets new clones", pauses(view)));
 }

@@ -95,7 +95,7 @@ export class Target {
     return this.#mutex.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
       if (found === undefined || found.copy.isPromoted) return;
-      // Recovery point names have one-second resolution. Wait, so that the caller's next one gets a different name.
+      // `#end` may create recovery points. Wait, or one that the caller creates in this second gets the same name.
       if (!(await this.#end(found, await this.#inspect(found.copy.volumes)))) await this.#parts.clock.sleep(1_000);
     });
   }
@@ -137,7 +137,7 @@ export class Target {
     const stamps = volumes.filter(({ id }) => used.includes(id.volume)).map(({ versions }) => versions.at(-1)?.stamp);
     const [newest] = stamps;
     if (newest === undefined || newest.run !== record.run || stamps.every((each) => each?.final)) return undefined;
-    // If the synchronous copy is known to have all the guest's writes, stamp it as being as new as the source's disk.
+    // `isConfirmed`: the synchronous copy has every write of the guest, so it ranks as new as the guest's own disks.
     return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
   }
 
@@ -149,8 +149,8 @@ export class Target {
     const { node, clock, log, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
-    // Refuse during an incoming live migration: cleaning up half-applied synchronous writes would roll back the volumes
-    // that the migration is writing.
+    // Applying the synchronous writes to this node's copies was interrupted, and the cleanup rolls those copies back.
+    // So throw if an incoming live migration is writing to them.
     if (before.use && !before.isPromoted) this.#requireNoArrival(name);
     if (isGivenUp(this.#parts, before)) {
       log.warn(
@@ -159,8 +159,8 @@ export class Target {
       );
       return void (await this.#discard(name));
     }
-    // Allow HA to retry a guest start that ran out of space while applying the synchronous writes: once the backoff has
-    // passed, report the copies as usable in the DiskInventory again.
+    // After a guest start from the synchronous copy runs out of space, the DiskInventory shows the copy as unusable for
+    // AFTER_NO_SPACE_MS. Update it once that time is over, so that HA can retry the start.
     if (before.use === "Start" && !this.#awaitsSpace(before) && syncCopies.noSpaceAt.delete(name)) await report();
     const { guest: named, reading } = await this.#read(name, cluster);
     const guest = named?.status?.vmid === before.volumes[0]?.vmid ? named : undefined;
@@ -183,7 +183,7 @@ export class Target {
     const isOrderly =
       guest !== undefined && continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
     const heldMs = await this.#heldBySource({ guest, copy });
-    // The source node may never report a deleted Guest's disks, so save the synchronous writes as recovery points now.
+    // The Guest is deleted, so the source node may never confirm having the synchronous writes. Make recovery points.
     if (heldMs === undefined && guest === undefined) return setAside();
     if (heldMs === undefined || (!isOrderly && heldMs < SOURCE_HOLDS_MS)) return { guest, copy };
     return copy.isPromoted || !continues ? setAside() : void (await this.#discard(name));
@@ -236,7 +236,7 @@ export class Target {
         await report();
         throw noSpace(this.#parts, copy, error);
       }
-      // Tolerate a lost synchronous copy: this node then reports only its snapshots, and the CRM chooses again.
+      // If the clones are gone, only log it. This node then reports older data, and the CRM may recover elsewhere.
       if (reason !== "DataMissing") throw error;
       log.error({ guest: copy.guest }, `the synchronous copy is lost: ${message}`);
     }
@@ -272,8 +272,8 @@ export class Target {
       return copy;
     }
     await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
-    // Stamp the synchronous writes with the guest run that made them. The copy's snapshots may be from a later run, and
-    // reusing their stamp would rank these old writes as the newest data.
+    // Stamp the synchronous writes with the number of the guest run that made them. The volume's newest snapshot may
+    // have a higher run number, which would make these old writes look like the guest's newest data.
     const stamp = { run: copy.run, sequence: 1, dataTime: rfc3339(copy.askedWallMs) };
     if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
     else copy = await this.#applyClones(copy, stamp);

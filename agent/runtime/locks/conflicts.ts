@@ -81,7 +81,7 @@ const OUT_OF_SYNC: readonly Operation[] = [
 
 /** For each operation that holds a guest's lock: which others wait, are refused, or abort it. The rest may overlap. */
 const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>> = {
-  // New snapshots wait while a volume moves to another storage, since only those that existed at the start move too.
+  // Taking a snapshot waits for a volume move, which copies only the snapshots that existed when it began.
   VolumeMove: { Waits: ["Snapshot", "VolumeMove"], Aborts: ["Start", ...BEFORE_MOVE] },
   VolumeMoveRestart: { Waits: ["Snapshot", "VolumeMove"], Refused: ["Start"], Aborts: BEFORE_MOVE },
   VolumeSwitch: SWITCH,
@@ -112,7 +112,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
   },
   Removal: { Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal"] },
   Rewind: { Waits: ["BackupUpload"] },
-  // Replication and mirror runs may overlap a volume change: they must copy a new volume before it is hot-plugged.
+  // Adding a volume must not block replication or mirror runs: it is hot-plugged only after they have copied it.
   VolumeChange: {
     Waits: ["Snapshot", "Backup", "Restore", ...MIGRATION, "Promotion", "VolumeChange"],
     Refused: ["Start"],

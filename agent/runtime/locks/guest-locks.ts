@@ -189,8 +189,8 @@ export class GuestLocks {
     const entries = this.#entries.get(guest) ?? [];
     const states = this.#statesOf(guest);
     const place = own === undefined ? entries.length : entries.indexOf(own);
-    // A lock request that is blocked by a guest state, such as a migration, does not block later requests. One of them
-    // may be needed to end that state.
+    // Lock requests are served in order, except that one blocked by a state of the guest (such as being a standby) can
+    // be overtaken. Otherwise it could block the very operation that ends that state.
     const isAhead = (entry: Entry, i: number) =>
       i < place && states.every((state) => conflictOf(state, entry.request) === "Runs");
     const others = entries.filter((entry, i) => entry !== own && (entry.grant === undefined || isAhead(entry, i)));

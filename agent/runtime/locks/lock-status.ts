@@ -69,7 +69,7 @@ export class LockStatus {
       const holder = holders.find((each) => each.operation === operation);
       if (holder !== undefined) return { lock, message: `${name} is busy: ${describeHolder(holder)}` };
     }
-    // The Guest's status shows a replication run's lock only while an operation such as a backup is waiting for it.
+    // No operation listed in SHOWN holds the guest's lock. If one is waiting for the lock, report what blocks it.
     for (const [operation] of SHOWN) {
       const request = locks.waiting(name).find((each) => each.operation === operation);
       if (request !== undefined) return { message: `${request.message}; ${describeHolder(request)} waits` };
@@ -84,8 +84,8 @@ export class LockStatus {
     // field set, the agent would never start it.
     const versions = new Set(this.#options.caches.nodes().flatMap(({ status }) => status?.agent?.version ?? []));
     const manual = manualLock(guest);
-    // Write `status.lock` only after `status.lockHolder`, which an older CRD drops, has been stored. A lock without a
-    // holder counts as set by an administrator, and is never cleared.
+    // Set `status.lock` only once the API server has stored `status.lockHolder`, a field that older CRDs lack. Without
+    // that field, the agent would mistake its own lock for an administrator's, and never clear it.
     const own = manual === undefined && versions.size <= 1 && lockHolder !== undefined ? holder?.lock : undefined;
     const lock = manual ?? own;
     if (lock === shown && holder?.message === lockHolder?.message) return undefined;

@@ -42,8 +42,8 @@ export function isNeeded(
 ): boolean {
   if (newestOn.some((node) => node !== ANY_NODE && counts(node))) return true;
   if (!newestOn.includes(ANY_NODE)) return false;
-  // Whether the node is known to have a newer snapshot, and so does not need this one. A `newestOn` list with the
-  // wildcard ANY_NODE is no evidence: it predates the guest's start from this volume, and may be outdated.
+  // Whether `node` is recorded as having a newer snapshot than this one. Records that include ANY_NODE do not count:
+  // they were written while this volume was still a copy, and may be outdated.
   const isSettled = (node: string) =>
     versions.some(
       (other) => other.order > order && other.newestOn?.includes(node) === true && !other.newestOn.includes(ANY_NODE),
@@ -136,12 +136,12 @@ export class BaseTracker {
       ({ order, newestOn }) => base !== undefined && order <= base.order && newestOn?.includes(node),
     );
     const own = steps.filter(({ isForeign }) => !isForeign).map(({ to }) => to);
-    // Protect these snapshots from pruning. The first snapshot to send is needed to resume an interrupted stream.
+    // The snapshots that the target node may need as its base if this transfer is interrupted. They must not be pruned.
     const mayHave = [
       ...had.filter(({ name }, i) => i === 0 || name === whole),
       ...(base?.job === undefined ? [] : [base]),
-      // Also protect this job's intermediate snapshots from pruning. If the transfer stops after one, the target's copy
-      // looks complete and is not rolled back, so that snapshot is the next incremental base.
+      // The first snapshot to send is needed to resume the stream. If the transfer stops after any snapshot that this
+      // job took, the target keeps that snapshot as its next incremental base.
       ...own.filter(({ name }, i) => i === 0 || i === own.length - 1 || jobOfSnapshot(volume, name) === job),
     ];
     await storage.mark(volume, [{ node }, ...mayHave.map(({ id }) => ({ node, id, also: true as const }))], versions);

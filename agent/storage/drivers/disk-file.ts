@@ -154,7 +154,7 @@ export async function runOnFile(
 
 /** Whether root on the host can write the file now: false on a read-only file system. */
 export async function isWritable(host: Host, path: string, isFolder = false): Promise<boolean> {
-  // `dd` opens the file for writing, but appends nothing.
+  // Test for write access without changing the file, by having `dd` append zero bytes to it.
   const append = ["if=/dev/null", `of=${path}`, "conv=notrunc,nocreat", "oflag=append", "status=none"];
   return host.run(isFolder ? "test" : "dd", isFolder ? ["-w", path] : append, { timeoutMs: TIMEOUT_MS }).then(
     () => true,

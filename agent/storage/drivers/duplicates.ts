@@ -13,7 +13,7 @@ import type { Snapshot, SnapshotRef } from "./snapshot.ts";
  */
 export function seemsDuplicated(state: VolumeState, base: Snapshot): boolean {
   const later = after(state, base);
-  // Prefer the local stamp of the snapshot `base`: a sender at another site numbers the guest's runs differently.
+  // Use this node's stamp of `base`. `base.stamp` may come from a peer site, whose run numbers are not comparable.
   const own = state.versions.at(-later.length - 1)?.stamp ?? base.stamp;
   const isOfRun = ({ job, stamp }: Snapshot) => job !== undefined && stamp?.run === own?.run;
   return (

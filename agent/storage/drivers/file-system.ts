@@ -94,8 +94,8 @@ export function copyAcross(
   const onOutput = (text: string) => {
     for (const [, bytes] of text.matchAll(/\r +(\d+) +\d+%/g)) onProgress(Number(bytes));
   };
-  // Copy nested subvolumes as plain folders. Skip btrfs.* xattrs, which other file systems reject. That filter turns
-  // off rsync's default exclusion of system.* xattrs, so exclude those explicitly.
+  // The destination may not be btrfs, so copy nested subvolumes as plain folders, and omit btrfs.* xattrs. With any
+  // xattr filter, rsync stops omitting system.* xattrs by default, so they need a filter too.
   const flags = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
   return rsync(host, source, folder, [...flags, "--info=progress2", "--no-human-readable"], { signal, onOutput });
 }
@@ -109,7 +109,7 @@ async function rsync(
 ): Promise<void> {
   const run = (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...options });
-  // rsync never breaks existing hard links, so first delete the destination's hard-linked files. It recreates them.
+  // Delete the destination's hard-linked files: rsync would keep them linked even if they are separate in the source.
   await run("find", folder, "-xdev", "!", "-type", "d", "-links", "+1", "-exec", "rm", "-f", "--", "{}", "+");
   await run("rsync", ...EXACTLY, ...flags, "--delete-before", "--", `${source}/`, `${folder}/`);
   await run("sync", "--file-system", "--", folder);

@@ -10,8 +10,8 @@ export async function imageKey(
 ): Promise<{ key: string; bytes: number }> {
   // Include the inode and times in the key, because an image file may be replaced under the same name.
   const identity = (await runOnFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
-  // For a container, the key includes the uid/gid map, which determines the owners of the unpacked files, and the
-  // quota, because the archive may not fit a smaller one.
+  // Containers share an unpacked image only if they have the same uid/gid map, which determines the files' owners, and
+  // the same volume size, because the files may not fit a smaller volume.
   const shape =
     fileSystem === undefined
       ? ""

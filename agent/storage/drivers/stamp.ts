@@ -58,12 +58,12 @@ export function nextStamp(
   const own = disks[0]?.stamp;
   if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
     return undefined;
-  // If the guest has not run on these disks since they were replicated (sequence > 0), the snapshot gets their stamp.
+  // A guest start resets a disk's `sequence` to 0. Otherwise the disk has unchanged replicated data: reuse their stamp.
   if (own.sequence > 0) return own;
   const { run } = own;
   const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
-  // The sequence must also exceed that of snapshots which survive only on other nodes, such as a deleted job's target.
-  // Those are unknown here, so use at least the seconds since the guest's start.
+  // The new snapshot's `sequence` must be the highest of this guest run, but earlier snapshots may survive only on
+  // other nodes. To exceed their numbers too, use at least the seconds since the guest started.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
   const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
   return { run, sequence, ...(atRest && { final: true }), dataTime: rfc3339(wallMs) };

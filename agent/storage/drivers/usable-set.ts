@@ -37,7 +37,7 @@ function wholeSets(states: readonly VolumeState[], wanted: number): WholeSet[] {
     ({ name }) => name,
   );
   const volumesOf = (name: string) => having.get(name)?.map(({ state }) => state) ?? [];
-  // How many volumes must have a snapshot for it to be complete, if `stamp.volumes` is unset (as just after a receive).
+  // The number of volumes that a snapshot is assumed to cover if its stamp has no count, as just after it was received.
   const unstamped = (job: string) => (isRetainedId(job) ? wanted : states.length);
   const isWhole = ({ name, job, stamp }: Snapshot) =>
     job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? unstamped(job), wanted);

@@ -76,8 +76,8 @@ export function withHandover(
   { volumes, dataTime }: HandoverRecord,
   recoveryPoints: readonly string[],
 ): readonly DiskReport[] {
-  // Whether the copy is still at the snapshot to which the outgoing migration rolled it back. Uses the stamp of its
-  // DiskInventory entry, which ignores snapshots left by a partial replication run or an interrupted guest start.
+  // Whether the volume's DiskInventory entry has the stamp of `snapshot`. Checking the volume's newest snapshot would
+  // be wrong: it may be a leftover of an interrupted replication run or guest start.
   const isAt = (volume: string, snapshot: string) => {
     const { versions } = held.find(({ state }) => state.id.volume === volume)?.state ?? {};
     const { stamp } = versions?.find(({ id }) => id === snapshot) ?? {};
@@ -115,7 +115,7 @@ function ofSnapshot({ name, stamp, createdAt }: Snapshot): Lineage {
 function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   const newest = versions.at(-1);
   if (stamp === undefined) return {};
-  // A nonzero `sequence` means that the disk still has a replicated snapshot's data: the guest has not run on it.
+  // A guest start resets `sequence` to 0. Otherwise the disk is a former copy on which the guest has not run yet.
   if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
   return { run: stamp.run, final: true, dataTime };

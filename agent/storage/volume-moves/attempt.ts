@@ -123,7 +123,7 @@ export class Attempt {
     this.#sources = await Promise.all(pairs.map((pair) => sourceOf(parts, view, pair)));
     await requireSpace(parts, this.#sources);
     for (const { to } of pairs) await adoptLeftover(parts, guest, to);
-    // If a disk is already on the target storage, keep it as a recovery point: it may hold writes lost in a failover.
+    // Make any old disk at the volume move's destination a recovery point: it may hold writes that a failover lost.
     for (const { to } of pairs) if ((await driverOf(parts, to).inspect([to]))[0]?.exists) await retire(parts, to);
     await (isRunning
       ? parts.guestRecords.keepRunning(guest)
@@ -154,7 +154,7 @@ export class Attempt {
     for (const { pair, snapshots } of this.#sources) {
       if (this.hasSharedTarget) await this.#confirm();
       this.#disks.push(await copier.create(pair, snapshots, this.#copying(pair, "Copying")));
-      // Give the new disk the old disk's stamp: snapshots are stamped only if all of a guest's disks have the same one.
+      // Copy the old disk's stamp to the new disk. If a guest's disks differ in their stamps, its snapshots get none.
       const run = currentRun(this.#guest);
       const [own] = await driverOf(this.#parts, pair.from).inspect([pair.from]);
       const stamp = own?.stamp ?? (run === undefined ? undefined : stampOfRun(run, clock.wallMs()));
@@ -198,9 +198,9 @@ export class Attempt {
     const volumes = this.#replicated(view);
     const onProgress: ReplicationParts["onProgress"] = ({ volume, bytes: copiedBytes, totalBytes }) =>
       moveReports.progress(this.#definition.name, volume, { phase: "Replicating", copiedBytes, totalBytes });
-    // Snapshots of the new disks need a paused guest only if QEMU block mirrors write to them. Report the guest as
-    // running (`isAtRest`) in any case, so that these preliminary snapshots are not stamped as its final state.
+    // Pause the guest for a snapshot of the new disks only if QEMU block mirrors are writing to them.
     const quiesce = this.#mirrors ? () => this.#pauseInSync() : async () => async () => undefined;
+    // `isAtRest` is false even for a stopped guest, so that these preliminary snapshots are not stamped as `final`.
     const own = { quiesce, onProgress, isAtRest: async () => false };
     for (let round = 0; round < MOST_ROUNDS && volumes.length > 0; round++) {
       const began = clock.elapsedMs();
@@ -208,13 +208,13 @@ export class Attempt {
         this.#show("Replicating");
         using _slot = await slots.take("Full", signal);
         await this.#converge();
-        // Copy the guest's latest writes to the new disks first, as their snapshots are stamped with the current time.
+        // Update the new disks from the old ones before replicating them, or stale data would get a current stamp.
         if (isBehind) await this.#sync(this.#sources, "Snapshot", "Copying").then(() => this.#show("Replicating"));
-        // If an earlier volume move left a diverged copy on the target node, turn that copy into a recovery point.
+        // Let replication replace a conflicting copy left by an earlier volume move. It is kept as a recovery point.
         const settings = { setAsideOnNodeName: targetOf(job) };
         const limit = job.spec.bandwidth !== undefined && { bytesPerSecond: bytesOf(job.spec.bandwidth) };
-        // If the guest kept writing while its disks were copied one by one, the new disks are from different moments.
-        // Replicate each separately, because a common snapshot would make them look consistent.
+        // With `isBehind`, the volume move copied each disk at a different moment while the guest was writing.
+        // Replicate the new disks separately, because a common snapshot would make them look consistent.
         for (const set of isBehind ? volumes.map((volume) => [volume]) : [volumes])
           await replication.sendMoved(job, view.guest, { volumes: set, settings, ...limit }, own, signal);
       }
@@ -253,7 +253,7 @@ export class Attempt {
     await this.#confirm();
     await this.#untilOnlyRuns(() => this.#lock.convert({ operation: "VolumeSwitch" }));
     this.#show("Switching");
-    // Skip `#confirm`, which needs healthy ReplicationJobs: taking the lock above may just have aborted their runs.
+    // Reread the objects, but do not require healthy ReplicationJobs: taking the lock may just have aborted their runs.
     const view = await confirmedView(this.#parts, this.#guest);
     const [{ guest }, moved] = [view, this.#replicated(view)];
     const present = storages.replicatedVolumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node);
@@ -261,7 +261,7 @@ export class Attempt {
     this.#targets = copyingJobs(view).map(targetOf);
     for (const job of moved.length === 0 ? [] : copyingJobs(view)) {
       await this.#converge();
-      // Send the new storages' disks first, so that no target node has this snapshot for only the old disks.
+      // Send the new disks before the old ones, so that an interruption cannot leave the new disks' copies behind.
       await replication.sendMoved(job, guest, { volumes: [...moved, ...present] }, own, this.#lock.signal);
     }
   }

@@ -64,7 +64,7 @@ export class HostCopier implements DiskCopier {
     const [host, { from, to, fileSystem }, { signal, onProgress }] = [this.#host, pair, options];
     const [source, target, driver] = [await this.#open(from, pair), await this.#open(to, pair), this.#driver(to)];
     try {
-      // A running virtual machine needs no snapshot: QEMU's block mirror recopies each block that changes meanwhile.
+      // A running machine's disk can be read directly, because QEMU's block mirror later recopies the changed blocks.
       const path = mode === "Snapshot" ? await this.#openSnapshot(from) : source.path;
       if (fileSystem !== undefined) {
         // Lift the new volume's quota: while rsync replaces a file, both its old and new content take space.

@@ -61,7 +61,7 @@ export async function requireSpace(parts: MoveParts, sources: readonly Source[])
 
 async function usedBytes(parts: MoveParts, { pair: { from, fileSystem }, state, snapshots }: Source): Promise<number> {
   const { replication, incoming } = driverOf(parts, from);
-  // The driver's size estimate for live migration (`incoming`) covers neither snapshots nor container volumes.
+  // `incoming.usedBytes` measures only a machine's current disk. Snapshots and container volumes need `replication`.
   const measure = snapshots.length > 0 || fileSystem !== undefined ? replication : incoming;
   return (await measure?.usedBytes?.(from)) ?? state.referencedBytes ?? 0;
 }

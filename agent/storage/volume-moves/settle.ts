@@ -13,8 +13,8 @@ export async function decide(parts: MoveParts, journals: Journals, found: Journa
   const { process, mirrorId } = found;
   let journal = found;
   const hasMirrors = mirrorId !== undefined && (journal.phase === "Copying" || journal.phase === "Switching");
-  // Ask QEMU whether it uses the new disks. If it exited during the switch, the old disks are valid: the guest was
-  // paused, so they have all its writes.
+  // Ask QEMU whether it has switched to the volume move's new disks. If QEMU has exited, assume that it has not. That
+  // loses no writes, because the guest is paused during the switch.
   const isSwitched = hasMirrors && (await drivers.switcher(process)?.settle(process, mirrorId)) === true;
   if (journal.phase === "Switching") {
     if (isSwitched) await Promise.all(journal.disks.map((disk) => copier.flush(disk)));
@@ -44,7 +44,7 @@ export async function finish(parts: MoveParts, journals: Journals, journal: Jour
     await guests.reportNow(name);
     const guest = await client.get(GUESTS, { namespace, name });
     if (isShown(guest)) return resume(parts, journal);
-    // Abandon the move, keeping old and new disks, if the guest was deleted or has been restarted from the old storage.
+    // If the guest was deleted or restarted before its status named the new storage, abandon the move. Delete no disk.
     const isVoid = guest?.metadata.uid !== journal.guestUid || (guest.status?.run?.number ?? 0) > journal.run;
     if (!isVoid) return;
     await resume(parts, journal);
@@ -81,7 +81,7 @@ async function destroyNewDisks(
     if (driver.shared && !isOwner) continue;
     const found = (await driver.list()).find(({ id }) => id.vmid === to.vmid && id.volume === to.volume);
     const isNamed = guest !== undefined && storageInStatus(guest, to.volume) === to.storage;
-    // If the Guest was recreated (`adoptedFrom`), the half-copied disk may carry either its old uid or its new one.
+    // The uids that may own the aborted move's new disk: the original Guest's, and that of a Guest recreated from it.
     const uids = guest?.status?.adoptedFrom?.includes(guestUid) ? [guestUid, guest.metadata.uid] : [guestUid];
     if (found?.guest === undefined || !uids.includes(found.guest) || found.replicaOf !== undefined) continue;
     if (isNamed || found.guest !== guestUid) {
@@ -89,8 +89,8 @@ async function destroyNewDisks(
       const isReplaced = state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run;
       if (isReplaced || driver.shared || driver.replication === undefined) continue;
     }
-    // Destroy the disk only if it has the uid of the Guest that began the move. Otherwise keep it as a recovery point:
-    // a recreated Guest can repeat run numbers, so the check above may have missed that the disk holds newer data.
+    // Destroy the aborted move's new disk. If a recreated Guest has adopted it, keep it as a recovery point instead:
+    // such a Guest can repeat run numbers, so the disk's stamp cannot prove that it has no newer data.
     await (found.guest === guestUid ? driver.destroy?.(to) : retire(parts, { ...to, guest: found.guest }));
   }
 }

@@ -25,8 +25,8 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   // Add the volume moves that an etcd restore erased from the Guest's status, using this host's state file.
   const [guest, isOwner] = [await guestRecords.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
-  // If the Guest was recreated, label its leftover disks on the moves' target storages with its new UID. Otherwise they
-  // would count as another guest's, and block the volume moves.
+  // A recreated Guest has a new uid, so a disk that it left at a volume move's destination would count as another
+  // guest's, and block the move. Label such disks with the new uid.
   for (const { name: volume, targetStorageName: storage } of moves)
     if (!storages.of(storage)?.shared) await adoptLeftover(parts, guest, { vmid, volume, storage });
   for (const { name: volume, storageName } of volumesOf(guest)) {
@@ -43,12 +43,12 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       const [stray] = await driver.inspect([ref]).catch(() => []);
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
       if (stray?.exists !== true || isNewer(stray, valid)) continue;
-      // Label a recreated Guest's leftover disk with the new uid, so that it passes the owner check below. Skip shared
-      // storage, where no stamp can prove that the leftover is older than the disk in use.
+      // Let a recreated Guest adopt the leftover disk, because only its own disks are cleaned up. Do not adopt on
+      // shared storage, which has no stamps to prove that the leftover is older than the disk in use.
       if (!driver.shared) await adoptLeftover(parts, guest, ref);
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
-      // Delete a leftover that is provably a redundant copy, and keep any other as a recovery point. The proof compares
-      // run numbers, so it does not hold for a recreated Guest (`adoptedFrom`), which can reuse them.
+      // Delete the leftover volume if it is a copy whose stamp shows that it is redundant. Otherwise keep it as a
+      // recovery point. Stamps prove nothing for a recreated Guest (`adoptedFrom`), which can repeat run numbers.
       if (!guest.status?.adoptedFrom?.length && stray.replicaOf !== undefined && addsNothing(stray, valid))
         await driver.replication?.remove(ref, stray.replicaOf);
       else await retire(parts, ref);

@@ -42,8 +42,8 @@ export class VolumeMoves {
     this.#parts = { ...context, ...collaborators };
     this.#journals = new Journals(host, namespace);
     const onMoveEnd: typeof onEnd = (guest, task) => {
-      // Make the TaskRunner forget a successful task, which it would never rerun. The volume move may need another
-      // attempt, because it is rolled back without an error if QEMU exits right after switching disks.
+      // Allow another attempt even if this one threw no error: a volume move is silently rolled back if QEMU exits
+      // right after switching disks. TaskRunner reruns a successful task only after `cancel`.
       if (task.error === undefined) void this.#moves.cancel(guest);
       onEnd(guest, task);
     };
@@ -79,8 +79,8 @@ export class VolumeMoves {
     for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
     for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
     if (!isQuorate || !caches.isAdopted() || !caches.readable) {
-      // This node may be cut off, so cancel volume moves to shared storage: the guest may fail over to a node that
-      // creates a disk at the same path.
+      // Without quorum or the API server, this node's guests may fail over. Cancel volume moves to shared storage, or a
+      // guest's new node could repeat the move, and write to the same file.
       for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
       return;
     }
@@ -116,7 +116,7 @@ export class VolumeMoves {
       isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await guestRecords.complete(guest, isRunning)));
     if (!isKnown || this.#isBusy(name)) return;
     const fingerprint = JSON.stringify([moves, generation, isRunning]);
-    // Synchronous replication does not count as busy: it gives up the guest's lock when a volume move requests it.
+    // Do not wait for synchronous replication to release the guest's lock: it does so only once the move requests it.
     const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
     const obstacle =
       obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
@@ -146,8 +146,8 @@ export class VolumeMoves {
       throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);
-      // Clean up here only after a successful volume move. `#settleLater` retries failures, and removes an aborted
-      // move's new disks without holding the guest's lock, which would delay a start.
+      // Determine whether the guest has switched to the new disks, and finish the move if so. Leave other cases and
+      // errors to `#settleLater`, which deletes disks without the guest's lock, and so delays no guest start.
       const journal = await this.#decide(name).catch(() => undefined);
       if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
       moveReports.ended(name);
@@ -159,9 +159,8 @@ export class VolumeMoves {
     const journal = this.#journals.get(name);
     const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
     if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
-    // Cancelling the volume move's QEMU mirror jobs needs the guest's lock, because a live migration uses the same job
-    // names. Other cleanup must not wait for the lock, which is never granted once the guest has left this node. After
-    // the phase `Copying`, `#isUnfinished` blocks other operations instead.
+    // Take the guest's lock only if QEMU block mirrors must be cancelled, because a live migration uses the same job
+    // names. Other cleanup must also work after the guest has left this node, when the lock is never granted.
     const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
     const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
     if (needsLock && lock === undefined) return;

@@ -159,8 +159,8 @@ async function keep(
     if (state !== undefined && (await discardDuplicates(storage, state, job, request.to))) return "";
   }
   const wallMs = (options.clock ?? systemClock).wallMs();
-  // `true` allows rolling back the guest's former disk as well as a copy. That is safe: `mayReceive` has checked that
-  // this node is not where the guest runs, or ran most recently.
+  // The last argument, `true`, permits the rollback even if the volume is not a copy, but a disk that the guest once
+  // ran on. `mayReceive` has already checked that the guest's current disks are on another node.
   const kept = await (request.op === "set-aside"
     ? storage.setAside(volume, wallMs)
     : storage.rollBackWithRecoveryPoint(volume, job, request.to, wallMs, true));

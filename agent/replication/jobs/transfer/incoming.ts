@@ -59,8 +59,8 @@ export function bare(connection: Connection, socket: SocketReader): Incoming {
     let [isAnnounced, waitsSinceMs] = [false, Number.POSITIVE_INFINITY];
     const end = connection.reader.next(SILENCE_MS).then(requireEnd);
     end.then(() => (isAnnounced = true), fail);
-    // Time out if the unencrypted socket stalls after the sender's `End` frame, which can overtake the last data.
-    // Heartbeats on the TLS connection cannot detect this, because none is read after `End`.
+    // The sender's `End` frame comes over TLS, and can overtake the last data on the unencrypted socket. No heartbeats
+    // are read after `End`, so this timer detects a connection that is lost before those data arrive.
     using _watch = setInterval(() => {
       if (isAnnounced && stopwatch.elapsedMs() - waitsSinceMs > SILENCE_MS)
         fail(connectionLost("the last data did not come"));

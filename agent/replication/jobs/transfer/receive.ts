@@ -59,8 +59,8 @@ export async function receiveStream({
   try {
     await connection.send({ ok: true, result: "ready" });
     const failure = (end: ChildEnd) => storage.failure(receiveFailure(volume.volume, end));
-    // The receive command sees the stream's end marker, and may exit successfully before the sender's end message. So
-    // only a nonzero exit interrupts the copying.
+    // Rejects if the receive command (such as `zfs receive`) fails. A successful exit must not interrupt the transfer,
+    // because it can precede the sending agent's `End` frame.
     const failed = new Promise<never>((_, reject) => {
       void ended.then((end) => end.code !== 0 && reject(failure(end)));
     });
@@ -108,7 +108,7 @@ async function copy(
       receiving.check(head);
       [piece, head] = [head, undefined];
     } else receiving.checkMore?.(piece);
-    // The next read may reuse this chunk's buffer. Await the write, or unvalidated bytes could reach the storage.
+    // Finish writing `piece` before the next socket read, which may overwrite its buffer with unvalidated bytes.
     await withinStall("taking the stream", written(sink, piece));
   }
   if (head !== undefined) {

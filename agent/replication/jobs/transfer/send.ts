@@ -113,7 +113,7 @@ export async function sendUnencrypted(connection: Connection, stream: VolumeStre
     count({ bytes: parseResult("receive", await finalAnswer(connection, count)) });
     return counted;
   } catch (error) {
-    // Report the failure that came first: the send command's if the receiver blames the sender, else the receiver's.
+    // If the receiving agent only reports that the sender gave up, throw the send command's error, which is the cause.
     throw classify(error).message.startsWith(SENDER_GAVE_UP) ? (failure ?? error) : error;
   } finally {
     stopAlive();

@@ -27,8 +27,8 @@ export class HostSyncSource implements SyncSource {
       await options.replicate();
       const exported = await options.prepare();
       const endpoint = nbdEndpoint(exported, "export");
-      // Check that the target's synchronous copy is based on the snapshot just sent. QEMU began tracking writes only
-      // shortly before that snapshot, so a copy based on an older one would miss writes.
+      // The target node must have cloned the snapshot that `replicate` just sent. QEMU forwards only the writes made
+      // since shortly before that snapshot, so a clone of an older one would lack data.
       for (const [i, { id: disk, versions }] of (await statesOf(this.#parts, disks)).entries()) {
         const isCloned = (snapshot: { id: string }) => snapshot.id === exported.versions?.[disk.volume];
         if (!versions.some(isCloned) || before[i]?.versions.some(isCloned))

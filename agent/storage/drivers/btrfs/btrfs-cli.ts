@@ -148,8 +148,8 @@ export class BtrfsCli {
     scratch: string,
     { isReadOnly = false, isFileSystem = false }: { isReadOnly?: boolean; isFileSystem?: boolean | undefined } = {},
   ): Promise<number> {
-    // Ignore metadata changes that are not guest writes: a disk file's owner, mode and times, and the file times in a
-    // container's writable subvolume, which even reads change.
+    // The commands in a btrfs send stream that do not count as guest writes. Even reads cause `utimes`, and only the
+    // host changes the owner or mode of a machine's disk file.
     const ignored = [
       "",
       "snapshot",

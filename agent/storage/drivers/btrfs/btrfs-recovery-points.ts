@@ -137,7 +137,7 @@ export class BtrfsRecoveryPoints implements RecoveryPointStorage {
     if (record === undefined) return;
     if (await holdsForeignData(host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that Quorate did not make; move that away`);
-    // An interrupted storage move may have left a recovery point of this volume. It duplicates the volume, so drop it.
+    // If an earlier call crashed before destroying the volume, delete the recovery point that it made, and start over.
     for (const { name, cause, incarnation } of await this.list())
       if (cause === "Moved" && incarnation === record.incarnation) await this.destroy(name);
     await volume.change((same) => same);

@@ -192,7 +192,7 @@ export class BtrfsReplication implements ReplicationStorage {
       throw new QuorateError("NotOurs", `${volume.path} is no copy of job ${job}; left alone`);
     if (await holdsForeignData(this.#btrfs.host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that no job has made; left alone`);
-    // Refuse to destroy data that no snapshot has: `change` throws if the copy's writable subvolume holds any.
+    // This no-op update is a safety check: it throws if the copy has writes that are in none of its snapshots.
     await volume.change((same) => same);
     await volume.destroy();
   }

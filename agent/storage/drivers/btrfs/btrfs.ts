@@ -115,7 +115,7 @@ export class BtrfsStorage implements StorageDriver {
         "NotWritable",
         `${path} cannot be written; btrfs turns read-only after an error, see dmesg`,
       );
-    // The volume's folder stays closed to all but root, so nobody else gets to a device or a setuid program in it.
+    // Keep a container volume's folder root-only, so that host users cannot reach its device nodes or setuid programs.
     if (isFileSystem) return { path, direct: false, isFileSystem };
     // The virtual machine's unprivileged user must traverse this folder. `volume.json`, the snapshots and the disk are
     // protected by their own modes.

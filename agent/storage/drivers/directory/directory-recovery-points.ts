@@ -69,7 +69,7 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
     while (await isThere(recoveryPointName(id, keptAt))) keptAt += 1000;
     try {
       await run("ln", "-sfT", "--", this.#node, `${folder}/${NODE_LINK}`);
-      // Revoke QEMU's access to the old volume's folder, because the guest may still be running.
+      // The folder becomes a recovery point. Make it root-only, so that a running QEMU cannot reopen the disk.
       await run("chmod", "0700", "--", folder);
       await run("mv", "-T", "--", folder, this.#of(recoveryPointName(id, keptAt)));
     } catch (error) {

@@ -49,7 +49,7 @@ export class DirectoryStorage implements StorageDriver {
     const directory = this.#directory(id);
     await this.#requireRoot();
     const hasNoOwner = (await this.#requireGuest(id, options.guest)) === undefined;
-    // The guest has never had this volume, so an existing disk without a Guest uid must belong to someone else.
+    // This call creates a new volume. If a disk without an owning Guest is already at its path, it is foreign data.
     if (hasNoOwner && (await this.#exists(id)))
       throw otherGuest(directory, "holds a disk without the uid of a Guest object", this.#adopt(id, options.guest));
     await this.#host.folders.make(directory, 0o700);

@@ -26,7 +26,7 @@ export function* zfsChanges(): ChangeParser {
       if (!isDisk) noDisks.add(object);
       yield -Math.ceil(record.readUInt32LE(28) / 8) * 8;
     } else if (kind === WRITE) {
-      // Give up if the stream modifies a directory: the disk's image file may have been replaced as a whole.
+      // A write to a directory may mean that the disk's image file was replaced, so its changed ranges are unknown.
       if (type === FOLDER) return undefined;
       if (isDisk) addRange(written, long(24), long(32));
       yield -long(32);

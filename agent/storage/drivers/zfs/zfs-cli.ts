@@ -153,8 +153,8 @@ export class ZfsCli {
       await this.change("rollback", snapshot);
     } catch (error) {
       const { message } = classify(error);
-      // After a rollback, userland ZFS drops the kernel's caches, which is denied in a container. That is harmless,
-      // because an unmounted dataset has nothing cached.
+      // The rollback succeeded, but userland ZFS could not drop the kernel's page cache, as happens in a container.
+      // Ignore that: the dataset is unmounted, so none of it is cached.
       if (message.includes("drop_caches failed")) return;
       // Userland ZFS unmounts asynchronously, and `zfs rollback` fails with an I/O error until it is done. So retry.
       if (attempt === BUSY_ATTEMPTS || !message.includes("I/O error")) throw error;
@@ -245,7 +245,7 @@ export class ZfsCli {
   async list(datasets: readonly string[], how?: Inspection): Promise<Listing> {
     const recent = how === "Recent" ? datasets.flatMap((dataset) => this.listings.recent(dataset) ?? []) : [];
     if (recent.length === datasets.length) return new Map(recent.flatMap((listing) => [...listing]));
-    // One damaged dataset fails the `zfs get` that several callers share, so retry with only this caller's datasets.
+    // `Batched` merges concurrent calls into one `zfs get`. Another call's damaged dataset can fail it, so retry alone.
     if (how === "Batched")
       return this.#listBatched(poolOf(datasets[0] ?? ""), datasets).catch(() => this.list(datasets));
     return this.listings.record(datasets, () => this.properties(datasets));

@@ -49,7 +49,7 @@ async function examineFileSystem(
   const [quota = 0, referenced = 0] = await zfs.numbers(dataset, "refquota", "referenced");
   const sizeBytes = quota || referenced;
   const folder = own.get("mountpoint")?.value ?? "";
-  // A dataset with FILE_SYSTEM_PROPERTY has already passed the remaining checks, in an import that was interrupted.
+  // If an interrupted import already marked the dataset as a container volume, it has passed the checks below.
   if (isFileSystem(own)) return { sizeBytes, pids: [] };
   if (own.get("mounted")?.value !== "yes")
     throw new QuorateError("DataMissing", `${dataset} is not mounted; mount it: zfs mount ${dataset}`);
@@ -70,7 +70,7 @@ async function containersOn(host: Host, dataset: string, folder: string): Promis
   // Exit status 1 means no match, or that a process exited during the search.
   const { stdout } = await host.run("find", [...search, ...grep], { timeoutMs: 60_000, exitCodes: [0, 1] });
   const mounts = [...stdout.matchAll(/^\/proc\/(\d+)\/mounts:(\S+) (\S+)/gm)].filter((mount) => mount[2] === dataset);
-  // Exclude processes whose mount table has the dataset at the same path as the host: they are not in a container.
+  // The pids that see the dataset at the host's mountpoint. They are host processes, not a container's.
   const isLikeHost = new Set(
     mounts.filter((mount) => mount[3] === folder.replaceAll(" ", "\\040")).map(([, pid]) => pid),
   );

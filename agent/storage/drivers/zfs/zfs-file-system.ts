@@ -125,7 +125,7 @@ export async function requireIdMaps(zfs: ZfsCli, { idMap }: FileSystem): Promise
  */
 async function settle(zfs: ZfsCli, dataset: string, state: Settings): Promise<void> {
   const { openZfs } = await zfs.features();
-  // Without relatime, each read would be a change to replicate.
+  // `relatime` keeps most reads from updating a file's access time, which replication would have to send.
   const switches = {
     devices: "off",
     setuid: "off",

@@ -58,11 +58,11 @@ export class ZfsIncoming implements IncomingCopies {
     const { dataset, own, base } = await this.#read(id);
     if (own === undefined || base === undefined) return;
     if (own.get("mounted")?.value === "yes") await zfs.change("unmount", dataset);
-    // Discard the migration's writes. If the copy has a snapshot newer than `base`, this fails rather than destroy it.
-    // The next replication run saves such a snapshot as a recovery point.
+    // Discard what the aborted live migration wrote to this copy. If the copy has a snapshot newer than `base`, the
+    // rollback fails, and the next replication run saves that snapshot as a recovery point.
     await zfs.rollBack(`${dataset}@${base.name}`);
-    // Make the copy read-only only after the rollback: a guest start assumes that a read-only copy has no writes from
-    // an unfinished migration.
+    // Make the copy read-only. This must follow the rollback: after a crash, a guest start checks only writable copies
+    // for the writes of an aborted live migration.
     await format.close(dataset, (await zfs.own(dataset)) ?? own);
     await zfs.change("inherit", INCOMING_PROPERTY, dataset);
   }

@@ -25,7 +25,7 @@ export async function mountParents(zfs: ZfsCli, host: Host, dataset: string): Pr
     if (!isPending || !mountpoint.startsWith("/") || !isWithin(mountpoint, folder)) continue;
     const { stdout } = await host.run("findmnt", ["--list", "--output=TARGET"], { timeoutMs: 30_000 });
     const wouldHide = stdout.split("\n").some((path) => isWithin(mountpoint, path));
-    // Mount the parent dataset unless it would hide existing mounts. Ignore a failure: unmounted, it hides nothing.
+    // Ignore a failed mount: a parent dataset that stays unmounted cannot hide the volumes mounted below it.
     if (!wouldHide) await zfs.change("mount", parent).catch(() => {});
   }
 }

@@ -76,7 +76,7 @@ export class ZfsReceiver {
   async #prepareIncremental(id: VolumeId, stream: ExpectedStream, format: ZfsFormat): Promise<string> {
     const { zfs, keys } = this.#parts;
     const dataset = this.#of(id);
-    // Cached properties suffice for a copy: if anyone but this agent changed it, `zfs receive` refuses the stream.
+    // A copy's cached properties are safe to use: if its data have changed meanwhile, `zfs receive` fails anyway.
     const listed = zfs.listings.recent(dataset)?.get(dataset);
     const own = listed && localOf(listed, REPLICA_PROPERTY) !== undefined ? listed : await zfs.own(dataset);
     if (own === undefined)
@@ -139,14 +139,14 @@ export class ZfsReceiver {
     const own = properties.get(dataset);
     requireType(dataset, own, format.type);
     const snapshot = `${dataset}@${received.name}`;
-    // Set the properties and the ZFS hold concurrently, so that they can share a transaction group.
+    // Run these `zfs` commands concurrently, so that they wait for one transaction group commit instead of one each.
     const outcomes = await Promise.allSettled([
       storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, snapshots, marks)]),
-      // Name the ZFS hold after the job that took the snapshot: pruning releases that name, whichever job prunes.
+      // Tag the ZFS hold with the id of the job that took the snapshot, because pruning releases only that tag.
       received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-    // Unmount a container volume after a full receive. For an incremental receive, it was unmounted beforehand.
+    // A container volume's copy must stay unmounted, but a full `zfs receive` may have mounted the new dataset.
     if (format.isFileSystem && own !== undefined && dataset !== this.#of(id)) await format.close(dataset, own);
     await zfs.set(dataset, own, {
       ...format.atRest,

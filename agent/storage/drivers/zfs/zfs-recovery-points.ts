@@ -62,7 +62,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       );
       const foreign = below.filter((name) => jobOfSnapshot(point.volume, name.split("@")[1] ?? "") === undefined);
       const cause = causeOf(point.name, own, foreign.length < below.length);
-      // ZFS's `used` omits shared blocks, and a recovery point with the cause `Replaced` is an unmodified clone.
+      // A recovery point left by a disk restore (`Replaced`) is an unmodified ZFS clone, whose `used` is nearly zero.
       const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
       return { ...point, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
     });
@@ -78,15 +78,15 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const known = await this.#zfs.properties([dataset]);
     const { versions, guest, tookOverAt, stamp } = stateOf(id, dataset, known);
     const format = formatOf(known.get(dataset));
-    // Snapshot the volume, to keep its current data as a recovery point. Name the snapshot after a nonexistent job
-    // (`<vmid>-0`), so that replication prunes it once the recovery point is deleted.
+    // Snapshot the data about to be overwritten, for a recovery point. No ReplicationJob has the id `<vmid>-0` used in
+    // the name, so replication prunes the snapshot once the recovery point is deleted.
     const snapshot = `${dataset}@${snapshotName(`${id.vmid}-0`, wallMs, new Set(versions.map(({ name }) => name)))}`;
     await this.#zfs.change("snapshot", snapshot);
     if (format.type === "filesystem" && !format.isFileSystem) {
       await this.#clone(id, snapshot, wallMs, { ...ofGuest(guest), [REPLACED_PROPERTY]: "yes" });
       return replaceDiskFile(host, await format.open(dataset, known.get(dataset) ?? new Map(), "Writable"), source);
     }
-    // A zvol or container volume has no disk file to replace, so write the data to a clone, and swap the datasets.
+    // To replace a zvol or container volume, write the new data to a ZFS clone, which then takes the volume's name.
     const staged = await staging.prepare(id);
     const history = {
       ...(tookOverAt !== undefined && { [TOOK_OVER_PROPERTY]: String(tookOverAt) }),
@@ -152,8 +152,8 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const origins = await this.#zfs.origins(this.#dataset);
     const origin = origins.get(this.#of(name));
     const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY, MOVED_PROPERTY])).get(this.#of(name));
-    // `basePath` lets users diff the recovery point against the snapshot that it was cloned from. Omit it if that
-    // snapshot is identical (cause `Replaced`), or is only a cached image (cause `Moved`).
+    // Return no `basePath` if comparing the recovery point with its ZFS origin is pointless. After a disk restore
+    // (`Replaced`), the two are identical. After a volume move (`Moved`), the origin is only a cached image.
     if (origin === undefined || own === undefined || ["Replaced", "Moved"].includes(causeOf(name, own)))
       return { path };
     if (!origins.has(this.#baseOf(name)))
@@ -170,8 +170,8 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
 
   async destroy(name: string): Promise<void> {
     await this.close(name);
-    // An origin in the staging dataset means that a rollback was interrupted, and needs this recovery point to finish.
-    // Do not force the deletion with `zfs destroy -R`, which could destroy the volume too.
+    // An interrupted rollback can leave the volume in the staging dataset, recognizable only as the ZFS origin of this
+    // recovery point. So refuse the deletion. Forcing it with `zfs destroy -R` could destroy the volume.
     if ((await this.#zfs.origins(this.#dataset)).get(this.#of(name))?.includes(`/${STAGING}/`) === true)
       throw new QuorateError(
         "Locked",

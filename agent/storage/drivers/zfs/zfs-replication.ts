@@ -216,7 +216,7 @@ export class ZfsReplication implements ReplicationStorage {
       const message = `${this.#of(id)}: ${kept.join(", ")} is held by somebody else; not rolled back over it`;
       throw new QuorateError("Locked", message);
     }
-    // ZFS does not roll back past a bookmark, and a copy that was once the replication source may have some.
+    // Bookmarks (`cursors`) newer than `base` would fail `zfs rollback`. A copy has some if the guest once ran on it.
     const cursors = (state.cursors ?? []).filter(({ order }) => order > base.order);
     if (cursors.length > 0) await this.moveCursor(id, undefined, cursors);
     await this.#zfs.rollBack(`${this.#of(id)}@${base.name}`);

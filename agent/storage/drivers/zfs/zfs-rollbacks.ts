@@ -46,8 +46,8 @@ export class ZfsRollbacks {
     const local = asOptions({ ...this.#formatOf(undefined, state.isFileSystem).atRest, [REPLICA_PROPERTY]: job });
     if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
     await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
-    // The snapshots after `base` go to the recovery point. Release their ZFS holds, so that an administrator can
-    // destroy it. Do that before `swap` renames the dataset, or a retry after a crash would not find them.
+    // Snapshots newer than `base` end up in the recovery point, where their ZFS holds would block `zfs destroy`.
+    // Release the holds before `swap` renames the dataset, because a retry after a crash would not find them.
     const beyond = state.versions.filter(({ order }) => order > base.order);
     await this.#holds.releaseAll(beyond.map(({ name, holds }) => ({ snapshot: `${dataset}@${name}`, holds })));
     return this.swap(id, wallMs);
@@ -79,7 +79,7 @@ export class ZfsRollbacks {
   async finish(id: VolumeId): Promise<boolean> {
     const staged = await this.#nameless(id);
     if (staged === undefined) return false;
-    // The staged dataset may be from an interrupted receive. It is a rollback's only if its origin is a recovery point.
+    // Promote `staged` only if it is a ZFS clone of a recovery point. Otherwise it may be left from a `zfs receive`.
     const origin = (await this.#zfs.origins(`${this.#dataset}/${STAGING}`)).get(staged)?.split("@")[0] ?? "";
     if (isRecoveryPointOf(this.#dataset, id, origin)) await this.#zfs.change("promote", staged);
     return this.finishRename(id);

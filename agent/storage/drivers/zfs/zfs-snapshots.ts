@@ -57,8 +57,8 @@ export class ZfsSnapshots implements SnapshotAccess {
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host, zfs, formatOf, dataset: parent } = this.#parts;
     const [dataset, kept] = [datasetOf(parent, id), recoveryPointDataset(parent, id, keptAt)];
-    // Snapshot the current content for a recovery point. The name has the unused ReplicationJob id `<vmid>-0`, so that
-    // replication prunes the snapshot once the recovery point is deleted.
+    // Snapshot the data about to be overwritten, for a recovery point. No ReplicationJob has the id `<vmid>-0` used in
+    // the name, so replication prunes the snapshot once the recovery point is deleted.
     const present = snapshotName(`${id.vmid}-0`, keptAt, new Set());
     if ((await zfs.own(`${dataset}@${present}`)) === undefined) await zfs.change("snapshot", `${dataset}@${present}`);
     const own = (await zfs.own(dataset)) ?? new Map();
@@ -67,7 +67,7 @@ export class ZfsSnapshots implements SnapshotAccess {
     await this.#clone(id, present, kept, marks);
     // Userland ZFS mounts every new clone, so unmount it.
     await format.close(kept, (await zfs.own(kept)) ?? new Map());
-    // An interrupted restore may have left a different snapshot open. Close it, or `open` below would reuse it.
+    // An interrupted call may have left its ZFS clone of another snapshot. Remove it, or the wrong data are restored.
     await this.close(id, RESTORE);
     // Lift a container volume's quota: while rsync replaces a file, both its old and new content take space.
     const quota = format.isFileSystem ? await liftQuota(zfs, dataset) : 0;

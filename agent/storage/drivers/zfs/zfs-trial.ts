@@ -11,7 +11,7 @@ const DEPTH = 2;
 /** The self-test area of a ZFS storage. @param open creates a driver for the area's dataset */
 export function zfsTrialArea({ host, zfs, holds, dataset }: ZfsParts, open: () => ReplicatingDriver): TrialArea {
   const area = `${dataset}/${TRIAL_AREA}`;
-  // Mount outside the storage's mountpoint: a newly imported pool may be mounted there later, and hide these volumes.
+  // Mount the self-test's volumes outside the storage's mountpoint, where a late mount of the pool would hide them.
   const mountpoint = `${PATHS.scratch}/trial.${dataset.replaceAll("/", "+")}`;
   return {
     async create() {

@@ -133,8 +133,7 @@ export class ZfsStorage implements StorageDriver {
     const path = await this.#open(dataset, properties, format);
     const isFile = holdsDiskFile(format);
     if (found !== undefined && whose === undefined) {
-      // The dataset for this new volume already exists, without a Guest uid. Reuse it only if it contains no disk,
-      // because a disk would be someone else's data.
+      // A dataset without an owning Guest already has the new volume's name. Refuse to use it if it holds a disk.
       if (!isFile || (await fileSize(this.#host, path)) !== undefined)
         throw otherGuest(dataset, "holds a disk without the uid of a Guest object", adopt(dataset, options.guest));
       await this.#writeOwner(dataset, options.guest);
@@ -217,19 +216,19 @@ export class ZfsStorage implements StorageDriver {
     const whose = requireOwner(dataset, properties, guest);
     const wasWritable = replicaOf(properties) !== undefined && properties.get("readonly")?.value === "off";
     if (wasWritable && !keepsIncoming && (await this.incoming.setAsideUnsettled(id))) return this.activate(id, guest);
-    // Reject a mountpoint set by `zfs receive`, as it could cover a host directory. A mountpoint set by an
-    // administrator is allowed on the guest's own disk, but not on a copy.
+    // A `mountpoint` property that arrived in a replication stream could cover a host directory, so reject it. On a
+    // copy, also reject one that was set locally.
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
     else requirePlainCopy(dataset, known);
     if (fileSystem !== undefined) {
       requireType(dataset, properties, "filesystem");
       requireNoDisk(dataset, properties);
-      // Mark the dataset as a container volume first. With only a Guest uid, it would pass for a machine's disk.
+      // Mark the dataset as a container volume before setting its owner, or after a crash it would pass for a VM disk.
       await this.#zfs.set(dataset, properties, { [FILE_SYSTEM_PROPERTY]: "yes" });
     }
     if (whose === undefined) await this.#writeOwner(dataset, guest);
-    // An interrupted restore of a zvol or container volume may have left a partial clone, which is discarded below.
     const format = this.#parts.formatOf(properties, fileSystem !== undefined);
+    // Discard the half-written ZFS clone that an interrupted restore of a zvol or container volume may have left.
     if (!holdsDiskFile(format)) await this.#parts.staging.discard(id);
     await dropPartial(this.#zfs, dataset, properties);
     const path = await this.#open(dataset, properties, format);
