@@ -168,8 +168,8 @@ export class NodeCaches {
 
   jobs(): readonly ReplicationJob[] {
     const all = this.#jobs.list(this.#namespace);
-    // Ignore a duplicate ReplicationJob (same guest and target) while the original job exists. When the original is
-    // deleted, the duplicate inherits its copy and snapshots.
+    // Two ReplicationJobs with the same guest and target would write to the same copy. So ignore the duplicate until
+    // the original job is deleted.
     const counts = (job: ReplicationJob) => !isDuplicateJob(job) || twinOf(job, all) === undefined;
     if (this.#distinctJobs?.all !== all) this.#distinctJobs = { all, jobs: all.filter(counts) };
     return this.#distinctJobs.jobs;

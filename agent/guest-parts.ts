@@ -254,7 +254,7 @@ function transferParts(wiring: Wiring, { drivers, guestRecords }: DriverParts, {
   const { replication: newReplication = (...args) => new NodeReplication(...args), peers } = substitutes;
   const replication = newReplication(context, { ledger, drivers, guests, slots, isAtRest, report });
   const finalSync = (cached: Guest, signal: AbortSignal) => replication.finalSync(guests.latest(cached), signal);
-  // A simulated host has no sockets, so it can mirror to peer clusters only over a simulated network.
+  // When the simulator replaces replication, enable mirrors only if it also supplies a network to peer clusters.
   const hasPeers = substitutes.replication === undefined || peers !== undefined;
   const mirrors = hasPeers
     ? new NodeMirrors(
@@ -342,7 +342,7 @@ function snapshotParts(
     volumeFromBackup: (order) => backups.fillVolume(order),
   });
   const run = async (signal: AbortSignal) => {
-    // Abort backups when a host shutdown begins, so that they resume later. They would fail once it kills restic.
+    // A host shutdown kills restic, which would fail its backup. Interrupt backups earlier, so that they can resume.
     const whileUp = AbortSignal.any([signal, shutdown.begun]);
     await Promise.all([snapshots.run(signal, whileUp), backups.run(whileUp), watchDrills(context, drivers, signal)]);
   };

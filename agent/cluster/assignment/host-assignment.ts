@@ -79,8 +79,8 @@ export class HostAssignment {
     if (refusals !== this.#logged && refusals !== "") log.warn(refusals);
     this.#logged = refusals;
     try {
-      // An agent configured for one namespace writes HostAssigned only there. A ClusterNode of the same name in another
-      // namespace may stand for a different host.
+      // If the agent is configured for one namespace, do not update ClusterNodes in other namespaces. They may have
+      // this host's name, but stand for different hosts.
       const isOurs = ({ namespace = "" }: { readonly namespace?: string }) =>
         configured === undefined || configured === namespace;
       for (const object of found.filter(({ metadata }) => isOurs(metadata)))
@@ -115,7 +115,6 @@ export class HostAssignment {
   async #write(object: ClusterNode, finding: Finding): Promise<void> {
     const { clock } = this.#options;
     const before = findCondition(object, HOST_ASSIGNED);
-    // Do not add the HostAssigned condition while there has never been a conflict to report.
     if (before === undefined && finding.reason === HOST_ASSIGNED) return;
     if (before?.status === finding.status && before.message === finding.message) return;
     const condition = conditionOf(finding, object.status?.conditions, undefined, rfc3339(clock.wallMs()));

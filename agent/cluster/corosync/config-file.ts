@@ -91,7 +91,7 @@ export async function applyConfig(
   if (restart === undefined) checkWriteCondition(wanted.allowedWhen ?? "Quorate", quorum, oldText);
   if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
   if (!isWritten) checkSuccession(next, old);
-  // Never overwrite a member's corosync authkey here: with a different key, its next start could not reach the others.
+  // Refuse to replace the authkey of a host that has already joined: corosync could not reach the other members.
   if (keyDiffers && present.kind === "Own" && (await host.readFile(AUTHKEY_PATH)) !== undefined) throw keyOfMember();
 
   if (present.kind === "Foreign") {

@@ -12,8 +12,8 @@ const TIMEOUT_MS = 5_000;
 export async function recalculateQuorum(host: Host, quorum: Quorum): Promise<boolean> {
   if (quorum.state !== "Running") return false;
   const { expected, highestExpected, total, needed } = quorum.votes;
-  // A high quorum threshold is correct in two cases: a member with an older corosync.conf expects more votes, or more
-  // votes are present than expected (as after `Cluster.spec.quorumOverride`).
+  // Corosync's quorum threshold is stale only if it exceeds a majority of both the expected and the present votes.
+  // Leave it alone while another member, with an older corosync.conf, expects more votes than this one.
   if (expected !== highestExpected || needed <= Math.floor(Math.max(expected, total) / 2) + 1) return false;
   await host.run("corosync-quorumtool", ["-e", String(expected)], { timeoutMs: TIMEOUT_MS });
   return true;

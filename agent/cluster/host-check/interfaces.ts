@@ -37,9 +37,9 @@ export function addressDetails(json: string): AddressDetails[] {
     return addresses.map(({ local, prefixlen, dynamic, secondary, temporary, deprecated }) => ({
       address: `${local}/${prefixlen}`,
       interface: link.ifname,
-      // `ip` does not show the uplink of an Open vSwitch port, so all ports count as one card.
+      // `ip` does not show which network card an Open vSwitch port uses, so assume that all such ports share one.
       cards: cards.map((card) => (kindOf(card) === "openvswitch" ? "Open vSwitch" : card.ifname)),
-      // A guest's port keeps a bridge up without its cable.
+      // Check a bridge's network cards too: a guest's tap device keeps the bridge up even with the cable unplugged.
       isDown: !isUp(link) || (cards.length > 0 && !cards.some(isUp)),
       expires: dynamic === true,
       isSecondary: Boolean(secondary || temporary || deprecated),
@@ -57,7 +57,8 @@ function cardsOf(link: Link, links: readonly Link[]): Link[] {
   if (!/^(bridge|bond|team)$/.test(kind)) return [link];
   const ports = links.filter(({ master }) => master === ifname);
   const cards = ports.flatMap((port) => cardsOf(port, links));
-  // A veth is the uplink of a host in a container. Beside another uplink, it belongs to a guest or pod.
+  // A bridge's veth ports normally lead to guests or pods. Count them as network cards only if the bridge has no other
+  // uplink, as when the host is itself a container.
   const others = cards.filter((card) => kindOf(card) !== "veth");
   return others.length > 0 || ports.some((port) => TUNNEL_KIND.test(kindOf(port))) ? others : cards;
 }

@@ -27,7 +27,7 @@ export class KeyReport {
 
   async observe(): Promise<KeyStatus> {
     const { host, namespace, recipient, revision, log } = this.#options;
-    // Read the key's revision before its file. Otherwise a rotation could pair the new revision with the old key.
+    // Read the corosync key's revision before the key, or a rotation in between would report the old key as new.
     const keyRevision = revision();
     const key = await host.readFile(AUTHKEY_PATH);
     if (key === undefined) return {};

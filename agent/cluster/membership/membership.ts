@@ -74,7 +74,8 @@ export class Membership {
     const published = config === undefined ? undefined : readPublished(config, node, override);
     const running = corosync.status?.running;
     this.#newerConf = await readNewerConf(host, published, running);
-    // An etcd restore can bring back the removal of a host that has rejoined since, and whose vote is needed.
+    // This host's corosync.conf is newer than the published one, as after an etcd restore. While the host has quorum,
+    // ignore the outdated objects: they could make it leave a cluster that needs its vote.
     if (this.#newerConf && quorum.state === "Running" && quorum.quorate) return;
     const leave = mustLeave(self, caches.cluster(), published?.admitted);
     if (leave && !this.#left) {

@@ -90,8 +90,8 @@ export function afterProbe(
     ...next,
     arrivedAt: at - agoMs,
     ...(full ? { fullArrivedAt: at } : {}),
-    // Drop a negative round trip. After this agent restarts, the other host may still echo a send time from the
-    // previous process's elapsed-time clock.
+    // Discard a negative round-trip time. It occurs when the other host answers a probe that was sent before this agent
+    // restarted, because the agent's monotonic clock restarted too.
     samples: roundTripMs < 0 ? contact.samples : [...contact.samples, { roundTripMs, aheadMs }].slice(-SAMPLES),
   };
 }

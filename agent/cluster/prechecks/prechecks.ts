@@ -75,8 +75,8 @@ export class Prechecks {
     const members = membersIn(caches.corosyncConfig());
     if (self === undefined || isLeaving(self) || members.has(node)) return false;
     const running = corosync.status?.running?.clusterName;
-    // A lost corosync ConfigMap must not make members look like joining hosts. While no members are published, a host
-    // whose corosync runs under the cluster's name counts as one.
+    // If the corosync ConfigMap was lost, no members are listed. A host whose corosync already runs under the cluster's
+    // name is then a member, and does not need to join.
     return members.size > 0 || running === undefined || running !== this.#clusterName();
   }
 
@@ -92,7 +92,7 @@ export class Prechecks {
     const { addresses, caches, corosync, guests, host, namespace, node } = this.#options;
     const members = membersIn(caches.corosyncConfig());
     const bound = caches.guests().filter((guest) => guest.status?.nodeName === node);
-    // The guests that may run here. A running service guest may be listed by its unit instead of its name.
+    // The guests bound to this node, by name and by systemd unit. Any other guest on the host is reported as stray.
     const expected = new Set(
       bound.flatMap(({ metadata, spec }) => [`${namespace}.${metadata.name}`, spec.service?.unit]),
     );

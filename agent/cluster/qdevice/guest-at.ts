@@ -30,7 +30,7 @@ export async function guestAt(
   );
   const found = owners.size === 0 ? undefined : await lookup(server).catch(() => undefined);
   if (found === undefined) return undefined;
-  // Send an empty UDP packet, so that the kernel adds the server's MAC address to its neighbour table.
+  // An empty UDP packet makes the kernel resolve the QDevice server's MAC address, which `ip neighbour` then shows.
   await using socket = createSocket(found.family === 6 ? "udp6" : "udp4").on("error", () => {});
   socket.send("", DISCARD_PORT, found.address);
   await clock.sleep(ANSWER_MS);

@@ -134,8 +134,8 @@ export class AdoptionScanner {
   async #findDisks(): Promise<Listing> {
     const { clock, cluster, storage, log } = this.#options;
     const known = this.#disks;
-    // List the disks again when `Cluster.spec.storages` changes. Restoring an export creates the Cluster last, so the
-    // cached list may date from when no storage was known.
+    // Cache the list of disks per value of `Cluster.spec.storages`. Otherwise an empty list, made while the Cluster
+    // object was missing, would still be used after the object is recreated.
     const storages = JSON.stringify(cluster()?.spec.storages ?? []);
     if (known?.storages === storages && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
     const found: FoundDisk[] = [];

@@ -108,7 +108,7 @@ export class NodeReport {
     try {
       return { sought: await found.searchFor(await found.prepareChosen(guests, node)) };
     } catch (error) {
-      // Still write the ClusterNode's status, but without `sought`, the result of the search for unbound Guests' disks.
+      // A failed search for guests' disks must not keep the rest of ClusterNode.status from being written.
       log.warn(
         { reason: classify(error).reason },
         `cannot search for guests without a node: ${classify(error).message}`,

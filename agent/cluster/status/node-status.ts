@@ -113,7 +113,7 @@ export function nodeStatus(
     ...(machines === undefined ? [] : [accelerated(machines)]),
     ...(facts.storages?.length ? [storagesAvailable(facts.storages)] : []),
   ];
-  // GuestsConfined is known only after a machine has started, so a restarted agent keeps the old condition.
+  // A restarted agent learns whether QEMU is sandboxed only at a machine's start. Until then, keep the old condition.
   const kept = facts.confinement === undefined ? before?.conditions?.filter(({ type }) => type === CONFINED) : [];
   return {
     addresses: [...addresses],
@@ -149,7 +149,7 @@ function corosyncStatus(
   before: ClusterNodeStatus | undefined,
 ): NonNullable<ClusterNodeStatus["corosync"]> {
   const { quorum, running, version } = corosync ?? {};
-  // If corosync does not respond, keep its last timeouts: it may still use them, or restart with them.
+  // While corosync does not respond, report its last known token and consensus timeouts, which may still apply.
   const token = running?.tokenMilliseconds ?? before?.corosync?.tokenMilliseconds;
   const flags =
     quorum?.state === "Running" ? quorum.members.find(({ nodeId }) => nodeId === quorum.nodeId)?.qdevice : undefined;
@@ -196,7 +196,7 @@ function watchdogStatus(
   { watchdog, keeperProblem, longestWatchdogTimeoutSeconds }: NodeFacts,
   before: ClusterNodeStatus | undefined,
 ): NonNullable<ClusterNodeStatus["watchdog"]> {
-  // If the watchdog's state is unknown, keep its last timeout: it may still be running, and fencing must wait for it.
+  // Report the last known timeout unless the watchdog is known to be disarmed: the CRM must wait that long to fence.
   const timeoutSeconds =
     watchdog?.timeoutSeconds ?? (watchdog?.armed === false ? undefined : before?.watchdog?.timeoutSeconds);
   const longest =

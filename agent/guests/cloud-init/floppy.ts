@@ -41,7 +41,7 @@ export function floppyOf(label: string, files: ReadonlyMap<string, Buffer>): Buf
 
 function bootSector(label: string): Buffer {
   const sector = Buffer.alloc(SECTOR);
-  // A jump to INT 18h, with which a BIOS continues with the next boot device.
+  // If the BIOS tries to boot from this floppy, this x86 code calls INT 18h to move on to the next boot device.
   sector.set([0xeb, 0x3c, 0x90]);
   sector.set([0xcd, 0x18], 62);
   sector.write("MSWIN4.1", 3);

@@ -58,8 +58,8 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
   const { node, state, conflict, details, notServing } = facts;
   const not = (reason: string, message: string): Finding => ({ type: "Ready", status: "False", reason, message });
   if (conflict !== undefined) return not("UnitTaken", conflict);
-  // If a service's systemd unit is enabled at boot or has failed, only mention that in the Ready message. An enabled
-  // unit still works, and a failed one counts as stopped.
+  // Two faults of a service guest's systemd unit are only appended to the Ready condition's message: the unit is
+  // enabled at boot (the guest still works), or it has failed (the guest is already reported as stopped).
   const isRemark = facts.fault?.reason === UNIT_ENABLED || facts.fault?.reason === UNIT_FAILED;
   const [own, remark] = isRemark ? [undefined, `; ${facts.fault?.message}`] : [facts.fault, ""];
   if (own?.reason === UNRESPONSIVE) return not(own.reason, `on ${node}, ${own.message}`);

@@ -27,7 +27,7 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
   const { name, uid } = guest.metadata;
   const vmid = vmidOf(guest);
   const mayClone = guest.spec.template === undefined ? {} : { mayClone: true as const };
-  // An imported container keeps its identity: machine id and SSH host keys.
+  // `isNewSystem` gives a container a new machine id and SSH host keys. An imported container must keep its own.
   const root = { needsInit: container?.config === undefined, isNewSystem: guest.spec.source === undefined };
   const volumes = volumesOf(guest).map(
     ({ name: volume, storageName: storage, size, bootOrder, bus, image, mountPath, limits }) => ({

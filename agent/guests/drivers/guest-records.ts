@@ -177,7 +177,7 @@ export class GuestRecords {
     const reported = guest.status?.volumes ?? [];
     const here = (await this.#of(guest))?.volumes ?? (runs && reported.length === 0 ? presumed(guest) : []);
     const [best, other] = runs ? [here, reported] : [reported, here];
-    // Keep `unused: false` (the volume has been attached) from either volume list, as the other may be outdated.
+    // A volume has been used if either Guest.status or this host's record shows that, since one may be outdated.
     const isUsed = ({ name }: GuestVolumeStatus) => other.some((each) => each.name === name && each.unused === false);
     const placed = runs ? best : reported.map((volume) => withLaterMove(volume, here, guest.status?.run?.number ?? 0));
     const volumes = [

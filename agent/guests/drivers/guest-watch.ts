@@ -141,8 +141,8 @@ export class GuestWatch extends GuestPoll {
     const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
     if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
     const onDisks = runOnDisks(guest);
-    // If the local disks have a higher run number than Guest.status, the status was reverted, as by an etcd restore.
-    // Assign no new run number: it could make this node's disks appear newer than the current ones on another node.
+    // After an etcd restore, Guest.status may have a lower run number than the local disks. Do not raise it for a
+    // stopped guest: these disks would then count as the newest, although the guest may have run elsewhere since.
     if (!running && run !== undefined && onDisks > run.number) return { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
@@ -199,14 +199,14 @@ export class GuestWatch extends GuestPoll {
     if (migrations.isUnsettled(name)) return;
     const status = await this.#status(guest, this.stateOf(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
-    // The controllers set Ready to NotConfirmed if this host seems lost. The agent's own Ready condition then gets a
-    // new `lastTransitionTime` at every poll, which must not count as a status change.
+    // While the controllers override the Guest's Ready condition because this host seems lost, each poll computes a new
+    // `lastTransitionTime`. Ignore these times in the comparison, or every poll would rewrite the status.
     const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
     if (isToStart(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
     try {
-      // A new run number needs a resourceVersion precondition, so that concurrent writes do not count a start twice.
+      // Write a new run number by compare-and-swap, so that concurrent writes cannot raise it twice for one start.
       const isCounted = status.run?.number !== guest.status?.run?.number;
       await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
       this.#written.set(name, text);
@@ -252,7 +252,7 @@ export class GuestWatch extends GuestPoll {
     // keep the addresses that the guest's previous node wrote.
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
     const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
-    // Report only volumes recorded in the status or saved on this host. Others in the spec may have no disk yet.
+    // Take the volumes from Guest.status and this host's record, not the spec, whose volumes may have no disk yet.
     const complete = await this.#options.guestRecords.complete(guest, running);
     const { volumes = [], hardware } = complete.status ?? {};
     const { findings, ...moves } = this.#options.moveReports.of(complete);
@@ -262,7 +262,7 @@ export class GuestWatch extends GuestPoll {
       state,
       // Where the guest runs, or ran last. That node's disks hold the newest data.
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
-      // A failover's target compares `startTime` to detect that the guest restarted after its copies were prepared.
+      // From a new `startTime`, another node detects that the disks it prepared for a failover are outdated.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
       ...this.#run(guest, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
@@ -281,7 +281,7 @@ export class GuestWatch extends GuestPoll {
       ? writeStatusByUid(this.#options, GUESTS, guest, status)
       : writeStatus(this.#options, GUESTS, guest, status, only));
     this.#own.set(guest.metadata.name, { guest: written, at: clock.elapsedMs() });
-    // Server-side apply cannot remove a volume's `lastNodeName` that another node also wrote, so patch it away.
+    // Find volumes whose `lastNodeName` the write failed to remove: server-side apply keeps other nodes' fields.
     const isStale = ({ name, lastNodeName }: GuestVolumeStatus) =>
       lastNodeName === undefined &&
       volumesOf(written).some((volume) => volume.name === name) &&
@@ -307,7 +307,7 @@ function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
   const { volumes: known = [], lastNodeName } = guest.status ?? {};
   const given = volumesOf(guest).map(({ name, storageName, size }): GuestVolumeStatus => {
     const { lastNodeName: _, ...before } = known.find((volume) => volume.name === name) ?? { name };
-    // Set `unused` and `detached` to false: if omitted, server-side apply would keep another node's `true`.
+    // Clear `unused` and `detached` explicitly. If omitted, server-side apply keeps a `true` that another node wrote.
     return {
       storageName,
       size,

@@ -100,8 +100,8 @@ export class Guests {
   /** Blocks a guest's writes for a snapshot. @throws QuorateError CannotPause if its driver cannot do a `Pause` */
   async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const { quiesce } = this.#driver(guest);
-    // If the Guest was recreated with another driver, its old process may still run. Ignore an error of this lookup: if
-    // the host cannot be queried, `quiesce.hold` below fails too.
+    // A Guest that was recreated with another driver may still run under the old one, so look for that process. If the
+    // lookup fails because the host cannot be queried, `quiesce.hold` below reports the error.
     const earlier = await this.#earlier(guest).catch(() => undefined);
     if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
     if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;

@@ -71,8 +71,8 @@ export class HardwareRecords {
     const record = { vmid: status.vmid, uid, hardware };
     const before = await this.#read(name);
     if (isDeepStrictEqual(record, before)) return;
-    // A recreated Guest inherits its hardware from this file. It cannot overwrite the file too early, because
-    // `hardware` is undefined until the Guest has adopted its old disks.
+    // Save the virtual hardware for a Guest that is later recreated. Such a Guest does not overwrite the file before
+    // inheriting from it, because its `hardware` is undefined until it has adopted its old disks.
     await RECORD.write(this.#host, this.#file(name), record);
     this.#known.set(name, record);
   }

@@ -76,7 +76,7 @@ export class HostUnits {
     return new Map(
       asked.flatMap((unit, i) => {
         const block = blocks[i];
-        // systemctl prints one block per unit, so verify that they line up. D-Bus results (`watched`) always do.
+        // Verify that this block of `systemctl show` output describes this unit. D-Bus results need no such check.
         const isOfUnit = watched || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
         if (block === undefined || !isOfUnit) return [];
         const status = parsed.get(block) ?? statusOf(block, unit);

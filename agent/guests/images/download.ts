@@ -60,7 +60,7 @@ export class Downloads {
       // Pass the URL on stdin, not as an argument: the query of a signed URL is a secret.
       input: `url = "${url.replaceAll(/["\\]/g, "\\$&").replaceAll(/\s/g, encodeURIComponent)}"\n`,
       env: await proxyVariables(this.#host),
-      // The caller handles curl's exit codes. Only 127 and above throw; setpriv exits with 127 if curl is missing.
+      // Return curl's own exit codes (below 127) to the caller instead of throwing. 127 means that curl is missing.
       exitCodes: Array.from({ length: NOT_INSTALLED }, (_, code) => code),
       timeoutMs: DOWNLOAD_TIMEOUT_MS,
       signal,

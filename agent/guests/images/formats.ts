@@ -42,7 +42,7 @@ export function formatOf(head: Buffer): Format {
   if (has(head, 0, "QFI\xfb")) return checkedQcow2(head);
   if (has(head, 0, "KDMV")) return checkedVmdk(head);
   if (has(head, 0, "vhdxfile")) return "vhdx";
-  // Test for tar first: an archive's content could have the ISO signature at the same offset.
+  // Check for tar before ISO: a file inside a tar archive could happen to match the ISO signature.
   if (has(head, 257, "ustar")) return checkedTar(head);
   if (has(head, ISO_MARK_AT, "CD001") || has(head, ISO_MARK_AT, "BEA01")) return "iso";
   for (const [at, mark, what, remedy] of UNSUPPORTED)

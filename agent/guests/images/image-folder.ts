@@ -34,7 +34,7 @@ export async function findFile(host: Host, store: ImageStore, name: string): Pro
     const path = await run("realpath", "-e", "--", candidate);
     const head = await store.headOf(path);
     const format = compressionOf(head) ?? formatOf(head);
-    // An ISO is used in place only if it is world-readable, because QEMU reads it as an unprivileged user.
+    // QEMU runs unprivileged, so it can open only a world-readable ISO. Any other is copied into the image store.
     const isPublic = dirname(path) === IMAGES && (Number.parseInt(facts, 8) & OTHERS_READ) !== 0;
     if (format === "raw" || (format === "iso" && isPublic)) return { path };
     return { path, key: keyPrefixOf(name) + short(`${path} ${facts}`) };

@@ -199,7 +199,7 @@ export class Images {
     if (digest !== undefined)
       return stateOfJob(
         this.#jobs.want(key, sourceOf(image), DOWNLOADING, async (job) => {
-          // Check the image store again: an earlier download may have finished meanwhile.
+          // Skip the download if an earlier one has stored the image since this job was requested.
           if ((await this.#store.list()).get(key) === undefined) await this.#imports.download(job, url, digest);
         }),
       );
@@ -223,8 +223,7 @@ export class Images {
   async #endOutdated(images: readonly GuestImage[]): Promise<void> {
     const wanted = new Set(images.map((image) => `${keyOf(image)} ${sourceOf(image)}`));
     const known = new Set(images.map(({ metadata }) => metadata.uid));
-    // Do not cancel a download whose GuestImage is not in the cache, because the object may be new. If it was deleted,
-    // the download is removed later, like any unused image.
+    // Cancel only downloads of GuestImages that the agent's cache lists, because an unlisted one may just be new.
     await this.#jobs.tasks.cancelAll(
       (key, source) => known.has(source.split(" ")[0]) && !wanted.has(`${key} ${source}`),
     );

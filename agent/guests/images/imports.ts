@@ -63,7 +63,7 @@ export class Imports {
       const isResumed = (await this.#store.sizeOf(path)) > 0;
       let found = await fetch();
       if (found !== digest && isResumed) {
-        // A resumed download has a wrong digest. Start over: its first part may be outdated, or damaged by a crash.
+        // Download the whole file again: the part kept from an interrupted download may be outdated or damaged.
         await this.#host.folders.remove(path);
         found = await fetch();
       }

@@ -41,7 +41,7 @@ export class Sandbox {
         : ["unshare", "--net", "--ipc", "--pid", "--fork", "--kill-child", "--"];
     const limits = ["prlimit", `--fsize=${MAX_DISK_BYTES}`, "--core=0", "--"];
     const [command = "", ...args] = [...outer, ...asUser(IMAGE_USER), ...limits, ...program];
-    // Stop the unit explicitly: it outlives an aborted systemd-run and a terminated agent.
+    // The sandbox's systemd unit keeps running if systemd-run or the agent is killed, so it needs an explicit stop.
     const stop = async () => {
       if (problem === undefined)
         await this.#host.run("systemctl", ["stop", "--", unit], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 5] });

@@ -66,7 +66,7 @@ export class ImageStore {
   async finish(key: string, file: string, format: string): Promise<void> {
     const taken = `${PATHS.imageStore}/${key}.new`;
     await this.#host.folders.rename(file, taken);
-    // Accept only a regular file with one link: a malicious image could have made the converter link to a host file.
+    // Reject symlinks and hard links: a malicious image could exploit the converter to link its output to a host file.
     const [size, kind] = (await this.#run("stat", "-c", "%s:%F %h", "--", taken)).trim().split(":");
     if (kind !== "regular file 1") throw refused("it holds no disk; use another image");
     await this.#run("chown", "-h", "--", "0:0", taken);

@@ -33,8 +33,8 @@ export class LiveMigrations {
     marks.subscribe((mark) => {
       if (mark !== undefined) void this.#retryUntilFinished(mark);
       locks.refresh();
-      // Trigger a Lease renewal only when a migration begins or ends. The other phases change while the guest is
-      // paused, and a renewal then would add to the downtime.
+      // This node's Lease lists its migrations, so renew it when one begins or ends. Do not renew it for the phases in
+      // between: the guest is paused then, and the request would add to its downtime.
       if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();
     });
     this.#parts = options;

@@ -77,7 +77,7 @@ export class Source {
       await this.#transfer(guest, attempt, limits, AbortSignal.any([signal, transfer.signal]));
     } finally {
       attempt.transfer = undefined;
-      // Commit or abort the migration at once, as the guest may be paused. `LiveMigrations` retries after a failure.
+      // The guest may be paused, so commit or abort the migration now. If that fails, `LiveMigrations` retries.
       const mark = marks.get(name);
       if (mark !== undefined) await this.settle(mark).catch(() => undefined);
       setRateMetrics(this.#parts.namespace, name, {});
@@ -89,8 +89,8 @@ export class Source {
     const { move, guestUid } = attempt;
     const mark: MigrationMark = { move, guestUid, phase: "Sending", addresses: mechanics.addressesOf(move.target) };
     await marks.set(mark);
-    // Publish the migration in this node's Lease before setting the Guest's `status.reservedRun`. A target that sees
-    // the reservation, but no migration in the Lease, infers an abort.
+    // List the migration in this node's Lease before reserving its run number in Guest.status. In the reverse order,
+    // the target could find a reserved number without a migration, and conclude that it was aborted.
     await records.announce(signal);
     await records.reserve(guest, move.run);
     const { snapshotAt, pausedAt } = await mechanics.send(move, guest, {
@@ -115,7 +115,7 @@ export class Source {
       this.#attempts.set(move.guest, attempt);
       if (attempt.transfer === undefined)
         return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#resumeHere(mark);
-      // Abort the migration if its Guest was deleted, since the CRM then has no object to bind to the target.
+      // Abort the transfer if the Guest was deleted or recreated: the CRM could not record its move to the target.
       const { uid, deletionTimestamp } = records.guest(move.guest)?.metadata ?? {};
       if (uid !== guestUid || deletionTimestamp !== undefined)
         attempt.transfer.abort(new QuorateError("GuestNotFound", `Guest "${move.guest}" was deleted while it moved`));
@@ -129,7 +129,7 @@ export class Source {
     await mechanics.resumeOnSource(move);
     await marks.remove(move.guest);
     this.#attempts.delete(move.guest);
-    // If the `abort` request is lost, the target infers the abort when the migration vanishes from this node's Lease.
+    // This request may fail: the target also aborts once this node's Lease stops listing the migration.
     void this.#ask({ op: "abort", move }, { addresses: mark.addresses }).catch(() => undefined);
   }
 
@@ -166,7 +166,7 @@ export class Source {
         attempt.figures = { ...attempt.figures, downtimeMilliseconds: Math.round(clock.elapsedMs() - pausedAt) };
     } catch (error) {
       log.warn({ guest: move.guest }, `${move.target} has not confirmed the handover: ${classify(error).message}`);
-      // Report no downtime: without the target's reply, it is unknown when the guest resumes there.
+      // Leave the migration's downtime unreported: only the target's reply shows when the guest resumed there.
       delete attempt.pausedAt;
     }
     onChange();

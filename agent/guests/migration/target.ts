@@ -92,7 +92,7 @@ export class Target {
   #interrupt(mark: MigrationMark | undefined): void {
     if (mark === undefined || !this.#waiting.delete(mark)) return;
     this.#receiving.delete(mark);
-    // A failure can be ignored: `#carryOut` repeats this cleanup, and reports its error.
+    // Discard the data received so far. If that fails, `#carryOut` tries again and reports the error.
     this.#parts.mechanics.discard(mark.move).catch(() => undefined);
   }
 
@@ -116,7 +116,7 @@ export class Target {
     if (mark === undefined || this.#taken.has(mark)) return;
     try {
       if (mark.phase === "Resumed") await mechanics.resume(move, onRunning);
-      // If it is unknown whether the source aborted, keep fully received disks: they alone may have the last writes.
+      // If the migration's outcome is unknown, keep fully received disks: no other node may have the last writes.
       else if (mark.dataTime !== undefined && verdict === "Unknown")
         await mechanics.salvage(move, mark.dataTime, mark.seconds);
       else await mechanics.discard(move);
@@ -138,7 +138,7 @@ export class Target {
     const isWaiting = this.#waiting.has(mark);
     if (phase === "Resumed") return this.#arrive(mark);
     if (this.#mutex.isTaken(move.guest) && !isWaiting) return;
-    // All data have arrived. Keep accepting the source's `handOver` or `abort` request while polling its Lease.
+    // The guest's data have all arrived, so listen for the source's request to commit or abort the migration.
     if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
     const isOrphan = !isWaiting && !this.#receiving.has(mark);
     const givesUp = phase === "Incoming" && (isOrphan || records.whyCannotReceive(move) !== undefined);
@@ -146,7 +146,7 @@ export class Target {
     if (verdict === undefined) return;
     this.#interrupt(mark);
     await this.#mutex.run(move.guest, async () => {
-      // Drop `verdict` if a request from the source changed the migration's phase during the wait for the mutex.
+      // Apply the inferred outcome only if the migration's state has not changed during the wait for the mutex.
       if (marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
     });
   }
@@ -166,7 +166,7 @@ export class Target {
     if (guest?.metadata.uid !== guestUid || moves === undefined) return "Unknown";
     const { nodeName, lastNodeName, reservedRun = 0 } = guest.status ?? {};
     if (runOf(guest) === move.run && nodeName === node && lastNodeName === node) return "HandedOver";
-    // The Guest cannot show how the migration ended: it was restarted or moved since, or etcd was restored.
+    // A later start or move of the guest, or an etcd restore, has erased the migration's outcome from Guest.status.
     if (runOf(guest) >= move.run || nodeName !== move.source || reservedRun < move.run) return "Unknown";
     return isReported ? "HandedOver" : "Aborted";
   }

@@ -25,7 +25,7 @@ export async function rollBackCopies(
     const replication = storageOf(state)?.replication;
     if (snapshot === undefined || replication === undefined) continue;
     if (seemsDuplicated(state, snapshot) && (await discardDuplicates(replication, state, job, snapshot))) continue;
-    // Keep the rolled-back writes as a recovery point: they may be the newest surviving data of this volume.
+    // Keep the writes made after `snapshot` as a recovery point: no other node may still have them.
     const kept = await replication.rollBackWithRecoveryPoint(state.id, job, snapshot, clock.wallMs());
     log.warn(
       { guest, volume: state.id.volume, kept },
@@ -52,10 +52,10 @@ export async function alignChosenCopies(
   );
   const { vmid, uid, replicaOf: job } = disks[0] ?? {};
   if (vmid === undefined || job === undefined) return false;
-  // Leave copies from a peer cluster alone: their mirror chooses the snapshot from which the standby starts.
+  // Roll back only copies made within this cluster. For a standby's disks, the mirror chooses the snapshot.
   const isCopy = ({ replicaOf }: FoundDisk) => replicaOf !== undefined && replicaOf !== ownerId(vmid, "mirror");
   if (!disks.every((disk) => disk.vmid === vmid && disk.uid === uid && isCopy(disk))) return false;
-  // An agent crash in `rollBackWithRecoveryPoint` can leave a ZFS volume under a temporary name. Finish that rollback.
+  // Finish any rollback that an agent crash interrupted, since it may have left a ZFS volume under a temporary name.
   for (const { name: volume, storageName } of volumes)
     if (await parts.storage(storageName)?.replication?.finishRecoveryPoint({ vmid, volume })) return true;
   if (new Set(disks.map(rankOf)).size === 1) return false;

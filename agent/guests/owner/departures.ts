@@ -37,7 +37,7 @@ export class Departures {
     locks.addState((guest) => {
       const { nodeName = node, targetNodeName = node, command, result } = record(guest) ?? {};
       if (nodeName !== node) return { operation: "Departure", name: `to ${nodeName}` };
-      // Keep the guest locked once the migration's target has all its data: a later snapshot would never reach it.
+      // Lock a migrating guest once all its data are sent: a snapshot taken after that would be missing on the target.
       const isComplete = command !== undefined && [result?.uid, this.#completed.get(guest)].includes(command.uid);
       return targetNodeName !== node && isComplete
         ? { operation: "Departure", name: `to ${targetNodeName}` }
@@ -60,7 +60,7 @@ export class Departures {
   ): Promise<GuestLock> {
     const { locks } = this.#options;
     const name = `to ${target}`;
-    // Wait for a transfer slot (`maxParallelRuns`) before locking the guest, so its replication continues meanwhile.
+    // Wait until `maxParallelRuns` allows another transfer. Lock the guest only then, so that it keeps replicating.
     using held = new DisposableStack();
     held.use(bulk && (await this.#takeSlot(signal)));
     using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target }, signal);
@@ -93,7 +93,7 @@ export class Departures {
       this.#options.clock.sleep(ONLY_RUN_WITHIN_MS, timer.signal),
     ]).finally(() => timer.abort());
     if (isQuick) return cutover;
-    // Ignore a failure: QEMU's write tracking is also cleaned up by `tracking.start`, and when the migration ends.
+    // Stop QEMU's tracking of disk writes. If that fails, the next `tracking.start` or the migration's end cleans up.
     await tracking.stop().catch(() => {});
     cutover.release();
     await sent;

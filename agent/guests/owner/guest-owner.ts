@@ -113,8 +113,8 @@ export class GuestOwner {
     await reassignAdoptedDisks(known, storage);
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
     await this.#options.sync.applyClones(name).catch(async (error: unknown) => {
-      // If the storage is too full to activate the synchronous copy, report WrongData. The CRM then chooses the guest's
-      // node again.
+      // If the storage is too full to apply the synchronous copy's writes, this node lacks the data for which the CRM
+      // chose it. The reason WrongData makes the CRM choose a node again.
       if (data && classify(error).reason === "NoSpace") throw new QuorateError("WrongData", classify(error).message);
       await data?.verify();
       throw error;
@@ -125,13 +125,13 @@ export class GuestOwner {
     let lastRead = guest;
     const recordStart = async (hardware?: GuestHardware, assumed?: Guest) => {
       const now = await permit.confirm(name, command, guest, assumed);
-      // Record the start with the spec that it began with: a volume that was added meanwhile has no disk yet.
+      // Use the spec from before the disks were prepared, or a volume added since would be recorded as having a disk.
       return permit.recordStart({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
     };
-    // The guest driver calls this just before it launches the guest. If the driver fails earlier, Guest.status records
-    // no start, so the disks on the guest's previous node still count as the newest.
+    // Record the start in Guest.status only just before the driver launches the guest. If the start fails earlier, the
+    // disks on the guest's previous node must still count as the newest.
     const beforeLaunch = async (hardware?: GuestHardware) => {
-      // Record the start by compare-and-swap on the Guest as last read. Read it again only after a conflict.
+      // To save an API request, try the status write with the Guest as last read, and reread it only on a conflict.
       const run = await recordStart(hardware, lastRead).catch((error: unknown) => {
         if (error instanceof StartRefused && error.cause instanceof ConflictError) return recordStart(hardware);
         throw error;
@@ -186,7 +186,7 @@ export class GuestOwner {
     beforeStop?: () => Promise<void>,
   ): Promise<void> {
     const { node, namespace, departures, drivers, replication, locks } = this.#options;
-    // Wait for a running Restore or Promotion of the guest, whose lock would make `#settle` fail.
+    // If a Restore or Promotion has locked the guest, wait for it to finish instead of failing the migration.
     if (locks.isHeld(name, "Restore", "Promotion"))
       (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
     await this.#settle(this.#owned(name));
@@ -197,8 +197,8 @@ export class GuestOwner {
       await beforeStop?.();
       return this.#end(name, {}, signal);
     }
-    // Consistent snapshots of several volumes require pausing the guest. If its driver cannot do that, send no data
-    // until the guest has stopped.
+    // Send data ahead while the guest runs only if its snapshots would be consistent: it has a single volume, or its
+    // driver can pause it.
     const sendsRunning = this.#newestHere(guest).length === 1 || drivers.canPause(guestDefinition(guest, namespace));
     const bulk = sendsRunning
       ? (stop: AbortSignal) => replication.sendVolumes(this.#owned(name), target, stop)
@@ -256,7 +256,7 @@ export class GuestOwner {
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
       await this.#options.replication.abortReceives(vmidOf(guest));
       await this.#options.sync.applyClones(name);
-      // `sync.applyClones` has reread the synchronous copy's state, so check again that this node has the newest data.
+      // Check again that this node has the newest data: `applyClones` may have found the synchronous copy outdated.
       if (guest.status?.synchronous && (await dataHere(guest, inventory)).is !== "Newest") return;
       const present = await withoutUnusedGaps(guest, this.#options);
       await takeOver(present, this.#options, true);
@@ -289,8 +289,8 @@ export class GuestOwner {
       const guest = this.#options.guest(name);
       const mark = await readTakeOver(host, namespace, name);
       const counts = guest !== undefined && mark !== undefined && isAfterLastRun(mark, guest);
-      // Disks prepared here for a failover become stale when the guest starts on another node. If the marker file has
-      // no start time to compare with the Guest's, assume such a start whenever the guest is bound elsewhere.
+      // Forget that disks were prepared here for a failover if the guest has started since, as they are then outdated.
+      // If the record has no start time to compare, forget it as soon as the guest is bound to another node.
       if (!counts || (guest.status?.nodeName !== node && mark.startedAt === undefined))
         await removeTakeOver(host, namespace, name);
     }
@@ -322,7 +322,7 @@ export class GuestOwner {
         log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
     });
     await task.done;
-    // Do not throw `StorageMissing`, which would keep the caller from relabelling the disks of other guests.
+    // A storage that this host lacks must not keep other recreated Guests from adopting their disks.
     if (task.error !== undefined && task.error.reason !== "StorageMissing") throw task.error;
   }
 

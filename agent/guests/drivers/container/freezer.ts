@@ -78,7 +78,7 @@ export class Freezer implements Quiescer<ContainerSpec> {
         await this.#thaw(guest).finally(unlock);
         return { isEarly, afterMs: heldMs() };
       });
-    // Avoid an unhandled rejection. The function returned below rethrows a failed thaw.
+    // If thawing the container fails before `ended` is awaited below, the unhandled rejection would crash the agent.
     ended.catch(() => {});
     return async (): Promise<QuiesceResult> => {
       done.abort();

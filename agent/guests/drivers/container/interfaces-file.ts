@@ -51,7 +51,7 @@ function stanzasOf(network: GuestContainerNetwork, options: Options): string[] {
     const own = options.get(`${name} ${family}`) ?? [];
     if (address === undefined)
       return family === "inet6" && own.length === 0 ? [] : [`iface ${name} ${family} ${method}`, ...own];
-    // LXC sets the address and route before the boot, and ifup fails if they already exist.
+    // Delete the address and route that LXC has set before the container boots, or ifup would fail to add them.
     const clear = (what: string) => `\tpre-up ip -${family === "inet" ? 4 : 6} ${what} dev ${name} 2>/dev/null || :`;
     const route = gateway === undefined ? [] : [`\tgateway ${gateway}`, clear("route del default")];
     return [

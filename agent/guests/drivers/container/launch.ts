@@ -48,7 +48,7 @@ export async function launchContainer(
   await unplug(host, vethsOf(guest));
   await options.beforeLaunch?.();
   options.signal?.throwIfAborted();
-  // `prepareVolumes` writes to the volumes, so `options.beforeLaunch` must have recorded the new guest run first.
+  // This step modifies the volumes, so it must follow `beforeLaunch`, which stamps them with the new run number.
   const problems = await prepareVolumes(host, guest, mounts);
   await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();
@@ -119,8 +119,8 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
     );
   }
   if (path !== "/") return;
-  // The owner of the container's root directory must be within `container.idMap`. A Guest that was recreated for
-  // existing disks may have a different uid mapping than their files were written with.
+  // Refuse a root directory whose owner is outside the container's uid ranges. This happens if the Guest was recreated
+  // for its existing disks, but with a different `container.idMap`.
   const owner = Number(await ask("stat", "-c", "%u", "--", source));
   const ranges = idMapOf(spec) === undefined ? [{ hostId: 0, count: 65_536 }] : rangesOf(spec, "User");
   if (!ranges.some(({ hostId, count }) => owner >= hostId && owner < hostId + count))

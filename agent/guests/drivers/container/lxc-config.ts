@@ -112,13 +112,13 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
   const unprivileged = [
     `lxc.include = ${LXC_DEFAULTS}/userns.conf`,
     ...ids,
-    // Keep /sys read-only, or the container's systemd-networkd would wait for udev. Drop capabilities that are unusable
-    // in a user namespace: systemd would otherwise start the units that are conditional on them, which then fail.
+    // Keep /sys read-only, or the container's systemd-networkd would wait for udev.
     "lxc.mount.auto = sys:mixed",
+    // Drop capabilities that do not work in a user namespace, so that systemd skips the units that need them.
     "lxc.cap.drop = sys_module sys_rawio sys_time",
   ];
   const nesting = [
-    // A user namespace may mount proc and sysfs only if a fully visible mount of them exists.
+    // Linux lets a nested container mount proc and sysfs only if the outer one has mounts of them with nothing hidden.
     "lxc.mount.entry = proc dev/.lxc/proc proc create=dir,optional 0 0",
     "lxc.mount.entry = sys dev/.lxc/sys sysfs create=dir,optional 0 0",
     ...(hasAppArmor ? ["lxc.apparmor.allow_nesting = 1"] : []),

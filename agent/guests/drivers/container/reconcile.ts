@@ -49,7 +49,7 @@ export class Reconciler {
     const limits = started.guest.hasLimits && (await this.#limits.apply(guest, vethsOf(started.guest)));
     const obstacle = changed.obstacle ?? limits;
     const lost = await replug(this.#host, vethsOf(started.guest));
-    // A container's interfaces disappear with its init process, which is no fault during a shutdown or reboot.
+    // Report a lost network interface only while the container's init runs: a shutdown or reboot removes them all.
     const network = lost && (await initPid(this.#host, guest)) !== undefined ? lost : undefined;
     const sizes = await this.#grow(started, guest, grow);
     const fault = network ?? sizes ?? notWritten(started);

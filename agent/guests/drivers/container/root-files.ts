@@ -67,7 +67,7 @@ async function networkFiles(root: UntrustedTree, guest: Container): Promise<Root
   const managed = networks.filter((each) => each.dhcp !== false || each.address || each.ipv6Address);
   const [ofNetworkd, ofIfupdown] = (await root.has(NETWORKD_ENABLED)) ? [managed, []] : [[], managed];
   const files: RootFile[] = ofNetworkd.map((network) => ({
-    // networkd applies the first matching file in lexical order.
+    // The prefix "00-" gives this file priority: systemd-networkd applies only the first file that matches.
     path: `${NETWORKD}/00-quorate-${network.name}.network`,
     content: networkdFile(guest, network),
   }));

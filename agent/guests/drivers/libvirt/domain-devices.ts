@@ -139,8 +139,8 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
   if (active === undefined) throw invalid(`volume "${volume}" has nothing on the host`);
   const { direct } = active;
   disk.remove(disk.all("backingStore", "auth", "encryption", "mirror", "transient"));
-  // Both cache modes pass the guest's flushes to the volume. With `error_policy=stop`, a failed write pauses the
-  // machine and is retried, so a full storage pool does not corrupt the guest's file systems.
+  // With `error_policy=stop`, a full storage pool pauses the machine instead of corrupting its file systems.
+  // The `writeback` cache is as safe as `none`: both pass the guest's flushes to the volume.
   const how = { name: "qemu", type: "raw", cache: direct ? "none" : "writeback", error_policy: "stop" };
   const { attributes } = disk.ensure("driver");
   Object.assign(attributes, { discard: "unmap", ...attributes, ...how, ...(!direct && { io: "threads" }) });
@@ -150,8 +150,8 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
 
 export function setSource(drive: Tag, { path, device }: Pick<Disk, "path" | "device">): void {
   drive.attributes.type = device === undefined ? "file" : "block";
-  // Keep libvirt from changing a disk file's owner. libvirt would save the old owner in extended attributes, which get
-  // replicated, and would revoke a migration target's access to a file on shared storage.
+  // `relabel=no` keeps libvirt from changing the disk file's owner. On shared storage, that would lock out a
+  // migration's target. libvirt would also save the old owner in extended attributes, which would be replicated.
   if (device === undefined) drive.set("source", { file: path }, new Tag("seclabel", { model: "dac", relabel: "no" }));
   else drive.set("source", { dev: path });
 }

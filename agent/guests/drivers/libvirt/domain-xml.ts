@@ -41,12 +41,12 @@ export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup):
   Object.assign(domain.attributes, { id: undefined, type: setup.accelerator === "KVM" ? "kvm" : "qemu" });
   domain.set("name", {}, domainName(guest));
   domain.set("uuid", {}, spec.uuid ?? (spec.isClone ? undefined : domain.one("uuid")?.text) ?? uuidOf(guest));
-  // The Guest's resources override the XML, because placement relies on them.
+  // Override a custom XML's memory and CPUs with the Guest's `resources`, by which the controllers chose this node.
   domain.set("memory", { unit: "MiB" }, String(mebibytes));
   domain.remove(domain.all("currentMemory"));
   domain.set("vcpu", { ...domain.one("vcpu")?.attributes, current: undefined }, String(guest.cpus));
   fitCpus(domain, guest);
-  // Only the agent may restart a guest, after its start checks.
+  // Keep libvirt from restarting a guest that powers off: only the agent checks whether it may still run here.
   domain.set("on_poweroff", {}, "destroy");
   // Disable suspend-to-RAM by default: a suspended guest ignores the power button, and cannot be shut down.
   domain.ensure("pm").ensure("suspend-to-mem").attributes.enabled ??= "no";

@@ -161,7 +161,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     const started = await readRecord(host, key);
     if (await this.isGone(key)) {
       this.runStates.forget(key);
-      // Throw if libvirtd is down. The guest is not Stopped until libvirtd has released the exited domain's devices.
+      // QEMU has exited, but libvirtd must release its devices. Throw rather than report Stopped if libvirtd is down.
       if (started !== undefined) (await Domain.connect(host, key))[Symbol.dispose]();
       const fault = await this.faults.last(key);
       return { state: "Stopped", ...(fault && { fault }) };

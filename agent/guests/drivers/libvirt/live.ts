@@ -69,8 +69,8 @@ export async function describeDomain(host: Host, qmp: MigrationMonitor, key: Gue
   const { tpm } = stateVolumes(guest.spec);
   const lost = guest.volumes.find(({ volume }) => volume !== tpm && !nodes.has(`volume/${volume}`));
   if (lost !== undefined) throw refusal(`volume "${lost.volume}" was detached from the domain`);
-  // Report an i440fx machine type as the q35 type of the same version, because ClusterNodes list only q35 types. A QEMU
-  // that supports one also supports the other.
+  // A migration's target must support the machine type, but ClusterNodes list only QEMU's q35 types. So for an i440fx
+  // type, require the q35 type of the same version: QEMU supports both or neither.
   const hardware = { revision: 0, machineType: machineType.replace("i440fx", "q35"), cpuModel, devices: [] };
   const started = { ...record.guest.spec.started, machineType };
   const definition: DomainGuest = { ...guest, spec: { ...guest.spec, hardware, started } };

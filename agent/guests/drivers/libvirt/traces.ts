@@ -58,7 +58,7 @@ export async function pidOf(host: Host, key: GuestKey): Promise<number | undefin
     if (!(pid > 0)) continue;
     const commandLine = await ofProcess(host, pid, "cmdline");
     if (commandLine.includes(`guest=${domainName(key)},`)) return pid;
-    // An exiting QEMU has an empty /proc/PID/cmdline, but still counts: one of its threads may be writing to a disk.
+    // An exiting QEMU has an empty command line. Treat it as running, since a thread may still be writing to a disk.
     const status = commandLine === "" ? await ofProcess(host, pid, "status") : "";
     if (/^Name:\tqemu/.test(status) && !(/^State:\tZ/m.test(status) && /^Threads:\t1$/m.test(status))) return pid;
   }

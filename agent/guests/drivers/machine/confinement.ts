@@ -31,7 +31,7 @@ const BASE = [
   "DeviceAllow=/dev/kvm rw",
   "DeviceAllow=/dev/net/tun rw",
   "DeviceAllow=/dev/vhost-net rw",
-  // Unix sockets only: the guest's network uses tap devices that are created beforehand.
+  // QEMU needs no IP sockets: the guest's traffic goes through tap devices that the agent creates.
   "RestrictAddressFamilies=AF_UNIX",
   "RestrictNamespaces=yes",
   "RestrictSUIDSGID=yes",

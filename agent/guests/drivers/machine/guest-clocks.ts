@@ -37,14 +37,14 @@ export class GuestClocks {
     const clock = this.#clock;
     const ask = (name: string, args?: object) =>
       answerWithin(clock, ANSWER_WITHIN_MS, "the guest agent", agent.command(name, args));
-    // Mark the guest's clock as checked first. If the machine is paused meanwhile, `forget` then causes a new check.
+    // Record the clock check before running it, or it would erase a request for a new check that arrives meanwhile.
     this.#checked.add(guestId(key));
     try {
       // Read the host's clock before the guest's, so that a slow `guest-get-time` does not look like a lagging clock.
       const lagMs = clock.wallMs() - Number(await ask("guest-get-time")) / NS_PER_MS;
       if (lagMs > TOLERATED_LAG_MS) await ask("guest-set-time", { time: clock.wallMs() * NS_PER_MS });
     } catch (error) {
-      // Retry only if the guest agent did not answer. A refusal would repeat: a guest may disable the time commands.
+      // Retry only after a timeout. If qemu-guest-agent has its time commands disabled, a retry would fail too.
       if (classify(error).reason === "NoAnswer") this.forget(key);
     }
   }

@@ -13,7 +13,7 @@ export async function requestShutdown(clock: Clock, connect: () => Promise<Agent
   try {
     using agent = await connect();
     const ask = (name: string) => answerWithin(clock, ANSWER_WITHIN_MS, "the guest agent", agent.command(name));
-    // Ping first: with no guest agent running, a shutdown would stay queued, and could fire after a cancelled stop.
+    // Check that qemu-guest-agent runs. Otherwise `guest-shutdown` would stay queued, and could take effect much later.
     await ask("guest-ping");
     // `guest-shutdown` has a reply only if it fails, so NoAnswer means success.
     return await ask("guest-shutdown").then(

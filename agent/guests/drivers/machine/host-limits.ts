@@ -44,7 +44,7 @@ export class HostLimits {
     );
     for (const { name, device } of taps) {
       const network = guest.spec.networks?.find((each) => each.name === name);
-      // Track the ifindex: a container that reboots gets a new veth of the same name, which needs its limit again.
+      // A rebooted container gets a new veth with the same name but no bandwidth limit. Detect that by its ifindex.
       const index = await host.readFile(`/sys/class/net/${device}/ifindex`);
       if (network === undefined || index === undefined) continue;
       const { bandwidth } = network.limits ?? {};

@@ -156,7 +156,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   }
 
   async #start(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void> {
-    // Remove a permit file left by an interrupted start. While it exists, tools other than the agent can start QEMU.
+    // An interrupted start may have left the file that permits QEMU to start, which would bypass the agent's checks.
     await this.host.removeFile(this.permitFileOf(guest));
     if (await this.isStarted(guest, options)) return;
     await this.#cleanUp(guest);

@@ -50,8 +50,8 @@ export class Pauses {
    * @throws QuorateError Locked if the machine is neither running, paused nor stopped
    */
   async atRest(guest: GuestProcess): Promise<"Stopped" | "Paused" | undefined> {
-    // Read an earlier snapshot's pause marker before the machine's state. In the reverse order, a snapshot's pause that
-    // ends between the two reads would be mistaken for a user's pause.
+    // An empty marker file means that the agent paused the machine for a snapshot. Read it before the machine's state:
+    // otherwise such a pause that ends between the two reads would be mistaken for a user's pause.
     const forgotten = (await this.#markOf(guest)) === "";
     const { state, message } = await this.#options.state(guest);
     if (state === "Stopped" || (state === "Paused" && !forgotten)) return state;
@@ -103,7 +103,7 @@ export class Pauses {
   async #continue(key: GuestKey, qmp: Commands): Promise<void> {
     const held = await this.#markOf(key);
     if (held === WRITES) await limitWrites((name, args) => qmp.command(name, args, TIMEOUT_MS), 0);
-    // Send `cont` only if the marker file shows a pause for a snapshot. A live migration's pause must not be ended.
+    // Resume the machine only if it was paused for a snapshot, and not, for example, by a live migration.
     else if (held !== undefined) await qmp.command("cont", undefined, TIMEOUT_MS);
     await this.forget(key);
   }

@@ -15,7 +15,7 @@ export async function waitsForHost(host: Host, pid: number): Promise<boolean> {
   // Skip the leading "/.." parts that a host cgroup's path has when it is read from a pod's cgroup namespace.
   const [, cgroup] = /^0::(?:\/\.\.)*(\/.*)$/m.exec(await read(`/proc/${pid}/cgroup`)) ?? [];
   if (cgroup === undefined) return false;
-  // Read cgroup.freeze of each ancestor: on Linux 6.1, a KVM thread keeps cgroup.events from showing "frozen 1".
+  // Check whether the cgroup or an ancestor is frozen. On Linux 6.1, cgroup.events misses that for KVM processes.
   for (let group = cgroup; group !== "/"; group = dirname(group))
     for (const root of ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"])
       if ((await read(`${root}${group}/cgroup.freeze`)).trim() === "1") return true;

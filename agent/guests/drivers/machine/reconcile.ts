@@ -88,8 +88,8 @@ export class Reconciler {
     for (const volume of diskVolumes(guest)) {
       const { node, size } = nodes.get(`volume/${volume.volume}`) ?? {};
       const before = started.volumes.find((each) => each.volume === volume.volume);
-      // If an earlier release of Quorate started the machine, the disk's QEMU block node is unknown. The volume then
-      // grows only when the machine is restarted.
+      // QEMU can resize a disk only by its block node's name, which is unknown if an older Quorate release started the
+      // machine. Report such a resize as pending until the machine restarts.
       if (size === undefined) isPending ||= volume.sizeBytes > (before?.sizeBytes ?? Infinity);
       else if (volume.sizeBytes > size)
         try {

@@ -63,8 +63,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
-      // Keep the mutex of an already paused machine until its snapshots are taken. Otherwise the agent's recovery from
-      // a write error could resume the machine between the snapshots of two volumes.
+      // Release the mutex early only for a stopped machine. A paused one needs it until all its volumes have their
+      // snapshots, or the agent could resume the machine in between to retry a failed write.
       if (hold.atRest === "Stopped") unlock();
       return async (): Promise<QuiesceResult> => {
         const after = await this.#pauses
@@ -81,12 +81,11 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
     const heldMs = () => this.#clock.elapsedMs() - sinceMs;
-    // A slow file system freeze must not use up the time allowed for the snapshots. So add the freeze's duration to the
-    // limit, as far as `freezeTimeoutSeconds` permits.
+    // Extend the snapshots' time limit by the time that freezing the guest's file systems took, as far as
+    // `freezeTimeoutSeconds` permits.
     const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
     const done = new AbortController();
-    // Resume the guest at the time limit, even if its snapshots are unfinished. After a slow file system freeze, still
-    // allow half of `limitMs` for the snapshots.
+    // Resume the guest when its snapshots are done, or at the time limit, whichever comes first.
     const ended = this.#clock
       .sleep(Math.max(limitMs + grantedMs - heldMs(), limitMs / 2), done.signal)
       .catch(() => {})
@@ -96,7 +95,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         await release();
         return { early, afterMs };
       });
-    // Avoid an unhandled rejection. The function returned below rethrows a failed resume.
+    // If resuming the guest fails before `ended` is awaited below, the unhandled rejection would crash the agent.
     ended.catch(() => {});
     return async (): Promise<QuiesceResult> => {
       done.abort();
@@ -130,7 +129,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       .catch(() => {})
       .then(() => this.#pauses.resume(guest))
       .finally(unlock);
-    // Avoid an unhandled rejection. The function returned below rethrows a failed resume.
+    // If unblocking the writes fails before `ended` is awaited below, the unhandled rejection would crash the agent.
     ended.catch(() => {});
     return async (): Promise<QuiesceResult> => {
       const wasStill = await isStill().catch(() => false);
@@ -205,16 +204,16 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         hold.notes.push(`not frozen: ${classify(error).message}`);
       }
     }
-    // Callers request the level `Freeze` when one atomic snapshot covers all volumes. That is crash-consistent without
-    // a pause, which would make the guest's clock lag.
+    // Do not pause the machine at the level `Freeze`, which callers request if one atomic snapshot covers all volumes.
+    // A pause would then add no consistency, and make the guest's clock lag.
     if (level === "Freeze") return;
     // Pause the machine, so that its volumes' snapshots show the same moment. A file system freeze is not enough,
     // because it does not stop writes to raw disks.
     begins();
-    // Set before pausing: a pause command that times out may still take effect, and must then be undone.
+    // Record the pause before requesting it: a request that times out may still take effect, and must be undone.
     hold.paused = true;
     const answered = new AbortController();
-    // Thaw the guest's file systems if QEMU does not answer the pause command in time.
+    // Do not leave the guest's file systems frozen if QEMU takes too long to answer the pause command below.
     if (hold.frozen)
       this.#clock.sleep(LIMIT_MS, answered.signal).then(
         () => this.#thaw(guest, hold),

@@ -17,7 +17,7 @@ export async function canRunTpm(host: Host): Promise<boolean> {
     await host.run("swtpm", ["socket", "--tpm2", ...places, "--print-states"], { timeoutMs: 30_000 });
     return true;
   } catch (error) {
-    // A timeout does not prove that swtpm is unusable.
+    // Report swtpm as unusable only if it is missing or fails. Other errors, such as a timeout, are inconclusive.
     if (error instanceof QuorateError && ["CommandNotFound", "CommandFailed"].includes(error.reason)) return false;
     throw error;
   } finally {

@@ -31,7 +31,7 @@ export class Tpms {
     if (state.includes(",")) throw invalid(`swtpm cannot open ${state}; use a storage without a comma in its path`);
     const folder = runtimeFolder(key);
     const options = ["--tpmstate", `backend-uri=file://${state}`, "--ctrl", `type=unixio,path=${TPM_SOCKET}`];
-    // At a host shutdown, swtpm must stop after its machine.
+    // systemd stops units in reverse order, so `Before=` keeps the TPM running until its machine has shut down.
     const own = [`Before=${machineUnit(key)}`, "CollectMode=inactive-or-failed"];
     await this.#units.start({
       name: unitOf(key),

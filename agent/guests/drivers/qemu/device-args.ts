@@ -42,13 +42,13 @@ export function deviceArguments(guest: Machine, backends: Backends): string[] {
   const { devices } = backends.hardware;
   const has = (name: string) => devices.some((each) => each.name === name);
   const boots = bootOrder(guest);
-  // Reserve PCI address space for hot-plug. A machine that a release without hot-plug started lacks `followsSpec`, and
-  // gets none: in a live migration, the target QEMU's devices must match the source's.
+  // Reserve PCI address space for hot-plugged devices. Skip that for a machine started by an older Quorate release (no
+  // `followsSpec`): if it migrates here live, its devices must stay the same as on the source.
   const reserve = guest.followsSpec && guest.spec.hotPlug === "Enabled" && FOR_NEW_CARDS;
   return [
     ...["-object", "iothread,id=io"],
     ...(reserve || devices.some(({ bus }) => bus === "PCIBridge") ? json("-device", { ...BRIDGE, ...reserve }) : []),
-    // `devices` lists controllers before their disks, as QEMU requires.
+    // Keep the order of `devices`: QEMU needs each disk controller to be declared before its disks.
     ...devices.flatMap((device) => {
       const { before = [], settings } = describe(guest, device, backends);
       const index = boots.indexOf(device.name) + 1;

@@ -57,7 +57,7 @@ export class DiskSwitches implements DiskSwitcher {
   async open(key: GuestKey, id: string): Promise<DiskMirrors> {
     const nodes = await this.nodes(key);
     const qmp = await this.#connect(key);
-    // Refuse to move disks during synchronous replication. It cannot start later, since `qmp` occupies its QMP socket.
+    // Refuse a volume move during synchronous replication. Both need the QMP socket opened above, so there is no race.
     await requireFreeOfSync(this.#parts.host, key).catch((error: unknown) => {
       qmp[Symbol.dispose]();
       throw error;
@@ -69,7 +69,7 @@ export class DiskSwitches implements DiskSwitcher {
     if (await this.#parts.isStopped(key)) return false;
     using qmp = await this.#connect(key);
     await dropMirrors(qmp, AbortSignal.timeout(CLEAN_UP_MS));
-    // Once QEMU's mirror jobs are gone, a block node on the new storage exists only if the machine switched to it.
+    // Find out whether the volume move took effect: only then does QEMU still have the new storage's file open.
     const nodes = await qmp.run<{ "node-name": string }[]>("query-named-block-nodes", { flat: true });
     return nodes.some((node) => node["node-name"] === fileName(id, 0));
   }
@@ -133,7 +133,7 @@ class Mirrors implements DiskMirrors {
     for (const [i, disk] of disks.entries()) {
       const { node, size } = this.#node(disk.volume);
       const opened = { ...disk, direct: disk.direct && node !== UEFI_VARIABLES_NODE };
-      // Nest the file's block node in its parent's options, so that QEMU closes it after the next storage move.
+      // Define the file's block node inline, so that QEMU closes the file by itself if the volume is moved again.
       const link = (path: string) => {
         const file = { ...fileNode({ ...opened, path }, ioUring), "node-name": fileName(this.#id, i) };
         return { ...diskNode(linkOf(node), file), size };

@@ -77,7 +77,7 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
  */
 export function legacyHardware(guest: Guest): GuestHardware | undefined {
   const { machine, source, volumes = [] } = guest.spec;
-  // Existing disks show that the machine has run, unless they were cloned or restored from `spec.source`.
+  // Without a `startTime`, assume that a machine with disks has run, unless `spec.source` supplied those disks.
   const hasRun = guest.status?.startTime !== undefined || (hadDisks(guest) && source === undefined);
   if (machine === undefined || !hasRun) return undefined;
   const fresh = newVolumes(guest);

@@ -59,8 +59,8 @@ export async function moveCard(machine: Running, { name, bridge, vlan }: GuestNe
 /** Hot-adds a card, or completes an interrupted add. Rolls back on failure. @param order the spec's networks */
 export async function addCard(machine: Running, network: GuestNetwork, order: readonly GuestNetwork[]): Promise<void> {
   const { host, qmp, record } = machine;
-  // Save the card without its static IP settings. They take effect only when the guest boots, so they must still be
-  // reported as a pending change.
+  // Omit the static IP settings from the running machine's saved definition. The guest applies them only at boot, so
+  // they must still be reported as a change that needs a restart.
   const { address: _address, gateway: _gateway, ...card } = network;
   const place = ({ name }: GuestNetwork) => order.findIndex((each) => each.name === name);
   const cards = record.spec.networks ?? [];
@@ -87,7 +87,7 @@ export async function addCard(machine: Running, network: GuestNetwork, order: re
     await qmp("netdev_add", { type: "tap", id: tap.device, ifname: tap.device, script: "no", downscript: "no", vhost });
     await qmp("device_add", { ...settings, id: idOf(device), ...addressOf(device) });
   } catch (error) {
-    // Roll back, except after a timeout: QEMU may still have added the card.
+    // Clean up after the failed hot-plug, unless it timed out: QEMU may then have added the network card after all.
     if (classify(error).reason !== "NoAnswer") await dropCard(machine, card.name);
     throw error;
   }
@@ -97,7 +97,7 @@ export async function addCard(machine: Running, network: GuestNetwork, order: re
 export async function requestCardRemoval({ qmp, record }: Running, name: string): Promise<boolean> {
   const device = record.spec.hardware?.devices.find((each) => each.name === `network/${name}`);
   if (device?.bus !== "PCIBridge") return false;
-  // QEMU may refuse `device_del` while the guest has not yet answered an earlier one.
+  // Ignore QEMU's refusal: an earlier request to unplug this network card may still be waiting for the guest.
   await unlessRefused(qmp("device_del", { id: idOf(device) }));
   return true;
 }

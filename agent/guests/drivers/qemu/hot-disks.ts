@@ -54,7 +54,7 @@ export async function attachDisk(machine: Running, guest: Machine, disk: Disk): 
     await machine.addNode(disk, (path) => describe(path).node);
     await qmp("device_add", { ...describe(disk.path).settings, id: idOf(device), ...addressOf(device) });
   } catch (error) {
-    // Roll back, except after a timeout: QEMU may still have added the disk.
+    // Clean up after the failed hot-plug, unless it timed out: QEMU may then have added the disk after all.
     if (classify(error).reason !== "NoAnswer") await dropDisk(machine, device, disk.volume);
     throw error;
   }
@@ -66,7 +66,7 @@ export async function detachDisk(machine: Running, volume: string): Promise<bool
   const device = deviceOf(record, volume);
   if (device === undefined) return true;
   const isPresent = async () => (await presentDevices(qmp, "volume")).includes(volume);
-  // QEMU may refuse `device_del` while the guest has not yet answered an earlier one.
+  // Ignore QEMU's refusal: an earlier request to unplug this disk may still be waiting for the guest.
   if (await isPresent()) await unlessRefused(qmp("device_del", { id: idOf(device) }));
   return !(await isPresent()) && (await dropDisk(machine, device, volume));
 }

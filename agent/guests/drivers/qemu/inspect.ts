@@ -29,8 +29,7 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
     cards: tapsOf(started),
     fault: await replug(host, tapsOf(started)),
     blockNodes: () => presentNodes((name, args) => monitors.command(guest, name, args), { definition: started }),
-    // Whether qemu-guest-agent in the guest has opened its virtio-serial port. Until then, QEMU queues connections to
-    // agent.sock, along with the commands sent on them.
+    // Whether qemu-guest-agent has opened its virtio-serial port. Commands that are sent earlier stay queued.
     isAgentListening: async () => {
       type Channel = { filename: string; "frontend-open": boolean };
       const channels = (await monitors.command(guest, "query-chardev")) as Channel[];

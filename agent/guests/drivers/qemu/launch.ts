@@ -65,7 +65,7 @@ export async function launchMachine(
   const { properties } = await confinement.of({ writes, reads, nodes: as.nodes ?? new Map(), root });
   await writeStarted(host, { ...guest, spec: { ...guest.spec, hardware: setup.hardware } });
   await plug(host, setup.taps, as.user ?? 0);
-  // In an incoming migration, swtpm opens its device file only when the TPM state arrives, so the file must stay.
+  // Exempt the TPM volume's device file from the cleanup after launch: in an incoming migration, swtpm opens it late.
   const lateNode = setup.isIncoming && tpm?.device !== undefined ? tpm.path : undefined;
   if (tpm !== undefined)
     await tpms.start(guest, tpm.path, as.prefix, [
@@ -82,8 +82,8 @@ export async function launchMachine(
       description: `Quorate guest ${guestId(guest)}`,
       folder,
       log: "qemu.log",
-      // Require the `permit` file, so that only the agent can start the unit. The unit cannot delete the file in a
-      // privileged ExecStartPre, because systemd 252 drops that from a transient unit at a daemon-reload.
+      // Only the agent may start this unit, so require a file that the agent creates for each start. The agent also
+      // deletes it, since systemd 252 loses a transient unit's privileged ExecStartPre at a daemon-reload.
       properties: [...properties, `ConditionPathExists=${permit}`],
       command: [...as.prefix, emulator, ...args],
     })

@@ -75,7 +75,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
       this.#outcomes.delete(guestId(guest));
       return {};
     }
-    // Resolve the CD images' paths, which may be slow, before `whenUndisturbed` blocks snapshots of the machine.
+    // Finding the CD images may be slow, so do it before taking the lock that blocks the machine's snapshots.
     const paths = new Map(changedCds(record, guest).map((drive) => [drive.image, image(drive.image)]));
     await Promise.allSettled(paths.values());
     await whenUndisturbed(guest, async () => {
@@ -234,7 +234,7 @@ async function changeCd(machine: Running, { name, image }: GuestCDDrive, path: s
   await unlessRefused(qmp("blockdev-del", { "node-name": PROBE_NODE }));
   await qmp("blockdev-add", imageNode(PROBE_NODE, path));
   await qmp("blockdev-del", { "node-name": PROBE_NODE });
-  // Record the drive's image as "" during the CD change. After a crash, that differs from the spec and causes a retry.
+  // Record the CD drive as empty until the new image is loaded, so that the change is retried after an agent crash.
   await save("");
   await qmp("blockdev-open-tray", { id, force: true });
   await qmp("blockdev-remove-medium", { id });

@@ -46,7 +46,6 @@ export function qemuArguments(guest: Machine, setup: Setup): string[] {
     ...["-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny"],
     ...boardArguments(guest, setup),
     // Disable suspend-to-RAM: a suspended guest ignores the power button, and can lose its ACPI registers on waking.
-    // The option takes effect at boot, so it need not match between the ends of a live migration.
     ...["-global", "ICH9-LPC.disable_s3=1"],
     ...["-smp", String(guest.cpus), "-m", memory],
     ...(setup.isIncoming ? ["-incoming", "defer", "-S"] : []),
@@ -58,8 +57,8 @@ export function qemuArguments(guest: Machine, setup: Setup): string[] {
     ]),
     ...["-chardev", "socket,id=console,path=console.sock,server=on,wait=off,logfile=console.log,logappend=on"],
     ...["-serial", "chardev:console", "-vnc", "unix:vnc.sock"],
-    // Pause the machine when its kernel panics or its virtual watchdog fires. QEMU's run state then keeps the cause,
-    // even if the agent is down at that moment.
+    // Pause the machine when its kernel panics or its virtual watchdog fires. An agent that was down at that moment can
+    // then still read the cause from QEMU's `query-status`.
     ...["-action", "panic=pause,watchdog=pause", ...json("-device", { driver: "pvpanic" })],
     ...deviceArguments(guest, setup),
     ...tpmArguments(guest.spec),

@@ -54,7 +54,7 @@ export class StartBar {
     const install = async (unit: string) => {
       const present = (await host.readFile(dropInOf(unit)))?.toString();
       if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
-      // Replace a drop-in from an older Quorate release, which would keep blocking the unit once the agent is back.
+      // Update a systemd drop-in from an older Quorate release, which would block the service even after `lift`.
       else if (present !== DROP_IN) await installDropIn(host, unit, DROP_IN_NAME, DROP_IN);
     };
     // Write the systemd drop-ins concurrently: each takes two fsyncs, and the LRM's loop waits for all of them.

@@ -22,7 +22,7 @@ export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
     storageName: ref.storage,
     bytes: (await storageOf(parts, ref).incoming?.usedBytes(ref)) ?? 0,
   }));
-  // Under KVM, a guest sees its host's CPU vendor even with a named CPU model, so the target's must match.
+  // Require a migration target with the same CPU vendor: KVM exposes the host's vendor whatever the CPU model.
   const isBoundToVendor =
     machine.accelerator === "KVM" && guest.metadata.annotations?.[CROSS_VENDOR_ANNOTATION] !== "true";
   return {

@@ -119,8 +119,8 @@ export class HostMechanics implements Mechanics {
    */
   #arrived(move: Move, sending: Sending): void {
     const { guest, copied: volumes, versions } = sending.sender;
-    // Ends the source's QEMU, but only while this migration is current. Afterwards, a QEMU process of the guest would
-    // belong to a later start on this node.
+    // A callback that ends the QEMU process which the migration left on this node. Once the migration is cleaned up, it
+    // does nothing, since it could otherwise kill a guest that has been started here again.
     const left = async () => (this.#sending.get(move.guest) === sending ? this.leave(move) : undefined);
     const behind = { target: move.target, run: move.run, volumes, versions, left };
     sending.unwanted = this.#options.replication.prepareReverseRun(guest, behind) ? [] : volumes;

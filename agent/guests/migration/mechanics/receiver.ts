@@ -51,8 +51,8 @@ export class Receiver {
     });
     this.#target = await drivers.live.receive(machine, local, { disks, media, signal });
     if (signal.aborted) this.close();
-    // Flush the received disks in the background, since the source sends no flushes. Keep the promise for `complete`:
-    // the kernel reports a failed flush only once.
+    // The migration's source sends no flushes, so flush these disks in the background. `complete` must check the
+    // result: Linux reports a write error to only one fsync, so its own final flush could miss it.
     this.#paths = disks.filter(({ volume }) => local.some((ref) => ref.volume === volume)).map(({ path }) => path);
     this.#flushed = keepFlushed(this.#parts, this.#paths, this.#flushing.signal);
     this.#flushed.catch(() => {});

@@ -166,8 +166,7 @@ export class Sender {
     };
     const before = await newest();
     let expected = this.#bytes.run;
-    // Estimate the bytes to send in the background, for the progress display. Errors are ignored: if the target fails,
-    // so does the replication run below.
+    // This size estimate only serves the migration's progress display, so do not wait for it, and ignore its errors.
     this.#bytesWithoutCopy().then(
       (lacking) => (expected += lacking),
       () => {},
@@ -183,7 +182,7 @@ export class Sender {
     const after = await newest();
     const snapshots = this.copied.map(({ volume }, i) => {
       const id = after[i];
-      // Require a new snapshot: writes between an older one and the start of QEMU's write tracking would be lost.
+      // The snapshot must be from this migration: QEMU sends only the writes made since the migration began.
       if (id !== undefined && id !== before[i]) return [volume, id] as const;
       throw new QuorateError("SnapshotGone", `volume "${volume}" got no snapshot for the migration; try again`);
     });
@@ -203,7 +202,7 @@ export class Sender {
   }
 
   async #cachedDisks({ definition: { volumes } }: RunningMachine): Promise<string[]> {
-    // Use the Guest's current uid. If the object was recreated, the running machine's definition has the old one.
+    // Activate the disks with the Guest's current uid, which differs from the machine's if the object was recreated.
     const { uid } = this.guest.metadata;
     const disks = volumes.filter(({ isState }) => !isState);
     const active = await Promise.all(disks.map((ref) => storageOf(this.#parts, ref).activate(ref, uid)));

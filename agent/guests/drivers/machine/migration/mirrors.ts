@@ -167,7 +167,7 @@ export async function finishMirrors(
 ): Promise<void> {
   if (disks.length === 0) return;
   await soundJobs(qmp);
-  // Without `force`, `block-job-cancel` completes a ready mirror job. `job-cancel` would drop its unsent blocks.
+  // Despite its name, `block-job-cancel` lets a ready QEMU mirror job send its last blocks. `job-cancel` drops them.
   await Promise.all(disks.map(({ node }) => qmp.run("block-job-cancel", { device: named("job", node) })));
   await qmp.until(async () => {
     const [jobs] = await Promise.all([ownJobs(qmp), requireWritten(qmp)]);

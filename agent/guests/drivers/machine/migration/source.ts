@@ -65,8 +65,8 @@ export class MigrationSource implements Disposable {
 
   /** Sends the machine's disks and memory to the target host. Resolves when all is sent, with the machine paused. */
   async copy(options: CopyOptions): Promise<void> {
-    // Use the QMP timeout to detect a stalled guest: an unresponsive target host can block the source QEMU, which then
-    // emits no STOP event. Closing the migration's sockets after the timeout unblocks QEMU.
+    // An unresponsive target host can block this QEMU, which stalls the guest without emitting any event. So fail the
+    // migration if a QMP command takes longer than the guest may be paused. Closing its sockets then unblocks QEMU.
     this.#qmp.timeoutMs = options.longestPauseMs;
     try {
       await this.#copy(options);
@@ -82,7 +82,7 @@ export class MigrationSource implements Disposable {
     const qmp = this.#qmp;
     const { held, whole } = this.#disks;
     const disks = [...held, ...whole];
-    // Open all disks' streams to the target host before QEMU connects, because QEMU blocks during the NBD handshake.
+    // Connect to the target host for all disks in advance, since QEMU blocks until each NBD handshake is done.
     for (const [disk, carry] of await mapSettled(disks, async (each) => [each, await relay.open(each.node)] as const))
       await this.#through(carry, (socket) => connectMirror(qmp, disk.node, socket, held.includes(disk)));
     const { memoryBytes } = this.machine;
@@ -99,7 +99,7 @@ export class MigrationSource implements Disposable {
     let limit = memoryDowntimeMs(downtimeMs, 0);
     await qmp.run("migrate-set-parameters", { "downtime-limit": limit, "max-bandwidth": UNLIMITED });
     await this.#through(await relay.open("memory"), (socket) => {
-      // Report the Memory phase at once: QEMU may send a small guest's RAM before its progress is first polled.
+      // Report now that RAM is being sent: for a small guest, QEMU may finish before the first progress poll.
       options.onProgress("Memory", memoryBytes);
       return qmp.run("migrate", { uri: `unix:${socket}` });
     });
@@ -146,7 +146,7 @@ export class MigrationSource implements Disposable {
         "NotConverging",
         `for ${DIVERGES_MS / 1000} s the guest changed its data faster than they were sent; allow more bandwidth or downtime`,
       );
-    // Taking replication snapshots resets QEMU's write throttle, so the migration may need to set it again.
+    // The migration may throttle the guest's disk writes. Check whether a replication snapshot has reset that limit.
     const isLifted = course.writeLimit > 0 && !(await areWritesLimited(this.#qmp.run));
     if (course.writeLimit !== before.writeLimit || isLifted) await limitWrites(this.#qmp.run, course.writeLimit);
     options.onProgress(phase, diskBytesLeft + memoryBytesLeft);
@@ -180,7 +180,7 @@ export async function undoMigration(qmp: MigrationMonitor, resumes: boolean): Pr
   }, signal);
   if (resumes) {
     if ((await qmp.runState()) === "postmigrate") await qmp.run("cont");
-    // Announce the guest's MAC addresses from this host: switches may already have learned them from the target's QEMU.
+    // The guest stays here, so announce its MAC addresses: network switches may already send its traffic to the target.
     await qmp.announce();
   }
   await limitWrites(qmp.run, 0);

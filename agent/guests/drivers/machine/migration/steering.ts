@@ -48,7 +48,7 @@ export function updateConvergence(before: Convergence, now: Sample, diskDowntime
   const bytesPerSecond = isWindowFull ? rateSince(before.rateFrom) : before.bytesPerSecond;
   const disksAreClose = now.diskBytesLeft <= Math.max(LITTLE_BYTES, (bytesPerSecond * diskDowntimeMs) / 1000);
   const isDue = !disksAreClose && now.atMs - before.behindFrom.atMs >= CATCH_UP_MS;
-  // Throttle the guest if the unsent disk data shrank by less than a quarter of the bytes sent meanwhile.
+  // The guest writes too fast for the migration if the disk backlog shrank by less than a quarter of the bytes sent.
   const gained = before.behindFrom.diskBytesLeft - now.diskBytesLeft;
   const isOutrun = isDue && gained < (now.sentBytes - before.behindFrom.sentBytes) / 4;
   const lower = Math.max(LOWEST_WRITE_LIMIT, (before.writeLimit || rateSince(before.behindFrom)) / 2);

@@ -38,7 +38,7 @@ export class MigrationTarget implements Disposable {
       await qmp.run("nbd-server-start", { addr: { type: "unix", data: { path: qmp.pathOf(NBD_SOCKET) } } });
     for (const { node } of disks)
       await qmp.run("block-export-add", { type: "nbd", id: node, "node-name": node, writable: true });
-    // `late-block-activate` locks shared disks only when the guest resumes here, so the source QEMU can still abort.
+    // `late-block-activate` delays locking shared disks, so the source can resume the guest if the migration aborts.
     await qmp.enable("events", "late-block-activate");
     await qmp.run("migrate-incoming", { uri: `unix:${qmp.pathOf(MEMORY_SOCKET)}` });
   }

@@ -27,9 +27,9 @@ export function syncLinkOf(node: string): string {
 export async function insertQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   const files = await filesBelow(qmp);
   for (const { node } of disks) {
-    // Build QEMU's quorum node, which duplicates writes, with the NBD client as a placeholder for the local file. The
-    // file cannot be attached until the `blockdev-reopen` below, because the disk still writes to it. A `null-co`
-    // placeholder would keep the quorum node from deallocating zeroed blocks.
+    // Add the block node through which QEMU's `quorum` driver will write to the local file. That file is in use until
+    // the `blockdev-reopen` below, so point the node at the copy's NBD client for now. With `null-co` as the
+    // placeholder, the `quorum` driver would not deallocate zeroed blocks.
     await qmp.run("blockdev-add", here(node, syncLinkOf(node)));
     await qmp.run("blockdev-add", {
       driver: "quorum",
@@ -61,8 +61,8 @@ export async function removeQuorums(
   for (const { node, size } of disks.filter(({ node }) => files.get(node) === named("both", node))) {
     const standIn = named("null", node);
     if (!files.has(standIn)) await qmp.run("blockdev-add", { driver: "null-co", "node-name": standIn, size });
-    // Put a filter node above the NBD client. `replaceLink` swaps the client out with a QEMU mirror job, whose source
-    // must be a root node that reaches the replaced node only through filters.
+    // `replaceLink` uses a QEMU mirror job to detach the synchronous copy's NBD client. QEMU allows that only if the
+    // job starts from a parentless filter node above the client, so add `copy-on-read` as such a filter.
     const root = { driver: "copy-on-read", "node-name": named("root", node), file: syncLinkOf(node) };
     if (!files.has(root["node-name"])) await qmp.run("blockdev-add", root);
     await replaceLink(qmp, node, signal);

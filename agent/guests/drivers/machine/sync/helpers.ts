@@ -27,7 +27,7 @@ export async function startHelper(
 ): Promise<void> {
   const folder = runtimeFolder(key);
   const { properties } = await confinement.of({ writes: [folder], root: false });
-  // The unit has no log file in the guest's folder: systemd would follow a symlink planted by a compromised QEMU.
+  // Do not log to the guest's folder: a compromised QEMU could plant a symlink there, which systemd would follow.
   await new HostUnits(host).start({
     name: unit.name,
     description: `Synchronous replication of Quorate guest ${guestId(key)}`,

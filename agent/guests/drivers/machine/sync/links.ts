@@ -63,7 +63,7 @@ export class Links {
       startHelper(this.#parts, mark, {
         name: relayOf(mark, disk),
         user,
-        // `Before=` makes a host shutdown stop the machine first, so socat forwards its last writes to the copy.
+        // At a host shutdown, stop this relay after the machine, so that the last writes reach the synchronous copy.
         properties: [...network, `Before=${unitOf(mark)}`],
         command: ["socat", "-t0", "-b131072", `UNIX-LISTEN:${disk.node}.sock,unlink-early`, target],
       }),
@@ -72,14 +72,14 @@ export class Links {
 
   /** Connects QEMU to each disk's remote copy, by adding an NBD client on the socket of its socat relay. */
   async connect(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
-    // Detect zeros to keep the copy sparse: a QEMU mirror job reads the discarded ranges of a zvol as data.
+    // `detect-zeroes` keeps the synchronous copy sparse. QEMU would otherwise write a zvol's holes to it as zeros.
     const options = { discard: "unmap", "detect-zeroes": "unmap", "tls-creds": CREDENTIALS };
     for (const { node, volume } of this.#mark.disks) {
       const server = { type: "unix", path: `${node}.sock` };
       const link = { driver: "nbd", "node-name": syncLinkOf(node), server, export: volume };
       const isAdded = () =>
         qmp.run("blockdev-add", { ...link, ...options }).then(Boolean, (error: unknown) => {
-          // socat does not listen on its socket yet, so try again.
+          // Retry if the socat relay to the target host has not opened its socket yet.
           if (classify(error).message.includes("Failed to connect")) return false;
           throw error;
         });

@@ -120,7 +120,7 @@ export class SyncMachines {
       const isSame = (await this.#pidOf(key)) === found.pid;
       if (hold && isSame) await SYNC_PAUSE.write(host, syncPauseFile(key), { ...key, pid: found.pid });
       const mark = await this.#save({ ...found, phase: "Leaving" });
-      // Cut the NBD connections first: QMP, and a snapshot in progress, may be blocked on a hung target.
+      // Disconnect from the synchronous copy before using QMP: if its host hangs, QEMU may be blocked on a write.
       await cutLinks(this.#parts, mark);
       if (isSame) await holds.betweenHolds(key, () => this.#switchBack(mark));
       await host.removeFile(syncMarkFile(key));
@@ -162,7 +162,7 @@ export class SyncMachines {
     const { host, holds, monitors } = this.#parts;
     return holds.betweenHolds(key, async () => {
       if (!(await this.#isHeld(key))) return;
-      // Do not resume the machine while its synchronous copy is half detached: a disk may still use QEMU's `null-co`.
+      // Do not resume the machine while its synchronous copy is half detached: a disk may still use a dummy backend.
       if ((await this.#read(key))?.phase === "Leaving")
         throw new QuorateError("Locked", `guest "${key.name}" has not left its copy yet`);
       await monitors.command(key, "cont");
@@ -178,8 +178,8 @@ export class SyncMachines {
   }
 
   async observe(namespace: string): Promise<(Health & { readonly mark: SyncMark })[]> {
-    // Note which synchronous copies are being attached before reading their state files. Otherwise an attach that
-    // finishes in between would look interrupted: its file shows Joining, but it is missing from `#joins`.
+    // Save the list of running attempts to attach a synchronous copy before reading their state files. Otherwise an
+    // attempt that ends during the read would appear unfinished but not running, and be reported as broken.
     const joins = new Map(this.#joins);
     const marks = await SYNC_MARK.readAll(this.#parts.host, PATHS.syncSources, namespace);
     return Promise.all(marks.map(async (mark) => ({ mark, ...(await this.#health(mark, joins.has(guestId(mark)))) })));
@@ -217,7 +217,7 @@ export class SyncMachines {
     if (phase !== "Joined" || endpoint === undefined)
       return { state: "Broken", message: `${phase.toLowerCase()} has not finished` };
     const problem = await this.#linksOf(mark, endpoint).problem();
-    // QEMU's exit also breaks the NBD connections. Check for it after them, so that it is not blamed on the target.
+    // If QEMU has exited, report that instead of the broken connections to the synchronous copy that its exit causes.
     if ((await this.#pidOf(mark)) !== mark.pid || this.#exiting.has(guestId(mark)))
       return { state: "Broken", message: "the machine has ended", hasEnded: true };
     const error = this.#writeErrors.get(guestId(mark));
@@ -271,7 +271,7 @@ export class SyncMachines {
     const watched = watch().catch(async (error: unknown) => {
       if (done.signal.aborted) return;
       failed.abort(outer.reason ?? error);
-      // Ignore a failure to kill the socat relays: `leave`, which follows every failed `join`, kills them again.
+      // Disconnect QEMU from the synchronous copy. If that fails, `leave` retries when it cleans up this attempt.
       await cutLinks(this.#parts, mark).catch(() => {});
     });
     await work(failed.signal).catch((error: unknown) => failed.abort(error));
@@ -292,7 +292,7 @@ export class SyncMachines {
     await dropMirrors(qmp, signal);
     this.#writeErrors.delete(guestId(mark));
     await insertQuorums(qmp, mark.disks);
-    // The guest must have stayed paused since `finishMirrors`, or the synchronous copy could lack some of its writes.
+    // If the guest ran while QEMU switched to synchronous writes, the synchronous copy may lack some of them.
     if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
     if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
   }
