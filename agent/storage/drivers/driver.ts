@@ -50,11 +50,11 @@ export type Inspection = "Batched" | "Recent";
 
 export type ReplicatingDriver = StorageDriver & { readonly replication: ReplicationStorage };
 
-/** A scratch area for a storage's self-test. It has the storage's settings, and is hidden from its listings. */
+/** A scratch area for a storage's trial. It has the storage's settings, and is hidden from its listings. */
 export interface TrialArea {
-  /** Creates the self-test's scratch area. @returns drivers for a replication source and target inside it */
+  /** Creates the trial's scratch area. @returns drivers for a replication source and target inside it */
   create(): Promise<readonly [ReplicatingDriver, ReplicatingDriver]>;
-  /** Destroys the self-test's scratch area, in whatever state it is. Succeeds if it is missing. */
+  /** Destroys the trial's scratch area, in whatever state it is. Succeeds if it is missing. */
   remove(): Promise<void>;
 }
 
@@ -73,7 +73,7 @@ export interface StorageDriver {
   readonly clones?: SyncClones;
   /** Absent if the storage does not support GuestSnapshots, guest clones and FailoverTests. */
   readonly snapshots?: SnapshotAccess;
-  /** The scratch area for the storage's self-test. If absent, the agent does not test the storage. */
+  /** The scratch area for the storage's trial. If absent, the agent does not test the storage. */
   readonly trialArea?: TrialArea;
 
   /**

@@ -30,7 +30,7 @@ const SNAPSHOT = /^quorate-([1-9][0-9]{0,8}-(?:0|[1-9][0-9]{0,3}|user|backup|mir
 const UID = /^[A-Za-z0-9]([-A-Za-z0-9]{0,62}[A-Za-z0-9])?$/;
 const VMID_MAX = 999_999_999;
 
-/** Name of the self-test area directly below a storage. It is not a valid name for a volume or ZFS storage. */
+/** Name of the trial area directly below a storage. It is not a valid name for a volume or ZFS storage. */
 export const TRIAL_AREA = ".quorate-trial";
 
 /** A volume's on-disk name, such as `vm-100-root`. Throws `InvalidName` for an invalid vmid or name. */

@@ -1,4 +1,4 @@
-/** A storage's self-test: replicates a scratch volume locally, to detect a kernel or tool that breaks replication. */
+/** A storage's trial: replicates a scratch volume locally, to detect a kernel or tool that breaks replication. */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { buffer, text } from "node:stream/consumers";
@@ -10,9 +10,9 @@ import type { Command, ReplicationStorage, SendStep } from "./replication-storag
 import type { Snapshot } from "./snapshot.ts";
 
 export type TrialOutcome =
-  /** `isPartial`: the self-test skipped sending, because volumes that inherit their encryption cannot be sent raw. */
+  /** `isPartial`: the trial skipped sending, because volumes that inherit their encryption cannot be sent raw. */
   | { readonly result: "Passed"; readonly isPartial?: true }
-  /** `Postponed`: the self-test was inconclusive, for example because the pool is full. */
+  /** `Postponed`: the trial was inconclusive, for example because the pool is full. */
   | { readonly result: "Failed" | "Postponed"; readonly message: string };
 
 const VMID = 999_999_999;
@@ -20,14 +20,14 @@ const JOB = `${VMID}-0`;
 const SOURCE = { vmid: VMID, volume: "source" };
 const COPY = { vmid: VMID, volume: "copy" };
 const VOLUME_BYTES = 2 ** 20;
-/** Free space required for a self-test. It must not fill the pool, or the pool's guests would fail over. */
+/** Free space required for a trial. It must not fill the pool, or the pool's guests would fail over. */
 const LEAST_FREE_BYTES = 64 * 2 ** 20;
 const TIMEOUT_MS = 120_000;
 const LIMIT = { timeoutMs: TIMEOUT_MS };
 /** Error reasons that stem from the pool's state, and do not indicate a broken driver. */
 const NO_DEFECT: readonly string[] = ["NoSpace", "KeyNotLoaded", "Locked"];
 
-/** Runs a storage's self-test, and removes its volumes and any leftovers. The caller must hold the self-test lock. */
+/** Runs a storage's trial, and removes its volumes and any leftovers. The caller must hold the trial lock. */
 export async function runTrial(
   host: Host,
   storage: StorageDriver,
@@ -79,7 +79,7 @@ async function replicate(host: Host, area: TrialArea, begin: (step: string) => v
   const { path } = await source.ensureVolume(SOURCE, { sizeBytes: VOLUME_BYTES });
   let written = "";
   let from: Snapshot | undefined;
-  // Use fixed snapshot names, so that a self-test that keeps failing has one message, and causes one Kubernetes event.
+  // Use fixed snapshot names, so that a trial that keeps failing has one message, and causes one Kubernetes event.
   for (const name of [0, 1000].map((wallMs) => snapshotName(JOB, wallMs, new Set()))) {
     begin("write");
     const input = randomUUID();

@@ -1,4 +1,4 @@
-/** Runs a storage's self-test (trial) under a host lock, and stores the result. Also used by the `check` command. */
+/** Runs a storage's trial under a host lock, and stores the result. Also used by the `check` command. */
 import { createHash } from "node:crypto";
 import type { ClusterStorage } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
@@ -7,12 +7,12 @@ import { optional, PATHS, record, StateFile, text } from "../../runtime/index.ts
 import { STORAGE_DRIVERS } from "./registry.ts";
 import { runTrial, type TrialOutcome } from "./trial-steps.ts";
 
-/** Stored state of a storage's self-test. Without `passedWith`, a test is due and scratch volumes may remain. */
+/** Stored state of a storage's trial. Without `passedWith`, a test is due and scratch volumes may remain. */
 export interface TrialRecord {
   readonly storage: ClusterStorage;
-  /** A digest of the kernel, ZFS and agent versions with which the storage last passed its self-test. */
+  /** A digest of the kernel, ZFS and agent versions with which the storage last passed its trial. */
   readonly passedWith?: string | undefined;
-  /** Why the last conclusive self-test failed. */
+  /** Why the last conclusive trial failed. */
   readonly problem?: string | undefined;
 }
 
@@ -28,15 +28,15 @@ export function digest(...values: readonly unknown[]): string {
   return createHash("sha256").update(JSON.stringify(values)).digest("hex").slice(0, 16);
 }
 
-/** The file with a storage's self-test result. Its name hashes the settings, so changing them causes a new test. */
+/** The file with a storage's trial result. Its name hashes the settings, so changing them causes a new test. */
 export function recordPath({ type, dataset, path, volumeFormat = "File", keyFile }: ClusterStorage): string {
   return `${PATHS.storageTrials}/${digest(type, dataset, path, volumeFormat, keyFile)}.json`;
 }
 
 /**
- * Runs a storage's self-test, and stores the result on the host.
+ * Runs a storage's trial, and stores the result on the host.
  * @param versions a digest of the software versions, stored if the test passes. Default: the digest already stored
- * @returns undefined if the driver has no self-test, or `Busy` while another self-test runs on the host
+ * @returns undefined if the driver has no trial, or `Busy` while another trial runs on the host
  */
 export async function tryStorage(
   host: Host,
@@ -59,7 +59,7 @@ export async function tryStorage(
   return outcome;
 }
 
-/** Removes the self-test result file (`path`) and scratch volumes of a storage removed from `Cluster.spec.storages`. */
+/** Removes the trial result file (`path`) and scratch volumes of a storage removed from `Cluster.spec.storages`. */
 export async function forgetTrial(host: Host, path: string): Promise<void> {
   const lock = await takeLock(host);
   if (typeof lock === "string") return;
@@ -68,7 +68,7 @@ export async function forgetTrial(host: Host, path: string): Promise<void> {
   try {
     if (found !== undefined && found.passedWith === undefined) await open(host, found.storage)?.trialArea?.remove();
   } finally {
-    // Remove the self-test's result file even if its scratch volumes remain: their pool may be permanently lost.
+    // Remove the trial's result file even if its scratch volumes remain: their pool may be permanently lost.
     await host.removeFile(path);
   }
 }
@@ -77,7 +77,7 @@ function takeLock(host: Host) {
   return takeHostLock(host, PATHS.trialLock, "a trial of a storage");
 }
 
-/** Opens a driver without the change listener, so that the self-test's volumes cause no DiskInventory update. */
+/** Opens a driver without the change listener, so that the trial's volumes cause no DiskInventory update. */
 function open(host: Host, storage: ClusterStorage) {
   return named(STORAGE_DRIVERS, storage.type)?.(host, storage, "");
 }

@@ -15,14 +15,14 @@ const FIRST_RETRY_MS = 15_000;
 const LAST_RETRY_MS = 300_000;
 
 /**
- * Self-tests each storage of this node that has not yet passed with the current kernel, ZFS module and agent. Results
+ * Runs a trial on each storage of this node that has not passed with the current kernel, ZFS module and agent. Results
  * are informational: they are not part of the DiskInventory, so they do not affect starts or failovers.
  */
 export class StorageTrials {
-  /** The failure message of each storage's self-test, by storage name. */
+  /** The failure message of each storage's trial, by storage name. */
   readonly problems = new Map<string, string | undefined>();
   readonly #options: StorageTrialsOptions;
-  /** Backoff state of the storage self-tests that have not passed, by the path of their result file. */
+  /** Backoff state of the storage trials that have not passed, by the path of their result file. */
   readonly #retries = new Map<string, { readonly at: number; readonly pauseMs: number }>();
   #running: Promise<void> | undefined;
 
@@ -30,7 +30,7 @@ export class StorageTrials {
     this.#options = options;
   }
 
-  /** Runs the storage self-tests that are due. Never rejects, but hangs if a pool does, so do not await it. */
+  /** Runs the storage trials that are due. Never rejects, but hangs if a pool does, so do not await it. */
   reconcile(signal: AbortSignal): Promise<void> {
     this.#running ??= this.#reconcile(signal)
       .catch((error: unknown) => this.#options.log.warn(`storages not tried: ${classify(error).message}`))
@@ -58,7 +58,7 @@ export class StorageTrials {
     }
   }
 
-  /** Reads a storage's last self-test result from its file, which another process may write. Updates `problems`. */
+  /** Reads a storage's last trial result from its file, which another process may write. Updates `problems`. */
   async #read(storage: ClusterStorage): Promise<TrialRecord | undefined> {
     const found = await TRIAL.read(this.#options.host, recordPath(storage));
     this.problems.set(storage.name, found?.problem);

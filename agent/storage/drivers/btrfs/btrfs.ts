@@ -51,7 +51,7 @@ export class BtrfsStorage implements StorageDriver {
     this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.recoveryPoints);
   }
 
-  /** The self-test uses separate source and target storages, because a storage rejects a snapshot it already has. */
+  /** The trial uses separate source and target storages, because a storage rejects a snapshot it already has. */
   readonly trialArea: TrialArea = {
     create: async () => {
       const open = async (side: string) => {

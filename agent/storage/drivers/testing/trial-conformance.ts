@@ -18,7 +18,7 @@ export function endingAt(host: Host, ends: (command: string, args: readonly stri
   };
 }
 
-/** Contract tests of a storage's self-test. @param listing a shell command that lists the storage's contents */
+/** Contract tests of a storage's trial. @param listing a shell command that lists the storage's contents */
 export function trialConformance(storage: Parameters<typeof openStorage>[1], listing: string) {
   const trial = (host: Host) => {
     const driver = openStorage(host, storage);

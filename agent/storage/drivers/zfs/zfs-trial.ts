@@ -5,13 +5,13 @@ import { AUTO_SNAPSHOT_PROPERTY, asOptions } from "./zfs-cli.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { snapshotsIn } from "./zfs-rollbacks.ts";
 
-/** How deep datasets nest below the storage self-test's dataset. The deepest are `.quorate-recv/<volume>`. */
+/** How deep datasets nest below the storage trial's dataset. The deepest are `.quorate-recv/<volume>`. */
 const DEPTH = 2;
 
-/** The self-test area of a ZFS storage. @param open creates a driver for the area's dataset */
+/** The trial area of a ZFS storage. @param open creates a driver for the area's dataset */
 export function zfsTrialArea({ host, zfs, holds, dataset }: ZfsParts, open: () => ReplicatingDriver): TrialArea {
   const area = `${dataset}/${TRIAL_AREA}`;
-  // Mount the self-test's volumes outside the storage's mountpoint, where a late mount of the pool would hide them.
+  // Mount the trial's volumes outside the storage's mountpoint, where a late mount of the pool would hide them.
   const mountpoint = `${PATHS.scratch}/trial.${dataset.replaceAll("/", "+")}`;
   return {
     async create() {

@@ -74,7 +74,7 @@ export class ZfsStorage implements StorageDriver {
   readonly #parts: ZfsParts;
   readonly #rollbacks: ZfsRollbacks;
 
-  /** @param child for the storage's self-test: keeps all volumes in this child of the storage's dataset */
+  /** @param child for the storage's trial: keeps all volumes in this child of the storage's dataset */
   constructor(
     host: Host,
     config: Pick<ClusterStorage, "name" | "volumeFormat" | "keyFile"> & { readonly dataset: string },
