@@ -115,6 +115,7 @@ async function take(
   // Update the Lease's list of running guests. A host that is confirmed to be powered off runs none.
   const annotations = { [GUESTS_ANNOTATION]: confirmedBy === undefined ? survivors(lease, objects, remaining) : "{}" };
   const claim = { holder: CRM_HOLDER, durationSeconds: 3600, annotations };
+  // This compare-and-swap fails if the agent has renewed the Lease since the node was proven off.
   await takeLease(context.client, lease, claim, { clock: context.clock, signal: context.signal });
   context.fences.set(node, {
     reason: why.join("; ").slice(0, 512),

@@ -12,7 +12,7 @@ export function emitEvent(
   { events, log }: { readonly events: EventRecorder; readonly log: Logger },
 ): void {
   log.info({ class: event.class, kind: event.kind, subject: event.subject, ...event.data }, event.message);
-  // Emit no Kubernetes Event when a guest enters state Started: the CRM's start request and the agent each emit one.
+  // Emit no Kubernetes Event for RequestStart -> Started: the CRM's start request and the agent each emit one.
   const isImplied = event.kind === "guest.state" && event.data.from === "RequestStart" && event.data.to === "Started";
   if (event.class === "role" || isImplied) return;
   const objects = { guest: [...resources, ...guests], node: nodes, cluster: [] }[event.about];

@@ -108,6 +108,7 @@ function recover(published: Published | undefined, desired: Desired, observed: O
   }
   // Wait until each node in the recovered corosync.conf has a ClusterNode, or it would be removed from the cluster.
   const missing = config.nodes.find(({ name }) => !desired.nodes.some((node) => node.name === name))?.name;
+  // A quorum override cannot wait, and suspends the rollout that would remove the node.
   if (missing !== undefined && desired.override === undefined)
     return { step: "WaitForNodes", node: missing, reason: `${reason}; apply the ClusterNode of their node ${missing}` };
   // Do not start corosync on a node that has no votes: the node may have been leaving the cluster.

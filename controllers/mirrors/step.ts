@@ -95,6 +95,7 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
   // A recreated GuestMirror starts at epoch 0, so the peer's epoch only seems higher. Stay primary if this site's
   // previous GuestMirror had reached the peer's epoch (`endedEpoch`).
   if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
+  // If the guest runs, wait until its agent reports the epoch that is stored on the disks.
   if (phase === undefined && runs && held === undefined) return undefined;
   const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
   if (peer.role === "Primary")

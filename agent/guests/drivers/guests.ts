@@ -193,9 +193,9 @@ export class Guests {
     const here = new Map<string, GuestStatus>();
     for (const driver of this.#drivers) {
       const others = guests.filter(({ metadata: { name } }) => !ask.has(name));
-      const findCandidates = await driver.findCandidates(others, namespace, node);
-      for (const process of findCandidates.ask) ask.set(process.name, process);
-      for (const name of findCandidates.withoutObject) here.set(name, { state: "Running" });
+      const candidates = await driver.findCandidates(others, namespace, node);
+      for (const process of candidates.ask) ask.set(process.name, process);
+      for (const name of candidates.withoutObject) here.set(name, { state: "Running" });
     }
     const asked = [...ask.values()];
     const statuses = await this.#states(asked);

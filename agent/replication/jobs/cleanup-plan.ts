@@ -90,8 +90,8 @@ export function planCleanup(
       .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
       .map(ref);
   const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
-  // How many snapshots the target is short of `retention.target`, as after a failover reversed the job's direction. The
-  // source keeps older snapshots of its own to make up for them.
+  // After a failover reverses the job's direction, the target has fewer snapshots than `retention.target`. To make up
+  // for that, the source keeps this many of the snapshots that it received earlier, counting the incremental base.
   const stillNeeded = retention.target - olderOnTarget.filter(own).length;
   const onlyHere = takenOver.filter(({ id }) => !target.versions.some((there) => there.id === id));
   const recoveryPoints = new Set(onlyHere.slice(beyond(onlyHere, stillNeeded).length));

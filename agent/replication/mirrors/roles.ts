@@ -90,7 +90,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
 export async function recordEpoch(copies: readonly HeldData[], epoch: number, parts: MirrorParts): Promise<void> {
   for (const { volume, state } of copies) {
     const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
-    // Prefer the last snapshot received from the peer site. Newer local ones may be deleted, and the epoch with them.
+    // Prefer the mirror's last snapshot: the peer's next transfer may delete newer ones, and the epoch with them.
     const snapshot = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
     if (snapshot?.stamp !== undefined && epochOn([state]) < epoch)
       await driverOf(parts, volume).replication.stamp(volume, { ...snapshot.stamp, epoch }, snapshot);

@@ -58,7 +58,7 @@ export function nextStamp(
   const own = disks[0]?.stamp;
   if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
     return undefined;
-  // A guest start resets a disk's `sequence` to 0. Otherwise the disk has unchanged replicated data: reuse their stamp.
+  // A guest start resets a disk's `sequence` to 0. A higher one means unchanged replicated data, so reuse the stamp.
   if (own.sequence > 0) return own;
   const { run } = own;
   const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));

@@ -115,7 +115,7 @@ function ofSnapshot({ name, stamp, createdAt }: Snapshot): Lineage {
 function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   const newest = versions.at(-1);
   if (stamp === undefined) return {};
-  // A guest start resets `sequence` to 0. Otherwise the disk is a former copy on which the guest has not run yet.
+  // A guest start resets `sequence` to 0. A higher one marks a former copy on which the guest has not run yet.
   if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
   return { run: stamp.run, final: true, dataTime };

@@ -221,7 +221,7 @@ export class Inventory {
       try {
         await Promise.all(this.#local().map(({ observer, driver }) => observer.read(driver, false)));
         const disks = await this.#reports(caches.guests());
-        // To limit API writes, a copy's new snapshot alone is no reason to update the DiskInventory before ADVANCE_MS.
+        // To limit API writes, publish a copy's new snapshot only every ADVANCE_MS, unless it is needed sooner.
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
         if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
         this.#disks = disks;

@@ -85,7 +85,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     // `freezeTimeoutSeconds` permits.
     const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
     const done = new AbortController();
-    // Resume the guest when its snapshots are done, or at the time limit, whichever comes first.
+    // Resume the guest when its snapshots are done, or at the time limit. They get at least half of `limitMs`.
     const ended = this.#clock
       .sleep(Math.max(limitMs + grantedMs - heldMs(), limitMs / 2), done.signal)
       .catch(() => {})

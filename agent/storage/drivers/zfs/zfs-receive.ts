@@ -146,7 +146,7 @@ export class ZfsReceiver {
       received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-    // A container volume's copy must stay unmounted, but a full `zfs receive` may have mounted the new dataset.
+    // A container volume's copy must stay unmounted, but on userland ZFS a full receive may have mounted it.
     if (format.isFileSystem && own !== undefined && dataset !== this.#of(id)) await format.close(dataset, own);
     await zfs.set(dataset, own, {
       ...format.atRest,
