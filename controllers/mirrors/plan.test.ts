@@ -16,6 +16,7 @@ import { advance, begin } from "./promotions.ts";
 import { contactRequest, nextStatus } from "./record.ts";
 import { isStoppedEverywhere, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
+import { preparation } from "./take-over.ts";
 import { giveVmids } from "./vmids.ts";
 
 const NOW = "2026-01-01T12:00:00Z";
@@ -87,6 +88,17 @@ it("a deleted Promotion that a finalizer retains does not keep the peer from sta
   const deleted = { ...open, metadata: { ...open.metadata, deletionTimestamp: NOW } };
   assert.equal(awaitsUnplannedPromotion(record("web"), [open]), true);
   assert.equal(awaitsUnplannedPromotion(record("web"), [deleted]), false);
+});
+
+it("a promoted Guest adopts the disks of an erased Guest, and gets a higher run number than they have", () => {
+  const promoted = guest({}, { uid: "id-web" });
+  const nodes = [{ name: "n1", run: 2 }];
+  const mirror = record("web", {}, { vmid: 100, nodeNames: ["n1"], nodes, promotedDataTime: NOW });
+  const disks = [{ vmid: 100, uid: "erased", mirrorId: "id-web", role: "Own", run: 5 }];
+  const inventories = [{ metadata: { name: "n2" }, status: { disks } }] as Site["inventories"];
+  const here = site({ inventories, guests: new Map([["web", promoted]]) });
+  const writes = preparation(here, mirror, promoted, { spec: promoted.spec, volumes: [], isStarted: false }, "p");
+  assert.match(JSON.stringify(writes), /"adoptedFrom":\["erased"\],"run":\{"number":6\}/);
 });
 
 describe("a definition from the peer", () => {

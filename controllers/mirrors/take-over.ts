@@ -186,7 +186,12 @@ function withDisks(
   { metadata, status = {} }: Guest,
   { hardware }: MirroredDefinition,
 ): object {
-  const { name: node, volumeNames = [], run = 0 } = heldOf(record) ?? { name: "" };
+  const { name: node, volumeNames = [], run: heldRun = 0 } = heldOf(record) ?? { name: "" };
+  const disks = mirroredDisks(site, record);
+  // The promoted copy must rank as the newest. Old disks can have a higher run number, if the copy's host missed those
+  // runs and an etcd restore erased them.
+  const highest = record.status?.promotedDataTime === undefined ? 0 : (disks[0]?.run ?? 0);
+  const run = highest > Math.max(heldRun, status.run?.number ?? 0) ? highest + 1 : heldRun;
   const { vmid, volumes = [], guestUid } = record.status ?? {};
   const here = volumes.filter(({ name }) => volumeNames.includes(name));
   const others = status.volumes?.filter(({ name }) => !volumeNames.includes(name)) ?? [];
@@ -199,7 +204,7 @@ function withDisks(
           disk.vmid === vmid && volumeNames.includes(disk.volume) ? disk.uid : [],
         ),
   );
-  const needed = new Set([record.spec.id, guestUid, ...onDisks, ...mirroredDisks(site, record).map(({ uid }) => uid)]);
+  const needed = new Set([record.spec.id, guestUid, ...onDisks, ...disks.map(({ uid }) => uid)]);
   const uids = new Set([...(status.adoptedFrom ?? []).slice(0, MAX_UIDS - needed.size), ...needed]);
   const adoptedFrom = [...uids].filter((uid) => uid !== undefined && uid !== metadata.uid).slice(0, MAX_UIDS);
   // Do not rebind a guest under HA: the CRM itself moves it to the node with its data.

@@ -1,8 +1,8 @@
 /** An etcd restore at a promoted site erases the promotion, with the Guest that it created. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MIGRATIONS } from "../../crds/index.ts";
-import { keyOf, outcomeOf } from "./admin.ts";
+import { HA_RESOURCES, MIGRATIONS } from "../../crds/index.ts";
+import { edit, keyOf, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
 /** Site a is lost, and b runs the guest on a host that had no standby copy. `restore` reverts the etcd of b. */
@@ -23,6 +23,28 @@ async function promoteAndMove(backupBefore: "mirror" | "promotion") {
   await sites.run(5);
   return { sites, restore };
 }
+
+it("a host that was off during the restore does not rank its old disks above the data received meanwhile", async () => {
+  const promoted = await promoteAndMove("promotion");
+  using sites = promoted.sites;
+  const { a, b } = sites;
+  a.powerOn();
+  await sites.until("the first run", () => b.record(GUEST)?.status?.sent !== undefined);
+  for (const state of ["Stopped", "Started", "Stopped", "Started"]) {
+    await edit(b, HA_RESOURCES, GUEST, { spec: { state } });
+    await sites.run(5);
+  }
+  b.powerOff();
+  assert.equal(await outcomeOf(sites, sites.promote(a, "Unplanned")), "Completed");
+  promoted.restore();
+  b.powerOn();
+  b.powerOff(b.nodes.slice(2));
+  await sites.until("the first run back", () => a.record(GUEST)?.status?.sent?.epoch === 3);
+  b.powerOn(b.nodes.slice(2));
+  await sites.run(30);
+  assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
+  assert.deepEqual([sites.starts.at(-1)?.hasAll, sites.violations], [true, []]);
+});
 
 for (const backupBefore of ["mirror", "promotion"] as const)
   describe(`a promoted site whose etcd is restored to before the ${backupBefore}`, () => {

@@ -137,6 +137,14 @@ export class Ledger {
     return this.#entries.get(uid ?? "")?.mirrorId;
   }
 
+  /** The highest run number of any Guest of this mirror, including the Guests that are gone. */
+  lastRunOfMirror(id: string): number {
+    return Math.max(
+      0,
+      ...[...this.#entries.values()].map(({ mirrorId, run }) => (mirrorId === id && run?.number) || 0),
+    );
+  }
+
   withoutSpentReleases(guest: Guest): Guest {
     const annotations = { ...guest.metadata.annotations };
     for (const { key } of RELEASE_ANNOTATIONS) {

@@ -227,7 +227,8 @@ export class Receiver {
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
     // The received snapshot's run number must exceed the local Guest's, even if a snapshot of the same mirror epoch has
     // a lower one. Otherwise stale disks on another node of this site would count as the newest data.
-    const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
+    const { guestOf, ledger } = this.#parts;
+    const counted = Math.max(guestOf(grant.mirror)?.status?.run?.number ?? 0, ledger.lastRunOfMirror(sender.id));
     const isReused = last > counted && snapshots.some((one) => hasCome(one) && one.stamp?.run === last);
     const run = isReused ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = received;

@@ -149,8 +149,8 @@ export class Inventory {
 
   /** Forces a rewrite of the DiskInventory after an etcd restore, which has reverted it. */
   #handleRestore(): void {
-    const { status, lastTransitionTime } = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) ?? {};
-    if (status !== "True" || lastTransitionTime === this.#restoredAt) return;
+    const { lastTransitionTime } = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) ?? {};
+    if (lastTransitionTime === this.#restoredAt) return;
     this.#restoredAt = lastTransitionTime;
     this.#written = undefined;
     this.#isUrgent = true;

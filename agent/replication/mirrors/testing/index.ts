@@ -49,6 +49,7 @@ export class FixedSite {
       clock,
       log,
       isInTouch: () => true,
+      ledger: { lastRunOfMirror: () => 0 },
       guestOf: () => {},
       mirrors: () => [this.#mirror],
       peer: () => ({ spec: { accept: this.accept } }) as ClusterPeer,
