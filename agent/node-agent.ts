@@ -76,7 +76,7 @@ export class NodeAgent {
   }
 
   /**
-   * Resolves live migrations and volume moves that a previous process left unfinished. Called before `run`, and needs
+   * Resolves live migrations and storage moves that a previous process left unfinished. Called before `run`, and needs
    * no API server. Abort the signal only if `run` will not be called.
    */
   async settleMoves(signal: AbortSignal): Promise<void> {

@@ -1,4 +1,7 @@
-/** Keeps a Role and its RoleBinding that grant "get" of named Secrets and ConfigMaps in a cluster's namespace. */
+/**
+ * Builds controllers that give Quorate's components read access to only the Secrets and ConfigMaps that they need. Each
+ * maintains a Role that lists those objects by name, and its RoleBinding, in a cluster's namespace.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { apply, type KubeApi, type KubeObject, type ResourceType, remove } from "../lib/kube/index.ts";
 import { type CacheSnapshot, type Controller, inOrder, type Plan } from "./runtime/index.ts";

@@ -318,7 +318,10 @@ export function isAdopted(api: MemoryApi): boolean {
   return cluster !== undefined && findCondition(cluster, "Adopted")?.status !== "False";
 }
 
-/** Whether the token or watchdog timeout is below the CRD's minimum. The simulated API accepts that; the CRM halts. */
+/**
+ * Whether a scenario has set corosync's token timeout or the watchdog timeout below the CRD's minimum. Unlike a real
+ * API server, the simulated one stores such values. The CRM then makes no decisions until they are corrected.
+ */
 export function hasInvalidTimings(api: MemoryApi): boolean {
   return api.all(CLUSTERS).some(({ spec }) => spec.tokenMilliseconds < 1000 || spec.ha.watchdogTimeoutSeconds < 5);
 }

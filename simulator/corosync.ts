@@ -51,7 +51,7 @@ export class Corosync {
   readonly #network: Network;
   readonly #daemons = new Map<string, Daemon>();
   readonly #onChange: (host: string) => void;
-  /** The pings that arrived, keyed by `from to`. */
+  /** Counts the corosync pings that reached each host, answered or not. Keyed by `<sending host> <receiving host>`. */
   readonly #received = new Map<string, Pings>();
   /** The pings that were answered, keyed by `from to`. */
   readonly #answered = new Map<string, Pings>();

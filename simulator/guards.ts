@@ -26,7 +26,8 @@ export class Guards {
   }
 
   /**
-   * Updates which guests count as protected by a watchdog.
+   * Updates the result of `has` for each HA guest. It becomes true once the guest has run under an armed watchdog for
+   * `CONFIRMED_MS`, while its agent was able to report that to the CRM.
    * @param canConfirm whether a node's agent can currently report to working controllers
    */
   check(canConfirm: (node: string) => boolean): void {

@@ -73,7 +73,12 @@ interface Majority {
   readonly ground: string;
 }
 
-/** The causes for which the CRM is not expected to fence a host by timeout. */
+/**
+ * The reasons that excuse the CRM from fencing a lost host by timeout.
+ * - `isSuspended`: fencing by timeout is off for now, as in a disarmed cluster or under a quorum override.
+ * - `needsDevice`: the node may be fenced only by a fence device.
+ * - `keepsGuests`: the host still renews its Lease, and is meant to keep running its guests without quorum.
+ */
 type Obstacles = Readonly<Record<"isSuspended" | "needsDevice" | "keepsGuests", boolean>>;
 
 export class LateFence {
@@ -200,7 +205,8 @@ export class LateFence {
   #ground(host: SimulatedNode, majority: { ground: string }): string | undefined {
     const lease = this.#lease(host);
     if (!lease || !this.#holdsLease(host) || Object.values(this.#obstacles(host)).includes(true)) return undefined;
-    // Include `wokeUp` to give the CRM more time when a frozen host resumes: it may report a stale membership.
+    // `wokeUp` counts how often the host resumed from a freeze. Each time restarts the CRM's deadline for fencing it,
+    // because the host may briefly report that it is still a corosync member.
     return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${this.#speaks(host)}`;
   }
 

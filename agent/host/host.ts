@@ -38,7 +38,10 @@ export interface Host {
   readonly folders: Folders;
   /** Overrides the addresses and capacity of the machine that this process runs on, for simulated hosts. */
   readonly hardware?: Hardware | undefined;
-  /** Opens a UDP port of the host that another program, such as corosync, has bound. @throws PortNotOpened */
+  /**
+   * Sends and receives network probes on a UDP port of the host, even while corosync has that port bound.
+   * @throws QuorateError PortNotOpened
+   */
   openPort(ends: PortEnds): SharedPort;
   /**
    * Pings another host from an address of this one. Absent where the network is simulated.

@@ -26,7 +26,10 @@ const MOST_SKIPPED = 64;
 const REPORT_EVERY_MS = 250;
 
 type Stopwatch = Pick<Clock, "elapsedMs">;
-/** A cheap, precise timer for single blocks. The host's `Clock` needs a system call and has a 10 ms resolution. */
+/**
+ * The clock for measuring how long one block of a stream takes to compress or send. The agent's usual `Clock` is
+ * unsuitable: each reading needs a system call, and has a resolution of only 10 ms.
+ */
 export const stopwatch: Stopwatch = { elapsedMs: () => performance.now() };
 
 /** Compresses an outgoing volume stream. In mode `Auto`, only while the network is the bottleneck and data shrink. */

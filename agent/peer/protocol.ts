@@ -57,7 +57,10 @@ const REQUESTS = {
     stream: record({
       to: snapshotId,
       from: optional(snapshotId),
-      /** The snapshot's name. Sent only to a mirror's peer site, which renames it for the guest's vmid there. */
+      /**
+       * The snapshot's name at the sender. Only mirrors set it. The name contains the guest's vmid, which the receiving
+       * site replaces with its own vmid for that guest.
+       */
       name: optional(text),
       resumes: optional(only(true)),
       removesEmpty: optional(only(true)),

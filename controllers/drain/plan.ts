@@ -78,7 +78,8 @@ export function planDrain(view: DrainView, { releaseNamespace, drainImage }: Dra
   const findings = [...(isCordoned ? [cordoned(node)] : []), ...(drained ? [drained] : [])];
   const holds = drained?.status === "False";
   const keepPod = (): Work => {
-    // Create the placeholder pod that makes a drain wait, unless the host is already drained and has no guests.
+    // `kubectl drain` waits only for pods, so a placeholder pod stands in for the host's guests. Create it if it is
+    // missing, except during a drain that has nothing left to wait for.
     if (pod === undefined)
       return isDraining && !holds
         ? NOTHING

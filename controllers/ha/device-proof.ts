@@ -54,8 +54,9 @@ export function fenceRequest(
 }
 
 /**
- * Whether fence devices may power the host off: it must have left corosync, and stopped renewing its Lease. With
- * `spec.quorumOverride`, a user must also request the power-off, as two quorate partitions could power each other off.
+ * Whether fence devices may power the host off: it must have left corosync, and stopped renewing its Lease. A user must
+ * also have requested the power-off if the fencing mode is Watchdog, or during a quorum override. An override can give
+ * both sides of a network split quorum, and each could then power the other off.
  */
 export function maySwitchOff({ spec }: ClusterNode, lease: Lease | undefined, host: HostObservation): boolean {
   const { mode, devices = [] } = spec.fencing;

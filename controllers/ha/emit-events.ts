@@ -12,7 +12,8 @@ export function emitEvent(
   { events, log }: { readonly events: EventRecorder; readonly log: Logger },
 ): void {
   log.info({ class: event.class, kind: event.kind, subject: event.subject, ...event.data }, event.message);
-  // Emit no Kubernetes Event for RequestStart -> Started: the CRM's start request and the agent each emit one.
+  // A guest's change from RequestStart to Started needs no Kubernetes Event, because two others cover the same start:
+  // one from the CRM when it requests the start, and one from the agent that performs it.
   const isImplied = event.kind === "guest.state" && event.data.from === "RequestStart" && event.data.to === "Started";
   if (event.class === "role" || isImplied) return;
   const objects = { guest: [...resources, ...guests], node: nodes, cluster: [] }[event.about];

@@ -99,7 +99,10 @@ export class LiveMigrationView {
     return sent.phase === "HandedOver" || this.#at(sent.target, sent)?.phase === "Resumed";
   }
 
-  /** Whether the live migration is already recorded: the Guest's status has its run number, or a later one. */
+  /**
+   * Whether the Guest's status already reflects the reported live migration. The migration begins guest run number
+   * `run` on its target, so that is the case once the status has reached that number.
+   */
   #isPast({ guest, run }: Report): boolean {
     const { status } = this.#objects.guests.find(({ metadata }) => metadata.name === guest) ?? {};
     return (status?.run?.number ?? 0) >= run;

@@ -187,7 +187,10 @@ function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { vie
   return conditionsOf([finding], status?.conditions, metadata.generation, rfc3339(wallMs));
 }
 
-/** The failure of a forced Migration whose guest may not be placed on the target, for example because of an HARule. */
+/**
+ * Builds the Failed result for a Migration with `spec.force`, which takes a guest from a host that is off, when HA may
+ * not start the guest on the requested target, for example because of an HARule.
+ */
 function barred({ spec: { guestName, targetNodeName } }: Migration): MigrationVerdict {
   return failed(
     "TargetNotAllowed",

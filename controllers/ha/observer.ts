@@ -257,7 +257,10 @@ export class LeaseObserver {
     return seen !== undefined && now - seen.changedAt >= reportFreshness;
   }
 
-  /** Whether a user confirmed that this boot of the host is off, and its Lease has expired. */
+  /**
+   * Whether the host counts as off because a user ran `kubectl quorate confirm-off`. The confirmation counts only if
+   * the node's Lease has not changed holder since, and has expired.
+   */
   #isConfirmedOff(node: ClusterNode, leases: readonly Lease[], now: Milliseconds): boolean {
     const { name } = node.metadata;
     const lease = leaseOf(name, leases);

@@ -15,8 +15,9 @@ export function isQueued({ status }: Pick<HAResource, "status">): boolean {
 }
 
 /**
- * Status writes that explain why guests are not under HA yet.
- * @param state the CRM's in-memory state, which may be ahead of the cached objects
+ * Returns status updates for the HAResources that the CRM does not manage yet. Each sets the Ready condition to the
+ * reason, such as a cluster without quorum.
+ * @param state the CRM's in-memory state; a guest in it is managed, even if its cached HAResource does not show that
  */
 export function queuedWrites(objects: ClusterObjects, state: CrmState, quorate: boolean, wall: string): Write[] {
   const lacking = new Map(complaints(objects).map((complaint) => [complaint.resource.metadata.name, complaint]));

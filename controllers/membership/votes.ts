@@ -5,8 +5,9 @@ import { totalVotes } from "./corosync-config.ts";
 import type { Published } from "./rollout-types.ts";
 
 /**
- * The largest vote total, including the QDevice's votes, of any corosync.conf that a node may still run. While the
- * ConfigMap is unreadable, the value in the Cluster's status is kept. Undefined before the first corosync.conf.
+ * The total of corosync votes, including the QDevice's, of which a majority is needed. Until all nodes run the newest
+ * corosync.conf, an earlier version's total applies if it is larger. Without a readable corosync.conf (`published`),
+ * returns the total last recorded in the Cluster's status, if any.
  */
 export function publishedVotes(
   cluster: Cluster,

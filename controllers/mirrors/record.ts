@@ -64,8 +64,8 @@ export function awaitsRest({ status }: GuestMirror): boolean {
 }
 
 /**
- * A token that the peer echoes to prove that its reported role is recent. The token changes with each etcd restore,
- * host boot and promotion at this site.
+ * A token that this site sends when it asks for the peer site's mirror role, and that the peer returns in its reply. It
+ * changes with each etcd restore, host boot and promotion here, so replies from before these can be ignored.
  */
 export function contactRequest(site: Site, epoch: number, promotionRequest: PromotionRequest): string {
   return storeMark(site.cluster) + sha256(JSON.stringify([site.boots, epoch, promotionRequest.unplanned])).slice(0, 12);
@@ -155,7 +155,7 @@ function factsOf(
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
   // Agents check the GuestMirror before a start only if the Guest has `MIRROR_ANNOTATION`.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  // An unrelated local Guest may have the mirrored guest's name. A change of roles need not wait for it to stop.
+  // Whether the local Guest of this name is unrelated to the mirror. If so, `isAtRest` does not require it to stop.
   const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
   const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;

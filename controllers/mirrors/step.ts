@@ -29,7 +29,7 @@ export interface Facts {
   readonly endedEpoch: number;
   /** The role and epoch recorded on each node's volumes. */
   readonly volumes: readonly MirrorVolumes[];
-  /** The mirror state stored on the guest's volumes, at the node that handles this site's end of the mirror. */
+  /** The entry of `volumes` for the node that sends or receives this mirror at this site. */
   readonly held: MirrorVolumes | undefined;
   readonly sent: MirrorRun | undefined;
   readonly hasFailed: boolean;

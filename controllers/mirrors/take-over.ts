@@ -72,7 +72,10 @@ function definitionFrom(site: Site, record: GuestMirror, text: string | undefine
   return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
 }
 
-/** Throws DataMissing unless one node has copies of all the guest's volumes. Missing ones would be created empty. */
+/**
+ * Returns `definition` if a single node at this site has copies of all the volumes that it lists. Otherwise throws
+ * DataMissing, because a promotion would start the guest with empty disks in place of the missing ones.
+ */
 function requireCopied(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
   const names = definition.volumes.map(({ name }) => name);
   const lacking = (record.status?.nodes ?? []).map(({ volumeNames = [] }) =>

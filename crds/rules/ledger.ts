@@ -23,7 +23,10 @@ export interface LedgerEntry {
   readonly uid: string;
   /** The guest's latest run: its number, the node with its disks, and the volumes moved to another storage. */
   readonly run?: { readonly number: number; readonly nodeName: string; readonly moved?: readonly MovedVolume[] };
-  /** The `spec.id` of the guest's GuestMirror. Cleared once an annotation lets the Guest start without its mirror. */
+  /**
+   * The `spec.id` of the guest's GuestMirror. It shows that the peer site may run the guest, even if an etcd restore
+   * erased the mirror. Cleared when the Guest is released from its mirror by one of `RELEASE_ANNOTATIONS`.
+   */
   readonly mirrorId?: string;
   /** The annotations (`key=value`) that allow this formerly mirrored Guest to start without a GuestMirror. */
   readonly releases?: readonly string[];

@@ -224,7 +224,8 @@ export class WorkQueue {
     }
     const alarm = { atMs, cancel: new AbortController() };
     this.#alarm = alarm;
-    // The clock advances in 10 ms steps, so the timer can seem to fire early and be set again. Wait at least 1 ms.
+    // `elapsedMs` advances in 10 ms steps, so when the timer fires, the key may not appear due yet, and the timer is
+    // set again for the remainder. The 1 ms minimum keeps that from becoming a busy loop.
     const ms = Math.max(1, atMs - this.#clock.elapsedMs());
     this.#clock.sleep(ms, alarm.cancel.signal).then(
       () => this.#ring(alarm),

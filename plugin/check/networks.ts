@@ -25,7 +25,10 @@ export function sharedNetworks(hosts: Hosts): { networks: string[]; leftOut: str
   return { networks, leftOut };
 }
 
-/** Why the network makes a poor link beside the networks `others`. Undefined if it makes a good one. */
+/**
+ * Why `network` is a poor choice for a corosync link: on some host it is virtual, is down, or shares a network card
+ * with one of `others`, the networks of the other links. Undefined if it is a good choice.
+ */
 export function flawOf(hosts: Hosts, network: string, others: readonly string[]): string | undefined {
   const taken = others.flatMap((other) => endsOf(hosts, other));
   for (const { host, interface: name, cards, isDown } of endsOf(hosts, network)) {

@@ -206,8 +206,9 @@ async function put(side: Side, spec: Wanted): Promise<void> {
 }
 
 /**
- * Revokes the peer's CA certificates that are in `before` but not in `after`, and lifts the revocation of all in
- * `after`. Revocations are Cluster annotations, so reapplying an old ClusterPeer manifest cannot undo them.
+ * Records that the CA certificates trusted for a peer cluster change from `before` to `after`: dropped ones are marked
+ * as revoked, and those in `after` are unmarked. The marks are annotations of the Cluster, so that reapplying an old
+ * ClusterPeer manifest cannot make a dropped certificate trusted again.
  */
 async function recordTrust(side: Side, before: readonly string[], after: readonly string[]): Promise<void> {
   const { metadata } = await clusterOf(side);

@@ -36,7 +36,7 @@ export interface Order extends MoveRequest {
   readonly wait: boolean;
 }
 
-/** For this long after a volume move is requested, a failure in the Guest's status may still be an earlier move's. */
+/** For this long after a storage move is requested, a failure in the Guest's status may still be an earlier move's. */
 const STALE_MS = 10_000;
 
 /** Moves volumes to another storage, after validating all moves. With `wait`, guests take turns, to limit I/O load. */
@@ -159,7 +159,7 @@ function follow(
     const lost = volumes.find((one) => (targetOf(one) ?? storageOf(one)) !== to);
     if (lost !== undefined)
       throw new QuorateError("Aborted", `${name}: the move of volume "${lost}" was cancelled by a change of the spec`);
-    // A cancelled volume move is over only once the agent has seen the changed spec (`observedGeneration`). Until then,
+    // A cancelled storage move ends only once the agent has seen the changed spec (`observedGeneration`). Until then,
     // the agent may be working on the move even if `status.volumeMoves` does not list it.
     const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
     const isStale = status === "False" && observedGeneration !== guest.metadata.generation;

@@ -81,7 +81,7 @@ export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mi
   // Change the storage in `spec.template.overrides` too, or reapplying the GuestTemplate would revert the change.
   const overrides = guest.spec.template?.overrides?.volumes ?? [];
   const template = overrides.some(isChanged) && { template: { overrides: { volumes: retarget(overrides) } } };
-  // The unfinished volume moves. One that was just cancelled is gone from the spec, but is still in the status.
+  // The unfinished storage moves. One that was just cancelled is gone from the spec, but is still in the status.
   const begun = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   const moving = moves.map((move) => move.name);
   const cancelled = chosen.filter(

@@ -105,8 +105,8 @@ export class DataRules implements DiskObserver {
   }
 
   /**
-   * Resets the checks after an etcd restore. A restored Guest may name a volume's former storage, which would look as
-   * if a storage move had made its copies unusable.
+   * Called after a simulated etcd restore. Forgets which copies were usable for a failover: the restore may revert a
+   * Guest to a volume's former storage, and the check that storage moves keep copies usable would then fail falsely.
    */
   storeRestored(): void {
     this.health.storeRestored();

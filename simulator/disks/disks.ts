@@ -70,7 +70,7 @@ export interface DiskObserver {
   isSuperseded?(guest: Writer, node: string): boolean;
   /** The guest has opened its disks on the node, and has not written yet. */
   starts(guest: Writer, node: string): void;
-  /** A live migration or volume move resumes the guest on the node. It has not written yet. */
+  /** A live migration or storage move resumes the guest on the node. It has not written yet. */
   resumes(guest: Writer, node: string): void;
   /** Called after a volume is hot-plugged, before the guest first writes to it. */
   plugged(guest: Writer, node: string, id: VolumeId): void;
@@ -133,7 +133,8 @@ export class Disks {
       pool: (...place) => this.pool(...place),
       snapshots: this.snapshots,
       images: this.images,
-      // Check whether deleting a volume loses guest writes. Skip vmids with no simulated writes, as in a FailoverTest.
+      // Report each deleted volume to the data-loss checks, but only if the simulator generates writes for its guest.
+      // It generates none for a FailoverTest's temporary guest, for example.
       onRemoved: (node, id, contents) => this.writerOf(id.vmid, node) && this.observer?.removed(node, id, contents),
       onChange: () => this.migrations.changed(),
       onRestored: (...restore) => this.#restored(...restore),

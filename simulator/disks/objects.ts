@@ -7,7 +7,7 @@ import { STORAGE } from "./pool.ts";
 
 export const STORAGES: ClusterStorage[] = [{ name: STORAGE, type: "ZFS", dataset: STORAGE, shared: false }];
 
-/** Extra storages for scenarios with volume moves. A move to "fast" keeps snapshots; a move to "zvols" loses them. */
+/** Extra storages for scenarios with storage moves. A move to "fast" keeps snapshots; a move to "zvols" loses them. */
 const FURTHER_STORAGES: ClusterStorage[] = [
   { name: "fast", type: "ZFS", dataset: "fast", shared: false },
   { name: "zvols", type: "ZFS", dataset: "zvols", shared: false, volumeFormat: "Block" },

@@ -41,7 +41,7 @@ export interface Volume {
   incoming?: { readonly content: Content } | undefined;
   /** Writes that a QEMU block mirror has not flushed to this volume yet. Snapshots do not include them. */
   cached?: { readonly content: Content } | undefined;
-  /** For the target of a volume move: when the last completed transfer into it began, as a `PoolContext.next` value. */
+  /** For a storage move's target: when the last completed transfer into it began, as a `PoolContext.next` value. */
   syncBegan?: number;
   /** The volume's snapshots, oldest first. */
   snapshots: StoredSnapshot[];

@@ -221,7 +221,7 @@ export class Results {
       .filter((volume) => !wasRemoved(volume));
   }
 
-  /** The contents of a backup's volumes, in the guest's order. */
+  /** Reads each volume's data from the simulated backup `id`, in the order of the backed-up Guest's volumes. */
   #stored(id = ""): Data {
     const { repository, images } = this.#world.disks;
     return [...(repository.snapshots.get(id)?.files ?? [])].flatMap(([path, file]) => {

@@ -119,7 +119,10 @@ const change = oneOf(
   host(powerCycle, during(powerCycle, host(newDisks))),
 );
 
-/** A fault sequence: a synchronous replication target fails, the guest is changed, and the target returns outdated. */
+/**
+ * Generates a test sequence: a fault disables the node with a guest's synchronous copy, the guest undergoes operations
+ * such as a restart, and the fault ends. The node then has an outdated copy, which no failover may take as in sync.
+ */
 const interrupted: Motif = (scene) => {
   const faults = [
     power,

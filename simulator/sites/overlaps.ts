@@ -72,7 +72,10 @@ export class Overlaps {
     if (this.#sites.time.now - this.#sampledAt >= SAMPLE_MS) this.#sample();
   }
 
-  /** Checks for overlapping operations after an API write, because periodic samples would miss brief ones. */
+  /**
+   * Called after each write to the simulated API. Counts the pairs of operations, such as a backup and a migration,
+   * that are pending for one guest at once. Periodic sampling alone would miss brief overlaps.
+   */
   written({ type }: StoreWrite): void {
     if (type.kind !== "Lease") this.#sample();
   }

@@ -19,7 +19,7 @@ export interface Leak {
   readonly what: string;
 }
 
-/** Reasons that block a volume move until an administrator acts. */
+/** Reasons that block a storage move until an administrator acts. */
 const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSupported"];
 
 /** Detects a ReplicationJob's copy that was usable for a failover before a storage move, but is not afterwards. */
@@ -55,7 +55,7 @@ export function isMoving(guest: Guest): boolean {
   return volumeMoves(guest).length > 0 && !REFUSALS.includes(findCondition(guest, VOLUMES_MOVED)?.reason ?? "");
 }
 
-/** Finds volume moves that should have finished, and disks that finished moves left behind. */
+/** Finds storage moves that should have finished, and disks that finished moves left behind. */
 export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean): Leak[] {
   const { api, disks, guests } = world;
   return [...disks.writers.values()].flatMap((writer) => {

@@ -7,8 +7,11 @@ import { type Content, numberOf, TORN } from "../disks/records.ts";
 import type { Process } from "../process.ts";
 
 /**
- * The points at which faults can be injected while synchronous replication starts, ends or fails over. The Guest's
- * status becomes InSync between `joined` and `synced`, and OutOfSync before `leave`.
+ * The steps of synchronous replication at which the simulator can inject a fault.
+ * - `replicate`, `prepare`, `copy`: before a session's initial replication run, target setup, and copy of later writes.
+ * - `joined`, `synced`: the target has all writes; the Guest's status has recorded that as InSync.
+ * - `leave`, `left`: before and after the source ends the session.
+ * - `promote`: a failover has applied one volume's clone to its copy.
  */
 export const SYNC_STEPS = ["replicate", "prepare", "copy", "joined", "synced", "leave", "left", "promote"] as const;
 

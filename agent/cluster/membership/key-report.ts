@@ -40,7 +40,8 @@ export class KeyReport {
       if (this.#sealed?.of !== of) this.#sealed = { of, text: await sealKey(key, namespace, to) };
       return { ...news, sealedKey: this.#sealed.text };
     } catch (error) {
-      // If the corosync key cannot be encrypted for the controllers, still report its fingerprint.
+      // The controllers asked for an encrypted copy of the corosync key, because they lost theirs. If encrypting fails,
+      // report only the fingerprint, which still shows which key this host has.
       log.warn({ reason: classify(error).reason }, `the key can't be encrypted to "${to}": ${classify(error).message}`);
       return news;
     }

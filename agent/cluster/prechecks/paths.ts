@@ -4,7 +4,7 @@ import { type ClusterNode, findCondition, isLeaving } from "../../../crds/index.
 /** One corosync link to probe: the addresses and UDP port between this host and one other host. */
 export interface Path {
   readonly peer: string;
-  /** Each probe carries the uids of both ClusterNodes, so that it cannot be attributed to other nodes. */
+  /** The uid of the other host's ClusterNode. A received probe counts only if it is from this uid to `ownUid`. */
   readonly peerUid: string;
   readonly ownUid: string;
   readonly link: number;

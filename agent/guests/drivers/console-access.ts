@@ -18,6 +18,9 @@ export interface ConsoleAccess {
   connect(guest: GuestKey, kind: "Serial" | "VNC"): Promise<Duplex>;
   /** The retained tail of the guest's serial console output on this host. Empty if the guest never ran here. */
   log(guest: GuestKey): Promise<Buffer>;
-  /** Runs a command as the guest's root. The caller handles `error` and ends the process. @throws NotStarted */
+  /**
+   * Runs a command inside the guest, as the root user. The caller must listen for the returned process's `error` event,
+   * and kill the process when done with it. @throws QuorateError NotStarted
+   */
   exec?(guest: GuestKey, execution: Execution): Promise<Executed>;
 }

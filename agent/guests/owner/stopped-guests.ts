@@ -61,7 +61,8 @@ export function stoppedGuests(
   };
   const beginRun = async (name: string) => {
     const guest = knownGuest(options, name);
-    // A new run number marks this node's disks as the newest, so require that the guest is bound and last ran here.
+    // Stamping this node's disks with a new run number declares them the guest's newest data. Skip that unless the
+    // guest is bound to this node and also last ran here, because another node could have newer data.
     if (guest.status?.nodeName !== node || guest.status.lastNodeName !== node) return;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     await stampRun(volumes, await options.holds(guest, true), options);

@@ -217,7 +217,8 @@ export class Lrm {
   /** Reloads the watch caches once per Lease acquisition: guests may have failed over while the Lease was not held. */
   #listOnce({ storeWentBack }: Observed): void {
     const { epoch } = this.#state;
-    // After an etcd restore, reload the caches only once the controllers have corrected the restored objects.
+    // `storeWentBack` is true while the controllers repair the objects after an etcd restore. Mark the caches as
+    // outdated meanwhile, so that they are reloaded after the repair.
     if (epoch === undefined || storeWentBack) this.#listedEpoch = undefined;
     if (epoch === undefined || storeWentBack || this.#isListed || this.#listing !== undefined) return;
     this.#listing = this.#attempt("read what is to run here", async () => {

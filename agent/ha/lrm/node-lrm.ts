@@ -123,7 +123,10 @@ export class NodeLrm {
     });
   }
 
-  /** Records the LRM's latest inputs, and returns them. It must not await, or the LRM would act on stale inputs. */
+  /**
+   * Remembers the inputs of the LRM's next decision, and checks them for guests that shut themselves down. Returns them
+   * unchanged, and synchronously: during an await, they could become outdated before the LRM acts on them.
+   */
   #observed(inputs: LrmInputs): LrmInputs {
     this.#last = inputs;
     void this.#shutdowns.observe(inputs.guests);

@@ -57,7 +57,10 @@ export class SelfShutdowns {
     this.#phases.delete(guest);
   }
 
-  /** Saves each moving guest's `Phase` on the host. A failed write is ignored, and repeated by the next call. */
+  /**
+   * Writes to a file which guests are being moved to another node, and whether the agent has stopped them for that, so
+   * that a restarted agent knows. A failed write throws no error; the next call retries it.
+   */
   async #store(): Promise<void> {
     const moves = [...this.#phases].flatMap(([name, phase]) => (phase === "Ran" ? [] : { name, phase }));
     if (JSON.stringify(moves) === this.#stored) return;

@@ -6,7 +6,7 @@ type FinalAction = "disarmWatchdog" | "releaseLease" | "vacate";
 /** Prevents anything but the agent from starting the given guests, even after a reboot. */
 export interface StartBarring {
   set(guests: readonly string[]): Promise<void>;
-  /** Suspends the block that `set` put on starting these guests. The block applies again after a reboot. */
+  /** Undoes `set` for all guests until the host reboots. @param guests the guests to block again after a reboot */
   lift(guests: readonly string[]): Promise<void>;
 }
 

@@ -66,7 +66,10 @@ export async function mountShare(host: Host, store: string, share: Share, run: s
   }
 }
 
-/** Detaches the share, if it is mounted, without contacting the server, which may be unreachable. */
+/**
+ * Unmounts a BackupStore's NFS or CIFS share, if mounted, without contacting the file server, which may be down.
+ * @param run the id that was passed to `mountShare`, which names the mount point
+ */
 export async function unmountShare(host: Host, run: string): Promise<void> {
   const point = mountPointOf(run);
   const detach = ["--lazy", "--no-canonicalize", "--internal-only", point];

@@ -108,7 +108,10 @@ export class SnapshotRecords {
 
 /** How many deleted snapshots are remembered per guest: half a year of hourly ones. */
 const MAX_DELETED = 4096;
-/** The host file that lists a guest's deleted snapshots, for their removal from copies. Ignored if damaged. */
+/**
+ * The format of the per-guest file that lists deleted snapshots, so that replication also deletes them on other nodes.
+ * A damaged file is treated as an empty list.
+ */
 const DELETED = new StateFile<readonly string[]>(list(text), { use: undefined });
 
 /** The on-disk names of a guest's deleted GuestSnapshots. Replication destroys them on copies that still have them. */

@@ -40,8 +40,9 @@ export function forgetHandover(host: Host, vmid: number): Promise<void> {
 }
 
 /**
- * Recovers a guest's last writes on this node, if it fails over back here soon after a live migration away. That
- * migration rolled the local disks back to a snapshot, and kept the later writes as recovery points. Resumable.
+ * Restores this node's disks to the moment at which the guest left by live migration, for a failover back to this node.
+ * To turn the disks into copies, the migration rolled them back to a snapshot, and kept the later writes as recovery
+ * points. Those points replace the disks here. After an interruption, call it again.
  * @param beforeReplace awaited before the first disk is replaced
  * @returns `Lost` if those writes cannot be recovered, although the CRM may have chosen this node because of them
  */

@@ -204,7 +204,10 @@ export class NodeReplication {
     await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
   }
 
-  /** Replicates volumes that are moving to another storage to the job's target. The job's status is not updated. */
+  /**
+   * During a storage move, replicates the guest's new disks to the job's target node, so that the target has copies of
+   * them when the guest switches over. This extra run is not recorded in the job's status.
+   */
   async sendMoved(
     job: ReplicationJob,
     guest: Guest,

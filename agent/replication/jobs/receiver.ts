@@ -54,7 +54,10 @@ export class ReplicationReceiver {
   mirrored: MirroredGuests | undefined;
   /** Handles live migration connections. `isAwaited`: whether a guest is migrating here from the node `peer`. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
-  /** Handlers of other agents' connections by purpose, such as "synchronous". Live migrations use `channels`. */
+  /**
+   * Handlers for incoming connections from other agents, keyed by the name in the request, such as "synchronous". A
+   * connection with any other name belongs to a live migration, and goes to `channels.handler`.
+   */
   readonly named = new Map<string, ChannelHandler>();
   clones: CloneGuard | undefined;
   recoveryPointsCreated = 0;

@@ -122,7 +122,7 @@ export class Removals {
       lock = await acquire("Removal");
       const now = this.#options.guest(job.spec.guestName);
       if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;
-      // A volume move in progress may create more copies, in which case the job's cleanup must be repeated later.
+      // A storage move in progress may create more copies, in which case the job's cleanup must be repeated later.
       const isMoving =
         locks.isHeld(job.spec.guestName, "VolumeMove", "VolumeMoveRestart", "UnfinishedSwitch") ||
         !isDeepStrictEqual(volumes(now), volumes(guest));

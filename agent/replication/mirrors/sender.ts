@@ -67,7 +67,10 @@ export class Sender {
   readonly #done = new Map<string, CompletedRun>();
   /** By guest: the result of `runKeyOf` when its mirror run began. The run is cancelled if that result changes. */
   readonly #runKeys = new Map<string, string>();
-  /** By guest: when (monotonic time) an extra mirror run was requested, after a stop or a restore of its disks. */
+  /**
+   * The guests that need an unscheduled mirror run because they were stopped or restored, each with the time of the
+   * request (monotonic ms). Only a run that began at or after that time satisfies the request.
+   */
   readonly #last = new Map<string, number>();
 
   constructor(parts: MirrorParts, options: SenderOptions) {

@@ -44,7 +44,10 @@ interface Run {
   succeeded?: boolean;
 }
 
-/** Drives synchronous replication from this node for one guest. Its in-memory state affects only timing. */
+/**
+ * Starts, monitors and ends the synchronous replication of one guest that runs on this node. An agent restart may
+ * safely lose this object's fields: they affect only when a step is taken or retried.
+ */
 export class Source {
   readonly #parts: SyncParts;
   readonly #mechanics: SyncMechanics;

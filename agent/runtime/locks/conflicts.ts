@@ -81,7 +81,7 @@ const OUT_OF_SYNC: readonly Operation[] = [
 
 /** For each operation that holds a guest's lock: which others wait, are refused, or abort it. The rest may overlap. */
 const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>> = {
-  // Taking a snapshot waits for a volume move, which copies only the snapshots that existed when it began.
+  // Taking a snapshot waits for a storage move, which copies only the snapshots that existed when it began.
   VolumeMove: { Waits: ["Snapshot", "VolumeMove"], Aborts: ["Start", ...BEFORE_MOVE] },
   VolumeMoveRestart: { Waits: ["Snapshot", "VolumeMove"], Refused: ["Start"], Aborts: BEFORE_MOVE },
   VolumeSwitch: SWITCH,
@@ -128,7 +128,7 @@ export interface Holder {
   readonly operation: Operation | State;
   /** A detail that lock messages append to the operation: an object's name, or a phrase such as `to n2`. */
   readonly name?: string | undefined;
-  /** The node to which the operation sends. Two transfers of a guest to one node never overlap. */
+  /** The node to which the operation sends the guest's data. Operations with the same target exclude each other. */
   readonly target?: string | undefined;
   /**
    * Set if this restore of a snapshot or backup repairs half-restored disks. A planned promotion of the peer site waits

@@ -69,7 +69,8 @@ export class LockStatus {
       const holder = holders.find((each) => each.operation === operation);
       if (holder !== undefined) return { lock, message: `${name} is busy: ${describeHolder(holder)}` };
     }
-    // No operation listed in SHOWN holds the guest's lock. If one is waiting for the lock, report what blocks it.
+    // The Guest's status reports only the operations in `SHOWN`, and none of them holds a lock on this guest. If one of
+    // them is waiting for a lock, return a message that names it and the operation that it waits for.
     for (const [operation] of SHOWN) {
       const request = locks.waiting(name).find((each) => each.operation === operation);
       if (request !== undefined) return { message: `${request.message}; ${describeHolder(request)} waits` };

@@ -132,7 +132,10 @@ export function isRetainedId(job: JobId | undefined): boolean {
   return job !== undefined && /[a-z]$/.test(job);
 }
 
-/** Whether `job` is `<vmid>-user`, the id in snapshots that must stay until their GuestSnapshot object is deleted. */
+/**
+ * Whether the job id in a snapshot's name is `<vmid>-user`. That id marks a snapshot as belonging to a GuestSnapshot
+ * object rather than to a replication job, so it must be kept until that object is deleted.
+ */
 export function isUserId(job: JobId | undefined): boolean {
   return job?.endsWith("-user") === true;
 }

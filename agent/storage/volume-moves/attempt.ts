@@ -25,11 +25,11 @@ const POLL_MS = 250;
 const CONVERGED_BYTES = 8 * 2 ** 20;
 const PAUSE_LIMIT_MS = 10_000;
 /**
- * A volume move replicates its new disks repeatedly, until a pass takes less than QUICK_RUN_MS, or MOST_ROUNDS times.
+ * A storage move replicates its new disks repeatedly, until a pass takes less than QUICK_RUN_MS, or MOST_ROUNDS times.
  * That shortens the last transfer, during which the guest's ReplicationJobs are blocked.
  */
 const [QUICK_RUN_MS, MOST_ROUNDS] = [10_000, 4];
-/** How often a volume move tries to replicate its new disks before it gives up, and the pause between tries. */
+/** How often a storage move tries to replicate its new disks before it gives up, and the pause between tries. */
 const [TRIES, RETRY_MS] = [6, 20_000];
 const STOP_WITHIN_MS = 600_000;
 
@@ -97,7 +97,7 @@ export class Attempt {
     return sizes;
   }
 
-  /** Rereads the Guest from the API server, and throws if the volume moves were reverted or are blocked. */
+  /** Rereads the Guest from the API server, and throws if the storage moves were reverted or are blocked. */
   async #confirm(): Promise<MoveView> {
     const view = await confirmedView(this.#parts, this.#guest);
     const wanted = volumeMoves(view.guest);
@@ -123,7 +123,7 @@ export class Attempt {
     this.#sources = await Promise.all(pairs.map((pair) => sourceOf(parts, view, pair)));
     await requireSpace(parts, this.#sources);
     for (const { to } of pairs) await adoptLeftover(parts, guest, to);
-    // Make any old disk at the volume move's destination a recovery point: it may hold writes that a failover lost.
+    // Make any old disk at the storage move's destination a recovery point: it may hold writes that a failover lost.
     for (const { to } of pairs) if ((await driverOf(parts, to).inspect([to]))[0]?.exists) await retire(parts, to);
     await (isRunning
       ? parts.guestRecords.keepRunning(guest)
@@ -189,7 +189,7 @@ export class Attempt {
   }
 
   /**
-   * Sends a volume move's new disks to the guest's replication targets. The old disks are still replicated meanwhile.
+   * Sends a storage move's new disks to the guest's replication targets. The old disks are still replicated meanwhile.
    * @param isBehind the guest writes to the old disks, and no QEMU block mirror forwards those writes to the new ones
    */
   async #seed(isBehind = false): Promise<void> {
@@ -210,10 +210,10 @@ export class Attempt {
         await this.#converge();
         // Update the new disks from the old ones before replicating them, or stale data would get a current stamp.
         if (isBehind) await this.#sync(this.#sources, "Snapshot", "Copying").then(() => this.#show("Replicating"));
-        // Let replication replace a conflicting copy left by an earlier volume move. It is kept as a recovery point.
+        // Let replication replace a conflicting copy left by an earlier storage move. It is kept as a recovery point.
         const settings = { setAsideOnNodeName: targetOf(job) };
         const limit = job.spec.bandwidth !== undefined && { bytesPerSecond: bytesOf(job.spec.bandwidth) };
-        // With `isBehind`, the volume move copied each disk at a different moment while the guest was writing.
+        // With `isBehind`, the storage move copied each disk at a different moment while the guest was writing.
         // Replicate the new disks separately, because a common snapshot would make them look consistent.
         for (const set of isBehind ? volumes.map((volume) => [volume]) : [volumes])
           await replication.sendMoved(job, view.guest, { volumes: set, settings, ...limit }, own, signal);
@@ -298,7 +298,7 @@ export class Attempt {
   }
 
   /**
-   * Waits for the end of the guest's operations that a volume move cannot abort, such as backups.
+   * Waits for the end of the guest's operations that a storage move cannot abort, such as backups.
    * @param then called before another such operation can take the guest's lock
    */
   async #untilOnlyRuns(then?: () => Promise<void>): Promise<void> {

@@ -33,6 +33,6 @@ export interface DiskCopier {
   sync(pair: DiskPair, source: SyncMode, options: CopyOptions): Promise<void>;
   /** Flushes writes to a disk on the new storage, so that its next snapshot includes them. */
   flush(disk: Disk): Promise<void>;
-  /** Removes an interrupted volume move's temporary snapshot and partial receive, but not its new disk. Idempotent. */
+  /** Removes an interrupted storage move's temporary snapshot and partial receive, but not its new disk. Idempotent. */
   cleanUp(pair: Pick<DiskPair, "from" | "to">): Promise<void>;
 }

@@ -26,7 +26,8 @@ export async function pipeStream(
     for await (const piece of checked(source.stdout ?? [], receiving)) {
       if (target.stdin === null) break;
       await withinStall("receiving a snapshot", written(target.stdin, piece)).catch(async (error: unknown) => {
-        // A broken pipe usually means that the receive command failed. Throw that command's error, which has the cause.
+        // A write to the receiving process usually fails because that process has exited. Unless the write timed out,
+        // call `succeeded` to throw the process's own error, which explains more than "broken pipe".
         if (classify(error).reason !== "StorageStalled") await succeeded("receiving a snapshot", receiver);
         throw error;
       });

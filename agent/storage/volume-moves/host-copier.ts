@@ -18,7 +18,7 @@ import {
 import type { CopyOptions, DiskCopier, DiskPair } from "./disk-copier.ts";
 import { pipeStream } from "./host-copier-stream.ts";
 
-/** Identifies volume moves to `SnapshotAccess`, which tracks open snapshots by the name of their reader. */
+/** Identifies storage moves to `SnapshotAccess`, which tracks open snapshots by the name of their reader. */
 const READER = "move";
 const SECTOR_BYTES = 512;
 const [DESTROY_TRIES, DESTROY_PAUSE_MS] = [10, 500];
@@ -95,7 +95,7 @@ export class HostCopier implements DiskCopier {
     if (!(await this.#state(to)).exists) await this.#driver(to).replication?.remove(to, jobOf(to));
   }
 
-  /** Sends the named snapshots to a volume move's new storage, where they form a read-only copy until `activate`. */
+  /** Sends the named snapshots to a storage move's new storage, where they form a read-only copy until `activate`. */
   async #sendSnapshots(pair: DiskPair, state: VolumeState, names: readonly string[], options: CopyOptions) {
     const { from, to, fileSystem } = pair;
     const [source, target] = [this.#driver(from), this.#driver(to)];
@@ -174,12 +174,12 @@ export class HostCopier implements DiskCopier {
   }
 }
 
-/** Snapshot names contain a ReplicationJob id. A volume move uses this one, which no real job has. */
+/** Snapshot names contain a ReplicationJob id. A storage move uses this one, which no real job has. */
 function jobOf({ vmid }: GuestVolume): string {
   return `${vmid}-0`;
 }
 
-/** The name of a volume move's temporary snapshot. It is constant, so that `cleanUp` finds it after a crash. */
+/** The name of a storage move's temporary snapshot. It is constant, so that `cleanUp` finds it after a crash. */
 function temporaryName(ref: GuestVolume): string {
   return snapshotName(jobOf(ref), 0, new Set());
 }

@@ -1,4 +1,4 @@
-/** The write-ahead journal of a volume move. It is removed when the move is completed or rolled back. */
+/** The write-ahead journal of a storage move. It is removed when the move is completed or rolled back. */
 import type { GuestVolumeStatus } from "../../../crds/index.ts";
 import { classify, type QuorateError } from "../../../lib/errors.ts";
 import type { Disk, GuestProcess } from "../../guests/drivers/index.ts";
@@ -47,7 +47,7 @@ export class Journals {
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, Journal>();
-  /** The read errors of unreadable volume move journals, by guest name. */
+  /** The read errors of unreadable storage move journals, by guest name. */
   readonly damaged = new Map<string, QuorateError>();
 
   constructor(host: Host, namespace: string) {
@@ -62,7 +62,7 @@ export class Journals {
         await this.read(file.slice(prefix.length, -".json".length));
   }
 
-  /** Loads a guest's volume move journal. A read error is stored in `damaged`, so that it blocks only this guest. */
+  /** Loads a guest's storage move journal. A read error is stored in `damaged`, so that it blocks only this guest. */
   async read(guest: string): Promise<void> {
     try {
       const journal = await JOURNAL.read(this.#host, this.#fileOf(guest));

@@ -1,4 +1,4 @@
-/** Determines from the API objects what blocks a guest's volume moves. Pure. */
+/** Determines from the API objects what blocks a guest's storage moves. Pure. */
 import { resolve } from "node:path";
 import {
   type Cluster,
@@ -42,7 +42,7 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
     const message = `volume "${name}" cannot move to storage "${to}": it has the dataset or path of "${from}"; choose another`;
     return { reason: "NotSupported", message };
   }
-  // All agents must support volume moves. After a failover, an older agent would start the guest from the half-copied
+  // All agents must support storage moves. After a failover, an older agent would start the guest from the half-copied
   // disk on the new storage.
   const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
   if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
@@ -74,7 +74,7 @@ export function copyingJobs({ node, jobs }: Pick<MoveView, "node" | "jobs">): Re
 }
 
 /**
- * Why a volume move must wait until replication has caught up: a job is failing or has no copy, or a volume is being
+ * Why a storage move must wait until replication has caught up: a job is failing or has no copy, or a volume is being
  * added. The move's last transfer blocks the guest's snapshots, and so must be short.
  */
 export function obstacleToRuns(view: MoveView): Obstacle | undefined {

@@ -35,7 +35,7 @@ export function driverOf({ storages, node }: MoveParts, { storage }: VolumeRef):
   throw new QuorateError("StorageMissing", `storage "${storage}" is not on ${node}; see Cluster.spec.storages`);
 }
 
-/** Turns a disk or copy that a volume move has made obsolete into a recovery point. */
+/** Turns a disk or copy that a storage move has made obsolete into a recovery point. */
 export async function retire(parts: MoveParts, ref: VolumeRef & { readonly guest?: string }): Promise<void> {
   const driver = driverOf(parts, ref);
   await driver.requireGuest(ref, ref.guest);
@@ -48,7 +48,7 @@ export function storageInStatus({ status }: Guest, volume: string): string | und
 }
 
 /**
- * Marks a disk that a volume move left on another storage as owned by a recreated Guest. Such a disk still has the
+ * Marks a disk that a storage move left on another storage as owned by a recreated Guest. Such a disk still has the
  * previous Guest's uid, because recreation updates only the disks on the guest's current storages.
  */
 export async function adoptLeftover(

@@ -1,4 +1,4 @@
-/** Checks this host's storages before a volume move. */
+/** Checks this host's storages before a storage move. */
 import { GUEST_SNAPSHOTS, keepsSnapshots } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { isUserId, type VolumeState } from "../drivers/index.ts";

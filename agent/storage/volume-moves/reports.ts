@@ -22,7 +22,7 @@ interface Progress {
   readonly totalBytes?: number | undefined;
 }
 
-/** The progress of this node's volume moves, for the status of their Guests. */
+/** The progress of this node's storage moves, for the status of their Guests. */
 export class MoveReports {
   readonly #clock: Clock;
   /** The last reported progress of each move, by guest name and volume name. */
@@ -40,7 +40,7 @@ export class MoveReports {
     this.#progress.set(guest, known.set(volume, { ...progress, at }));
   }
 
-  /** Clears the progress of the guest's volume moves, after they have succeeded or failed. */
+  /** Clears the progress of the guest's storage moves, after they have succeeded or failed. */
   ended(guest: string): void {
     this.#progress.delete(guest);
   }

@@ -1,4 +1,4 @@
-/** Completes or rolls back a volume move from its journal, after each attempt or an agent restart. Idempotent. */
+/** Completes or rolls back a storage move from its journal, after each attempt or an agent restart. Idempotent. */
 import { GUESTS, type Guest } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { Journal, Journals } from "./journal.ts";
@@ -13,7 +13,7 @@ export async function decide(parts: MoveParts, journals: Journals, found: Journa
   const { process, mirrorId } = found;
   let journal = found;
   const hasMirrors = mirrorId !== undefined && (journal.phase === "Copying" || journal.phase === "Switching");
-  // Ask QEMU whether it has switched to the volume move's new disks. If QEMU has exited, assume that it has not. That
+  // Ask QEMU whether it has switched to the storage move's new disks. If QEMU has exited, assume that it has not. That
   // loses no writes, because the guest is paused during the switch.
   const isSwitched = hasMirrors && (await drivers.switcher(process)?.settle(process, mirrorId)) === true;
   if (journal.phase === "Switching") {
@@ -28,7 +28,7 @@ export async function decide(parts: MoveParts, journals: Journals, found: Journa
 }
 
 /**
- * Ends a volume move: removes the disks that are not in use, then the journal. After a successful move, it removes
+ * Ends a storage move: removes the disks that are not in use, then the journal. After a successful move, it removes
  * nothing until the Guest's status names the new storages. @param journal as returned by `decide`
  */
 export async function finish(parts: MoveParts, journals: Journals, journal: Journal): Promise<void> {
@@ -66,7 +66,7 @@ async function resume({ drivers }: MoveParts, { process, mirrorId, phase, pairs 
   if (mirrorId !== undefined) await drivers.switcher(process)?.resume(process, Object.fromEntries(storages));
 }
 
-/** Removes the disks that an aborted volume move created. Spares any that have since received valid guest data. */
+/** Removes the disks that an aborted storage move created. Spares any that have since received valid guest data. */
 async function destroyNewDisks(
   parts: MoveParts,
   { pairs, guestUid, run }: Journal,

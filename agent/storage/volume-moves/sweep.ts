@@ -1,10 +1,10 @@
-/** Removes the local disks and copies that completed or abandoned volume moves have left on other storages. */
+/** Removes the local disks and copies that completed or abandoned storage moves have left on other storages. */
 import { GUESTS, type Guest, hadMoves, rankOf, volumeMoves, volumesOf } from "../../../crds/index.ts";
 import type { Stamp, VolumeState } from "../drivers/index.ts";
 import { areOnePlace } from "./obstacles.ts";
 import { adoptLeftover, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
-/** A value that changes whenever volume moves may have left disks to clean up. Undefined if the guest had no move. */
+/** A value that changes whenever storage moves may have left disks to clean up. Undefined if the guest had no move. */
 export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): string | undefined {
   const { volumes = [], nodeName, adoptedFrom } = guest.status ?? {};
   if (!hadMoves(guest)) return undefined;
@@ -22,10 +22,10 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
-  // Add the volume moves that an etcd restore erased from the Guest's status, using this host's state file.
+  // Add the storage moves that an etcd restore erased from the Guest's status, using this host's state file.
   const [guest, isOwner] = [await guestRecords.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
-  // A recreated Guest has a new uid, so a disk that it left at a volume move's destination would count as another
+  // A recreated Guest has a new uid, so a disk that it left at a storage move's destination would count as another
   // guest's, and block the move. Label such disks with the new uid.
   for (const { name: volume, targetStorageName: storage } of moves)
     if (!storages.of(storage)?.shared) await adoptLeftover(parts, guest, { vmid, volume, storage });
@@ -57,13 +57,13 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   }
 }
 
-/** The volume moves in a Guest's spec or status. A move that was removed from the spec may still complete. */
+/** The storage moves in a Guest's spec or status. A move that was removed from the spec may still complete. */
 function possibleMoves(guest: Guest): { name: string; targetStorageName: string }[] {
   const moves = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   return moves.map(({ name, targetStorageName }) => ({ name, targetStorageName }));
 }
 
-/** Whether the stamps prove that a volume move's leftover (`stray`) is newer than the volume in use (`valid`). */
+/** Whether the stamps prove that a storage move's leftover (`stray`) is newer than the volume in use (`valid`). */
 function isNewer(stray: VolumeState, valid: VolumeState): boolean {
   const [one, other] = [stray, valid].map(lineageOf);
   return one !== undefined && other !== undefined && rankOf(one) > rankOf(other);
@@ -74,7 +74,7 @@ function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "ru
 }
 
 /**
- * Whether a copy that a volume move left behind (`stray`) can be deleted without losing data. The volume in use
+ * Whether a copy that a storage move left behind (`stray`) can be deleted without losing data. The volume in use
  * (`valid`) must have each of the copy's snapshots. For the last snapshot, data at least as recent from the same guest
  * run also suffice. A later guest run does not, because it may have started from older data.
  */

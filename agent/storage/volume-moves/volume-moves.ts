@@ -19,7 +19,7 @@ const MOVE = { operation: "VolumeMove" } as const;
 /** The backoff after a move fails while copying. It is long, as each try may block the guest's snapshots for hours. */
 const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
 const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
-/** The failures after which a volume move is retried soon: they occur before any copying, or have an external cause. */
+/** Failures after which a storage move is retried soon: they occur before any copying, or have an external cause. */
 const CHEAP = ["Waiting", "Aborted", "WrongNode", "NoSpace", "SnapshotsInTheWay", "Mirrored", "StorageMissing"];
 
 /** Schedules the moves of guests' volumes between storages on this node, and removes the disks that they leave. */
@@ -42,7 +42,7 @@ export class VolumeMoves {
     this.#parts = { ...context, ...collaborators };
     this.#journals = new Journals(host, namespace);
     const onMoveEnd: typeof onEnd = (guest, task) => {
-      // Allow another attempt even if this one threw no error: a volume move is silently rolled back if QEMU exits
+      // Allow another attempt even if this one threw no error: a storage move is silently rolled back if QEMU exits
       // right after switching disks. TaskRunner reruns a successful task only after `cancel`.
       if (task.error === undefined) void this.#moves.cancel(guest);
       onEnd(guest, task);
@@ -58,7 +58,7 @@ export class VolumeMoves {
     });
   }
 
-  /** At the agent's start, resumes machines that an interrupted volume move left paused. It needs no API server. */
+  /** At the agent's start, resumes machines that an interrupted storage move left paused. It needs no API server. */
   begin(): Promise<void> {
     this.#begun ??= this.#journals.load().then(async () => {
       // Resolve each interrupted move to its old or new disks. Failures are ignored here, because `tick` retries them.
@@ -67,7 +67,7 @@ export class VolumeMoves {
     return this.#begun;
   }
 
-  /** Starts, cancels and cleans up this node's volume moves. Called about once a second. */
+  /** Starts, cancels and cleans up this node's storage moves. Called about once a second. */
   async tick(isQuorate: boolean, signal: AbortSignal): Promise<void> {
     const { node, caches, guests, locks, moveReports } = this.#parts;
     for (const [name, damage] of [...this.#journals.damaged]) {
@@ -79,8 +79,8 @@ export class VolumeMoves {
     for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
     for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
     if (!isQuorate || !caches.isAdopted() || !caches.readable) {
-      // Without quorum or the API server, this node's guests may fail over. Cancel volume moves to shared storage, or a
-      // guest's new node could repeat the move, and write to the same file.
+      // Without quorum or the API server, this node's guests may fail over. Cancel storage moves to shared storage, or
+      // a guest's new node could repeat the move, and write to the same file.
       for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
       return;
     }
@@ -94,7 +94,7 @@ export class VolumeMoves {
     }
   }
 
-  /** Waits for all volume moves and their cleanups to end. Call it after aborting the signal given to `tick`. */
+  /** Waits for all storage moves and their cleanups to end. Call it after aborting the signal given to `tick`. */
   async idle(): Promise<void> {
     await Promise.all([this.#moves.idle(), this.#settles.idle(), this.#sweeps.idle()]);
   }
@@ -181,7 +181,7 @@ export class VolumeMoves {
   }
 
   /**
-   * Whether a volume move blocks other operations on the guest: either its switch to the new disks has begun, or
+   * Whether a storage move blocks other operations on the guest: either its switch to the new disks has begun, or
    * another node has completed the same move, so that a start here would use this node's half-copied disk.
    */
   #isUnfinished(guest: Guest): boolean {

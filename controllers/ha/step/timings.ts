@@ -92,8 +92,9 @@ const PROOF_AGE = 1000;
  */
 const LEASE_AGE = 4000;
 /**
- * The keeper trusts corosync's quorum only while other hosts' ping replies are at most this old (ms). The value allows
- * a second for a reply, the keeper's half-second polling, and two lost pings in a row on all links.
+ * How long (ms) the keeper trusts corosync's quorum after hosts with enough votes last answered this host's pings.
+ * Corosync itself can take longer to notice that the host is cut off. The value is long enough to tolerate a reply that
+ * takes a second, the keeper's half-second polling, and two lost pings in a row on all links.
  */
 const CONTACT_AGE = 3500;
 /** The time (ms) from a lost host's last corosync ping until another host's poll notices the silence. */

@@ -4,7 +4,7 @@ import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { isOnline, type World } from "./world.ts";
 
-/** How long agents' reports may lag behind a guest's start or stop. */
+/** How long (ms) the CRM waits for an agent to correct a possibly outdated report of the guests that it runs. */
 const REPORT_CORRECTION_GRACE = 10_000;
 /** How long the cached `Guest.status.nodeName` may differ from the CRM's choice before that counts as an error. */
 const BINDING_GRACE = 10_000;

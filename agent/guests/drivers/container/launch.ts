@@ -27,7 +27,10 @@ const MOUNTING = [
   'mount --all --fstab "$0" && exec "$@"',
 ];
 
-/** Prepares the host and the container's root, and starts its unit. All validation precedes `options.beforeLaunch`. */
+/**
+ * Prepares a container's LXC files and volumes, and starts its systemd unit. The spec and the host are checked first,
+ * so an invalid guest fails before `options.beforeLaunch` stamps its disks with a new run number.
+ */
 export async function launchContainer(
   host: Host,
   guest: Container,

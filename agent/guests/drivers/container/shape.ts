@@ -26,7 +26,7 @@ export function containerProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "LXC", unit: `quorate-guest-${guestId({ namespace, name })}.container.service` };
 }
 
-/** Maps a Guest with `spec.container` to the LXC driver. */
+/** Extracts from a container's Guest object what the LXC driver needs: its process identity and its settings. */
 export const CONTAINER: GuestShape<ContainerSpec> = {
   process: ({ metadata: { name }, spec: { container } }, namespace) =>
     container && containerProcess({ namespace, name }),

@@ -25,7 +25,10 @@ const BRIDGE = { driver: "pci-bridge", id: "bridge", chassis_nr: 1, shpc: false,
 /** The PCI bridge's address space for hot-plug. By default, the firmware sizes it for the devices present at boot. */
 const FOR_NEW_CARDS = { "io-reserve": 4096, "mem-reserve": 2 ** 25, "pref64-reserve": 2 ** 25 };
 
-/** QEMU's `-device` settings for controllers, and for devices that have no disk or tap on the host. */
+/**
+ * QEMU's `-device` settings by kind of virtual device. Disks and network cards are not listed, because their settings
+ * depend on the guest's spec.
+ */
 const CARDS: Readonly<Record<string, object>> = {
   // Boot loaders with a graphical terminal hang without a VGA device.
   screen: { driver: "VGA" },

@@ -57,7 +57,7 @@ export class DiskSwitches implements DiskSwitcher {
   async open(key: GuestKey, id: string): Promise<DiskMirrors> {
     const nodes = await this.nodes(key);
     const qmp = await this.#connect(key);
-    // Refuse a volume move during synchronous replication. Both need the QMP socket opened above, so there is no race.
+    // Refuse a storage move during synchronous replication. Both need the QMP socket opened above, so there is no race.
     await requireFreeOfSync(this.#parts.host, key).catch((error: unknown) => {
       qmp[Symbol.dispose]();
       throw error;
@@ -69,7 +69,7 @@ export class DiskSwitches implements DiskSwitcher {
     if (await this.#parts.isStopped(key)) return false;
     using qmp = await this.#connect(key);
     await dropMirrors(qmp, AbortSignal.timeout(CLEAN_UP_MS));
-    // Find out whether the volume move took effect: only then does QEMU still have the new storage's file open.
+    // Find out whether the storage move took effect: only then does QEMU still have the new storage's file open.
     const nodes = await qmp.run<{ "node-name": string }[]>("query-named-block-nodes", { flat: true });
     return nodes.some((node) => node["node-name"] === fileName(id, 0));
   }

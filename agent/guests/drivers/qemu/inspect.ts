@@ -39,8 +39,9 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
 }
 
 /**
- * Saves the current spec as the one that a running machine was started with, because older Quorate releases saved none.
- * Omits `networks` if any tap device is not on the bridge that the spec names.
+ * Creates the record of the spec that a running machine was started with, if an older Quorate release saved none. It
+ * assumes the current spec. If a tap device is not on the bridge that this spec names, the record gets no networks, so
+ * that they show as a pending change.
  */
 async function recordOlder(host: Host, guest: Machine): Promise<Machine> {
   const joined = await Promise.all(tapsOf(guest).map((tap) => isJoined(host, tap)));

@@ -74,7 +74,10 @@ export class ServiceDriver implements GuestDriver {
     return this.#running(await markedServices(this.#host));
   }
 
-  /** Lists the units that may still run, as guest processes. A unit with no saved owner gets an empty guest name. */
+  /**
+   * Returns a `GuestProcess` for each of the systemd units that is not known to have stopped. Each guest's namespace
+   * and name come from the unit's file in `PATHS.services`, and are empty if that file does not have them.
+   */
   async #running(units: readonly string[]): Promise<GuestProcess[]> {
     const statuses = await this.#units.statuses(units);
     const running: GuestProcess[] = [];
@@ -195,7 +198,10 @@ function faultOf(unit: string, { active, aliasOf, isEnabled, result }: UnitStatu
   return isEnabled ? unitEnabled(unit) : undefined;
 }
 
-/** The fault of a Guest that names a systemd unit by an alias. Aliases would let two Guests control one unit. */
+/**
+ * Builds the error for a Guest whose systemd `unit` is an alias of the unit `real`. Aliases are refused, because two
+ * Guests could otherwise control one unit under different names.
+ */
 function isAlias(unit: string, real: string): GuestFault {
   return { reason: UNIT_IS_ALIAS, message: `${unit} is an alias of ${real}; set spec.service.unit to ${real}` };
 }

@@ -23,7 +23,8 @@ export function relinquishGuests(world: World): readonly Change[] {
   const givenUpEvents =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
   const begun = begunWork(world);
-  // Track guests whose migration is cancelled: it may have stopped them without replicating their last writes.
+  // Before this host gives up its guests, `handOver` stops each running one and replicates its last writes. Include
+  // guests whose migration was cancelled: they may already be stopped, with those writes still unsent.
   const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world)])];
   const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
   const ends = [...new Set([...runningHere(view), ...unsent])].filter(

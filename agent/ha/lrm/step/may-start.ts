@@ -19,7 +19,10 @@ export interface StartFacts {
   };
   /** The Leases of all nodes of the cluster, including this one. */
   readonly leases: readonly LeaseFact[];
-  /** Corosync members whose Lease may be from an etcd backup: it was not renewed since this agent began renewing. */
+  /**
+   * The other corosync members that have not renewed their Leases since this agent began renewing its own. They block
+   * the start: such a Lease may come from an etcd restore, and omit a guest that runs there.
+   */
   readonly silentNodes?: readonly string[];
   readonly object: GuestFact | undefined;
   /** The Guest as read before its disks were prepared for this start. If it has changed, the start is refused. */

@@ -119,7 +119,10 @@ export interface LrmView {
     readonly taken?: boolean;
     /** The Lease was taken while guests may have run here. The host counts as fenced until it reboots. */
     readonly lost?: boolean;
-    /** The Lease is older than this host's last write, so etcd was restored. Its content is ignored. */
+    /**
+     * The API server returned an older version of the Lease than this host last wrote, which reveals an etcd restore.
+     * The `holder` and `epoch` above are then outdated, and must not be acted on.
+     */
     readonly wentBack?: boolean;
   };
   /** The keeper's report. `armed` is true only while the device is open with the wanted time-out. */

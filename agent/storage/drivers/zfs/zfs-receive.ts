@@ -14,8 +14,9 @@ import { localOf, snapshotsOf } from "./zfs-state.ts";
 import { requirePlainCopy, requireStreamOf, requireType, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
 
 /**
- * Properties that a stream must not set, excluded with `zfs receive -x`. Userland ZFS lacks that option, so there only
- * `requireStreamOf` protects the host.
+ * ZFS properties with which a sender could make this host mount, share or trust a received file system.
+ * `requireStreamOf` rejects streams that carry properties. As a second defense, OpenZFS excludes these with `zfs
+ * receive -x`.
  */
 const LOCAL_ONLY = ["mountpoint", "sharenfs", "sharesmb", "exec", "setuid", "devices"];
 
@@ -142,7 +143,8 @@ export class ZfsReceiver {
     // Run these `zfs` commands concurrently, so that they wait for one transaction group commit instead of one each.
     const outcomes = await Promise.allSettled([
       storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, snapshots, marks)]),
-      // Tag the ZFS hold with the id of the job that took the snapshot, because pruning releases only that tag.
+      // Protect the snapshot from deletion with a ZFS hold. Name the hold after the replication job that took the
+      // snapshot, which may differ from `job`: the cleanup of old snapshots releases only a hold of that name.
       received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;

@@ -153,7 +153,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const origin = origins.get(this.#of(name));
     const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY, MOVED_PROPERTY])).get(this.#of(name));
     // Return no `basePath` if comparing the recovery point with its ZFS origin is pointless. After a disk restore
-    // (`Replaced`), the two are identical. After a volume move (`Moved`), the origin is only a cached image.
+    // (`Replaced`), the two are identical. After a storage move (`Moved`), the origin is only a cached image.
     if (origin === undefined || own === undefined || ["Replaced", "Moved"].includes(causeOf(name, own)))
       return { path };
     if (!origins.has(this.#baseOf(name)))

@@ -33,7 +33,10 @@ export class SyncExports {
     this.#parts = parts;
   }
 
-  /** Serves a synchronous copy over NBD, by volume name. The guest must not run here. On failure, call `close`. */
+  /**
+   * Starts the NBD server through which another node writes to the guest's synchronous copy on this host. Each disk is
+   * exported under its volume's name. The guest must not run here. If this throws, call `close` to clean up.
+   */
   async open(
     key: GuestKey,
     vmid: number,
