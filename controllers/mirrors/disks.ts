@@ -42,14 +42,21 @@ export function mirroredDisks(site: Site, record: GuestMirror): MirroredDisk[] {
 }
 
 /**
- * The guest's newest disk, if it proves a promotion of this site that the GuestMirror does not record. `status.nodes`
- * can miss that disk, because only the nodes that the GuestMirror names report there.
+ * The guest's newest disk, if it proves a promotion of this site that the GuestMirror has lost. `status.nodes` can miss
+ * that disk, because only the nodes that the GuestMirror names report there.
  */
-export function unrecordedPrimary(record: GuestMirror, disks: readonly MirroredDisk[]): MirroredDisk | undefined {
+export function unrecordedPrimary(
+  site: Site,
+  { status = {} }: GuestMirror,
+  disks: readonly MirroredDisk[],
+): MirroredDisk | undefined {
   const [newest] = disks;
   const epoch = newest?.mirrorEpoch ?? 0;
   // Epoch 1 is that of the first primary, which needed no promotion.
-  const isUnrecorded = epoch > Math.max(1, record.status?.epoch ?? 0);
-  const isLatest = disks.every(({ mirrorEpoch = 0 }) => mirrorEpoch <= epoch);
-  return newest?.role === "Own" && isUnrecorded && isLatest ? newest : undefined;
+  if (newest?.role !== "Own" || epoch <= 1 || disks.some(({ mirrorEpoch = 0 }) => mirrorEpoch > epoch))
+    return undefined;
+  // A failover leaves disks of one epoch on several nodes, and the node with the newest may report last.
+  const isRecovering =
+    status.phase === "Promoting" && status.promotedDataTime === undefined && !site.isLost(newest.nodeName);
+  return epoch > (status.epoch ?? 0) || isRecovering ? newest : undefined;
 }

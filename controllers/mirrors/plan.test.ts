@@ -101,6 +101,20 @@ it("a promoted Guest adopts the disks of an erased Guest, and gets a higher run 
   assert.match(JSON.stringify(writes), /"adoptedFrom":\["erased"\],"run":\{"number":6\}/);
 });
 
+it("an erased promotion is recovered on the node with the newest disks, even if that reports last", () => {
+  const inventories = [2, 3].map((run) => ({
+    metadata: { name: `n${run}` },
+    status: { disks: [{ vmid: 100, uid: "erased", mirrorId: "id-web", role: "Own", mirrorEpoch: 2, run }] },
+  })) as Site["inventories"];
+  const first = nextStatus(
+    site({ inventories: inventories.slice(0, 1) }),
+    record("web", {}, { vmid: 100 }),
+    nothingGiven(),
+  );
+  const second = nextStatus(site({ inventories }), record("web", {}, first), nothingGiven());
+  assert.deepEqual([first.nodeNames, second.nodeNames, second.phase, second.epoch], [["n2"], ["n3"], "Promoting", 2]);
+});
+
 describe("a definition from the peer", () => {
   const here = (spec: object, of = peer(), local?: GuestSpec) =>
     accepted(JSON.stringify({ volumes: [], spec: guest(spec).spec }), of, local);

@@ -80,7 +80,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
   const { status: was = {} } = record;
   const guest = guestOf(site, record);
   const disks = mirroredDisks(site, record);
-  const promoted = unrecordedPrimary(record, disks);
+  const promoted = unrecordedPrimary(site, record, disks);
   const standing = step(
     { phase: was.phase, epoch: was.epoch ?? 0, handover: was.handover },
     factsOf(site, record, guest, promoted, given),

@@ -52,15 +52,17 @@ for (const backupBefore of ["mirror", "promotion"] as const)
       it(`remains the primary, with its newest disks (${reboots ? "after a reboot" : "while the guest runs"})`, async () => {
         const promoted = await promoteAndMove(backupBefore);
         using sites = promoted.sites;
-        const { a, b, link } = sites;
-        link.isUp = false;
+        const { a, b } = sites;
+        const cutApi = (cut: boolean) => {
+          for (const { link } of [...b.nodes, ...b.pods]) link.set({ cut, isServerAlone: true });
+        };
+        cutApi(true);
         a.powerOn();
         await sites.run(20);
         if (reboots) b.powerOff();
         promoted.restore();
+        cutApi(false);
         if (reboots) b.powerOn();
-        else await sites.run(5);
-        link.isUp = true;
         await sites.until("the demotion", () => a.record(GUEST)?.status?.phase === "Following");
         await sites.run(20);
         assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");

@@ -115,11 +115,16 @@ export class Ledger {
   }
 
   /** Records the renewal count of this node's freshly read or written Lease. @returns whether the count went back */
-  observeLease({ metadata: { annotations = {} } }: Lease): boolean {
-    const renewals = Number(/^\d{1,15}$/.exec(annotations[RENEWALS_ANNOTATION] ?? "")?.[0] ?? 0);
-    if (renewals < this.#header.renewals) return BEAT_ANNOTATION in annotations;
-    this.#header = { ...this.#header, renewals };
-    return false;
+  observeLease(lease: Lease): boolean {
+    this.#header = { ...this.#header, renewals: Math.max(this.#header.renewals, renewalsOf(lease)) };
+    return isBehind(lease, this.#header.renewals);
+  }
+
+  /** Whether the renewal count of this node's Lease went back. `read` may run concurrently with a renewal. */
+  async isLeaseRestored(read: () => Promise<Lease | undefined>): Promise<boolean> {
+    const { renewals } = this.#header;
+    const lease = await read();
+    return lease !== undefined && isBehind(lease, renewals);
   }
 
   /** Whether this host remembers a later guest run than the Guest's status shows, as after an etcd restore. */
@@ -191,6 +196,14 @@ export class Ledger {
     // renewal sent after this ledger change: the second from now, as the first may already be in flight.
     this.#countToStore = this.#header.renewals + 2;
   }
+}
+
+function renewalsOf({ metadata }: Lease): number {
+  return Number(/^\d{1,15}$/.exec(metadata.annotations?.[RENEWALS_ANNOTATION] ?? "")?.[0] ?? 0);
+}
+
+function isBehind(lease: Lease, renewals: number): boolean {
+  return renewalsOf(lease) < renewals && BEAT_ANNOTATION in (lease.metadata.annotations ?? {});
 }
 
 function format(entries: readonly LedgerEntry[]): string {

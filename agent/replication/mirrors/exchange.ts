@@ -7,6 +7,7 @@ import {
   findCondition,
   GUEST_MIRRORS,
   type GuestMirror,
+  nodeLeaseName,
   type PeerStatement,
   PROMOTIONS,
   STORE_WENT_BACK,
@@ -15,7 +16,7 @@ import {
   uidsOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { ConflictError, create, execute, rfc3339 } from "../../../lib/kube/index.ts";
+import { ConflictError, create, execute, LEASES, rfc3339 } from "../../../lib/kube/index.ts";
 import { RemoteClock } from "../../../lib/remote-clock.ts";
 import { type GuestReport, pollRequest, pollResponse } from "../../peer/index.ts";
 import { type Of, patchStatus } from "../../runtime/index.ts";
@@ -49,12 +50,13 @@ export class Exchange {
 
   /** Answers a peer's poll with this site's GuestMirror states. Bypasses the cache, so none predates the request. */
   async answer(body: unknown): Promise<Of<typeof pollResponse>> {
-    const { client, namespace, caches, clock, mayBeRestored } = this.#parts;
+    const { client, namespace, caches, clock } = this.#parts;
     const asked = pollRequest(body, "question");
     const known = new Set(asked.known);
     // List Promotions before GuestMirrors, so that a promotion that takes effect in between is not missed.
     const { items: promotions } = await client.list(PROMOTIONS, { namespace });
     const { items } = await client.list(GUEST_MIRRORS, { namespace });
+    const isRestored = items.some(({ status }) => status?.role === "Standby") && (await this.#isRestored());
     let bytes = 0;
     const guests = this.#ofPeer(items).map((mirror): GuestReport => {
       const { metadata, spec } = mirror;
@@ -63,7 +65,7 @@ export class Exchange {
       if (statement === undefined) return about;
       // Omit a standby's phase while an unplanned Promotion is pending, or an etcd restore may hide one. A primary site
       // that returns from an outage would take the phase as proof that this site is the standby, and start the guest.
-      if (awaitsUnplannedPromotion(mirror, promotions) || (statement.role === "Standby" && mayBeRestored()))
+      if (awaitsUnplannedPromotion(mirror, promotions) || (statement.role === "Standby" && isRestored))
         delete statement.phase;
       const json = JSON.stringify([metadata.name, spec.id, statement]);
       const digest = createHash("sha256").update(json).digest("base64url");
@@ -135,6 +137,13 @@ export class Exchange {
     await Promise.any(links.map((link) => link.ask("changed")));
     for (const mirror of unanswered)
       await patchStatus(this.#parts, GUEST_MIRRORS, mirror, { peerAlive: mirror.status?.contactRequest });
+  }
+
+  /** Whether the objects just read may be from an etcd backup. The next Lease renewal would detect that too late. */
+  async #isRestored(): Promise<boolean> {
+    const { client, namespace, node, caches, ledger, mayBeRestored } = this.#parts;
+    const isBehind = await ledger.isLeaseRestored(() => client.get(LEASES, { namespace, name: nodeLeaseName(node) }));
+    return isBehind || mayBeRestored() || findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True";
   }
 
   async #record(mirror: GuestMirror, runsWithoutRecord: boolean): Promise<void> {
