@@ -25,7 +25,7 @@ export function releaseStartedPages(): void {
 }
 
 /**
- * Locks the loaded program and its libraries in memory, so that no page has to be read from the disk again. The heap is
+ * Locks the loaded program and its libraries in memory, so that a page is never evicted after its next use. The heap is
  * not locked: V8 ends the process when it cannot release a page, and locked pages cannot be released. The unit keeps
  * the heap out of swap (MemorySwapMax). @throws Error
  */

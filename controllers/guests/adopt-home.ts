@@ -93,7 +93,7 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
   return holdings.sort((a, b) => rank(b) - rank(a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1));
 }
 
-/** The node that provably has the guest's newest disks, or undefined. */
+/** The node that provably has the guest's newest disks, or undefined. A standby site prefers the bound node. */
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
   const owners = holdings.filter(({ isOwn }) => isOwn);
   const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;

@@ -1,4 +1,4 @@
-/** Writes `ClusterNode.status.fence.proofReasons`: why a lost node is not proven off yet, or what proved it. Pure. */
+/** Builds `ClusterNode.status.fence.proofReasons`: why a lost node is not proven off yet, or what proved it. Pure. */
 import { CLUSTER_NODES, type ClusterNode, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";

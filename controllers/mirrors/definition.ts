@@ -87,7 +87,7 @@ export function describe(
   const jobs = allJobs
     .filter((job) => job.spec.guestName === name && isActiveJob(job))
     .sort((a, b) => a.metadata.name.localeCompare(b.metadata.name));
-  // Omit volumes that have no disk on the guest's node, or the peer would create them empty on promotion.
+  // Omit unused volumes with a `source`, and volumes detached on another node: a promotion would create them empty.
   const volumes =
     spec.volumes &&
     placedVolumes(guest).filter(

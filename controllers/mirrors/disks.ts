@@ -21,7 +21,7 @@ function byId(inventory: DiskInventory): ReadonlyMap<string | undefined, Mirrore
   return index;
 }
 
-/** The guest's disks and copies on all nodes of this site, newest first. Omits vmids that another guest uses. */
+/** The guest's disks and copies on all nodes of this site, newest first, followed by its recovery points. */
 export function mirroredDisks(site: Site, record: GuestMirror): MirroredDisk[] {
   const { metadata, spec, status } = record;
   const guest = guestOf(site, record);

@@ -165,7 +165,7 @@ function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
 
 /**
  * The Guest spec fields that restoring a snapshot reverts. `runStrategy` is not among them. Nor are the volumes,
- * including the UEFI and TPM state, because a volume can neither shrink nor be added back after its removal.
+ * including the UEFI and TPM state, because a volume cannot shrink, and a removed one can only be added back as it was.
  */
 function hardwareOf({ machine, container, resources, readinessProbe }: GuestSpec): object {
   return { machine: machine && { ...machine, stateGeneration: undefined }, container, resources, readinessProbe };

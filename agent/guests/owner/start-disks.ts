@@ -29,8 +29,9 @@ export interface StartDisksOptions extends Pick<NodeContext, "node" | "namespace
 
 /**
  * Prepares a guest's disks for a start. After a failover or move, rolls its copies back to a common snapshot;
- * `activateVolumes` later makes them writable. New volumes get new disks, and any other missing disk is an error.
- * @param requested the Guest. A volume that its status does not list counts as new
+ * `activateVolumes` later makes them writable. Volumes that are new or were never used get new disks. So does one with
+ * `ifMissing: CreateEmpty`, whose stale disk is destroyed. Any other missing disk is an error.
+ * @param requested the Guest. A volume that its status does not list counts as new, unless it has a copy here
  * @param chosen set if the CRM picked this node's data, even if outdated. `verify` checks that they are still there
  * @returns whether the guest starts from copies
  * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`

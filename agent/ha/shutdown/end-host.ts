@@ -23,8 +23,8 @@ const POLL_MS = 250;
 const MACHINE_STOP_SECONDS = 60;
 
 /**
- * Delays the host's shutdown while the agent stops or moves the guests, then gracefully stops any that remain. If the
- * agent did not finish, this disarms the watchdog in its place, provided that no guest is left.
+ * Delays the host's shutdown while the agent stops or moves the guests, then gracefully stops remaining machines and
+ * containers. If the agent did not finish, this disarms the watchdog in its place, provided that no guest is left.
  */
 export async function endHost(parts: EndHostParts): Promise<void> {
   const { host, log, guests } = parts;
