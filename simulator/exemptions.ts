@@ -54,6 +54,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "internals/fencing-protocol.md#the-controllers",
     applies: ({ details }) => details.isSuspended === true,
   },
+  disarmed: {
+    rules: /^data\.unused/,
+    because: "the guest is under HA, and the Cluster's spec disarms HA",
+    see: "how-to/maintenance.md#work-on-the-cluster-network",
+    applies: ({ details }) => details.isDisarmed === true,
+  },
   "device-required": {
     rules: /^late-fence/,
     because: "only its fence device may fence this host",

@@ -19,6 +19,7 @@
 import { type VolumeId, volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   type AnyResource,
+  CLUSTERS,
   DATA_LOSS_ANNOTATION,
   GUESTS,
   type Guest,
@@ -308,7 +309,7 @@ export class DataRules implements DiskObserver {
   }
 
   #requireRunning(guest: Writer): void {
-    const { guests, disks, time, nodes } = this.#world;
+    const { api, guests, disks, time, nodes } = this.#world;
     const { spec, status, guest: withoutHa } = this.#resource(guest) ?? {};
     const host = nodes.get(status?.nodeName ?? "");
     const isWanted = spec?.state === "Started" && status?.state !== "Freeze";
@@ -325,13 +326,15 @@ export class DataRules implements DiskObserver {
     const pools = disks.pools.map(({ state }) => state);
     const circumstances = JSON.stringify([pools, [...nodes.values()].map(({ life }) => life)]);
     const known = this.#down.get(guest) ?? { downSince: time.now, since: time.now, circumstances };
-    if (known.circumstances !== circumstances || !isCalm) Object.assign(known, { since: time.now, circumstances });
+    const isDisarmed = !withoutHa && api.all(CLUSTERS)[0]?.spec.ha.disarm !== undefined;
+    if (known.circumstances !== circumstances || !isCalm || isDisarmed)
+      Object.assign(known, { since: time.now, circumstances });
     this.#down.set(guest, known);
     const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
     const limit = STARTS_WITHIN_MS + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
-    const shown = { state: status?.state, has, newest: numberOf(guest.newest) };
-    const hadFault = time.now - known.since <= limit;
+    const shown = { state: status?.state, has, newest: numberOf(guest.newest), isDisarmed };
+    const hadFault = !isDisarmed && time.now - known.since <= limit;
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault });
   }
 
