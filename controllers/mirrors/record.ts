@@ -103,7 +103,12 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     request: roleOf(phase) === "Standby" ? given.promotionRequest.request : undefined,
     catchUp: (roleOf(phase) === "Standby" && given.promotionRequest.isCatchingUp) || undefined,
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
-    obstacle: phase === "Active" ? whyNotStoppable(site, guest) : lacksDefinition ? NO_DEFINITION : undefined,
+    obstacle:
+      phase === "Active" || phase === "Stopping"
+        ? whyNotStoppable(site, guest)
+        : lacksDefinition
+          ? NO_DEFINITION
+          : undefined,
     contactRequest: contactRequest(site, epoch, given.promotionRequest),
     clearance: clearanceOf(site, record, standing),
     ...scheduleOf(site, record, guest, standing),
@@ -217,10 +222,14 @@ function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirro
   return hasRun && transfer?.state !== "Failed";
 }
 
-/** Why HA would not stop the guest for the peer's planned promotion. The message is shown at both sites. */
+/** Why this site cannot stop the guest for the peer's planned promotion. The message is shown at both sites. */
 function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefined {
-  const resource = guest?.status?.state === "Running" ? site.resources.get(guest.metadata.name) : undefined;
-  if (resource === undefined) return undefined;
+  if (guest?.status?.state !== "Running" && guest?.status?.state !== "Stopping") return undefined;
+  const resource = site.resources.get(guest.metadata.name);
+  if (resource === undefined)
+    return guest.status.commandResult?.message?.startsWith("StopFailed")
+      ? "its last stop at the primary failed; stop it there first"
+      : undefined;
   if (isDisarmed(site)) return "HA is disarmed at its primary; run kubectl quorate arm there";
   return isUntouched(resource)
     ? "its HAResource at the primary is Ignored or in Error; change its state there"

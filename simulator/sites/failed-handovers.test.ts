@@ -44,3 +44,14 @@ it("an abandoned handover begins again without a scheduled run", async () => {
   assert.equal(await outcomeOf(sites, sites.promote(sites.b), 300), "Completed");
   assert.deepEqual([phases.slice(0, 4), sites.violations], [["Stopping", "Sending", "Active", "Stopping"], []]);
 });
+
+for (const run_strategy of [undefined, "Always", "Manual"])
+  it(`a guest that does not stop fails its promotion, and remains mirrored (${run_strategy ?? "HA"})`, async () => {
+    const failure_model = { start_failures: 0, move_failures: 0, cannot_stop: true };
+    using sites = await TwoSites.mirrored({ service: { failure_model, ...(run_strategy && { run_strategy }) } });
+    assert.equal(await outcomeOf(sites, sites.promote(sites.b)), "PeerNotReady");
+    await sites.run(2);
+    const { dataTime } = sites.b.record(GUEST).status;
+    await sites.until("the next run", () => sites.b.record(GUEST).status.dataTime > dataTime);
+    assert.deepEqual([sites.runsAt, sites.violations], ["a", []]);
+  });
