@@ -115,6 +115,27 @@ it("an erased promotion is recovered on the node with the newest disks, even if 
   assert.deepEqual([first.nodeNames, second.nodeNames, second.phase, second.epoch], [["n2"], ["n3"], "Promoting", 2]);
 });
 
+it("a former primary does not receive on a node whose copy predates the mirror", () => {
+  const alive = ["n1", "n2", "n3"];
+  const inventories = [{ role: "Copy" }, { role: "Copy", mirrorEpoch: 1 }, { role: "Own", mirrorEpoch: 1 }].map(
+    (disk, i) => ({ metadata: { name: alive[i] }, status: { disks: [{ vmid: 100, uid: "id-web", ...disk }] } }),
+  );
+  const nodes = [
+    { name: "n3", role: "Primary" },
+    { name: "n1", role: "Standby", dataTime: NOW },
+  ];
+  const mirror = record("web", {}, { vmid: 100, nodeNames: ["n3", "n1"], nodes });
+  const here = site({
+    alive,
+    inventories,
+    nodes: alive.map((name) => ({ metadata: { name }, spec: {} })),
+    peers: [peer({ copies: 2 })],
+  });
+  assert.deepEqual(holders(here, mirror, [], false, new Map()), ["n3", "n1"]);
+  const withoutLast = { ...here, alive: ["n1", "n2"], isLost: (node) => node === "n3" };
+  assert.deepEqual(holders(withoutLast, mirror, [], false, new Map()), ["n2", "n1"]);
+});
+
 describe("a definition from the peer", () => {
   const here = (spec: object, of = peer(), local?: GuestSpec) =>
     accepted(JSON.stringify({ volumes: [], spec: guest(spec).spec }), of, local);
@@ -271,6 +292,8 @@ describe("a standby", () => {
       cluster: { spec: { storages: [] } },
       nodes: names.map((name) => ({ metadata: { name }, spec: {}, status: { nodeId: 1 } })),
       alive: names,
+      guests: new Map(),
+      inventories: [],
       peers: [{ metadata: { name: "a" }, spec: { accept: { copies: 2 } } }],
     };
     const nodes = names.map((name, i) => ({
@@ -280,7 +303,7 @@ describe("a standby", () => {
       dataTime: `2026-01-01T00:0${i}:00Z`,
     }));
     const after = (nodeNames: string[], peer = {}) => {
-      const record = { spec: { peerName: "a" }, status: { role: "Standby", nodeNames, nodes, peer } };
+      const record = { metadata: {}, spec: { peerName: "a" }, status: { role: "Standby", nodeNames, nodes, peer } };
       return holders(site, record, [], false, new Map()).join();
     };
     assert.equal(after(["b1"]), "b2,b1", "b2 has returned with newer data");

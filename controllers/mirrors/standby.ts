@@ -2,6 +2,7 @@
 import { acceptsGuest, byAge, bytesOf, type GuestMirror, isLeaving, type MirroredVolume } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { acceptedVolumes } from "./definition.ts";
+import { type MirroredDisk, mirroredDisks } from "./disks.ts";
 import { peerOf, type Site } from "./site.ts";
 
 export type Acceptance = { readonly volumes: MirroredVolume[] } | { readonly refusal: string };
@@ -76,22 +77,38 @@ export function holders(
   // Prefer the node that has the former primary's final snapshot, because the peer will not send that snapshot again.
   const last = peer?.phase === "Released" ? peer.snapshotName : undefined;
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
+  // A former primary's disks have no data time until its agent has turned them into copies.
+  const isConverting = (node: string) => entryOf(node)?.role === "Primary" && entryOf(node)?.reason === undefined;
+  const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(node);
   const isOutdone = (node: string) =>
-    isUrgent ? !hasNewest(node) : (dataMs(node) === 0 && fitting.some(hasNewest)) || isBehind(node);
+    isUrgent ? !hasNewest(node) : (isEmpty(node) && fitting.some(hasNewest)) || isBehind(node);
   const keepsOrder = fitting.some((node) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node)));
-  const chosen = fitting
-    .toSorted(
-      (a, b) =>
-        Number(hasLast(b)) - Number(hasLast(a)) ||
-        (keepsOrder ? place(a) - place(b) : 0) ||
-        dataMs(b) - dataMs(a) ||
-        place(a) - place(b) ||
-        (load.get(a) ?? 0) - (load.get(b) ?? 0) ||
-        a.localeCompare(b),
-    )
-    .slice(0, copies);
+  const ranked = fitting.toSorted(
+    (a, b) =>
+      Number(hasLast(b)) - Number(hasLast(a)) ||
+      (keepsOrder ? place(a) - place(b) : 0) ||
+      dataMs(b) - dataMs(a) ||
+      place(a) - place(b) ||
+      (load.get(a) ?? 0) - (load.get(b) ?? 0) ||
+      a.localeCompare(b),
+  );
+  const isFixed = isUrgent || last !== undefined || isConverting(ranked[0] ?? "");
+  const chosen = (isFixed ? ranked : withBaseFirst(ranked, mirroredDisks(site, record))).slice(0, copies);
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];
+}
+
+/**
+ * Replaces the first node if its copy predates the mirror, and another node has a snapshot of the mirror. The peer
+ * cannot send to a copy with which it shares no snapshot. @param disks newest first
+ */
+function withBaseFirst(nodes: readonly string[], disks: readonly MirroredDisk[]): readonly string[] {
+  const usable = disks.filter(({ role, nodeName }) => role !== "Branch" && nodes.includes(nodeName));
+  const ofFirst = usable.filter(({ nodeName }) => nodeName === nodes[0]);
+  const isBase = ({ mirrorEpoch }: MirroredDisk) => mirrorEpoch !== undefined;
+  const lacksBase = ofFirst.some(({ role }) => role === "Copy") && !ofFirst.some(isBase);
+  const base = lacksBase ? usable.find(isBase) : undefined;
+  return base === undefined ? nodes : [...new Set([base.nodeName, ...nodes])];
 }
 
 /** The nodes that can store a standby copy: allowed by the ClusterPeer, not leaving, and with all needed storages. */
