@@ -80,7 +80,7 @@ export class Keeper {
       if (stored?.bootId === bootId) this.#state = stored;
       else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);
       else if (stored?.armed === true)
-        log.warn({ since: stored.since }, "the host was reset since the watchdog was armed: it is not armed now");
+        log.warn({ since: stored.since }, "the watchdog was last armed in an earlier boot, and is not armed");
     } catch (error) {
       if (this.#watchdog.isOpen && last !== undefined) this.#assumeArmed(`cannot be read (${messageOf(error)})`, last);
       else {

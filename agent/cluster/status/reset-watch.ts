@@ -36,7 +36,7 @@ export class ResetWatch {
     const { expiring, since = "an unknown time" } = this.#left;
     const why = expiring
       ? "it was ordered to reset: its lease was taken while guests ran there, or it should have been reset earlier, because it had no proof of quorum"
-      : "it had no proof of quorum for as long as its watchdog waits, or it lost power or crashed";
-    return `host ${node} was reset, with its watchdog armed since ${since}: ${why}; journalctl -b -1 -u quorate-keeper -u corosync on it says more`;
+      : "it had no proof of quorum for a whole watchdog timeout, or it lost power or crashed";
+    return `host ${node} was reset, with its watchdog armed since ${since}: ${why}; see journalctl -b -1 -u quorate-keeper -u corosync on the host`;
   }
 }
