@@ -1,5 +1,12 @@
 /** Finds a mirrored guest's disks in the DiskInventories, for a GuestMirror that was restored or recreated. Pure. */
-import { type DiskInventory, type DiskReport, type GuestMirror, rankOf, uidsOf } from "../../crds/index.ts";
+import {
+  type DiskInventory,
+  type DiskReport,
+  type GuestMirror,
+  provesPromotion,
+  rankOf,
+  uidsOf,
+} from "../../crds/index.ts";
 import { guestOf, type Site } from "./site.ts";
 
 export interface MirroredDisk extends DiskReport {
@@ -58,5 +65,5 @@ export function unrecordedPrimary(
   // A failover leaves disks of one epoch on several nodes, and the node with the newest may report last.
   const isRecovering =
     status.phase === "Promoting" && status.promotedDataTime === undefined && !site.isLost(newest.nodeName);
-  return epoch > (status.epoch ?? 0) || isRecovering ? newest : undefined;
+  return provesPromotion(epoch, status, status.peer) || isRecovering ? newest : undefined;
 }

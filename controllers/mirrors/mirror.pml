@@ -12,6 +12,7 @@
  *
  * Differences from the code: a restore ends the clearance at once. In the code it is detected before any start (ledger.pml), or the clearance
  * names only boots that have ended. A restore brings back no Promotion; the code refuses those that had begun or are ten minutes old.
+ * A restore may lose data here, so the hold by the ledger's `primaryEpoch`, and the epoch that its confirmation raises, are left out.
  * `afterRestart: Start` is STARTS_AFTER_RESTART, and unsafe by choice.
  */
 #ifndef FAULTS

@@ -1,5 +1,12 @@
 /** The primary/standby state machine of one mirrored guest (docs/internals/mirror-protocol.md, mirror.pml). Pure. */
-import type { MirrorPhase, MirrorRole, MirrorRun, MirrorVolumes, PeerStatement } from "../../crds/index.ts";
+import {
+  type MirrorPhase,
+  type MirrorRole,
+  type MirrorRun,
+  type MirrorVolumes,
+  type PeerStatement,
+  provesPromotion,
+} from "../../crds/index.ts";
 
 export interface RoleState {
   /** The GuestMirror's phase. Undefined until it is known whether this site is the primary or the standby. */
@@ -77,11 +84,13 @@ export function step(now: RoleState, facts: Facts): RoleState {
 }
 
 /** Takes role and epoch from the disks if the GuestMirror's epoch is lower, as after an etcd restore or recreation. */
-function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn, endedEpoch }: Facts): Change {
+function catchUp(now: RoleState, { peer, volumes, runs, isUnreported, adoptedOn, endedEpoch }: Facts): Change {
   const [newest] = volumes.toSorted(
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
   );
-  if (newest?.epoch === undefined || newest.epoch <= epoch) return undefined;
+  if (newest?.epoch === undefined) return undefined;
+  const isBehind = newest.role === "Primary" ? provesPromotion(newest.epoch, now, peer) : newest.epoch > now.epoch;
+  if (!isBehind) return undefined;
   // Wait until the agent reports a recreated Guest's state. Entering phase Promoting would stop the guest if it runs.
   if (newest.role === "Primary" && isUnreported) return {};
   const isInPlace = runs || endedEpoch === newest.epoch || adoptedOn === newest.name;
@@ -90,7 +99,8 @@ function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn,
 }
 
 /** Adjusts this site's role when the peer reports a higher epoch. */
-function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
+function yieldToPeer({ phase, epoch }: RoleState, facts: Facts): Change {
+  const { peer, isFresh, isWithoutPeer, hasGuest, endedEpoch, runs, held } = facts;
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
   // A recreated GuestMirror starts at epoch 0, so the peer's epoch only seems higher. Stay primary if this site's
   // previous GuestMirror had reached the peer's epoch (`endedEpoch`).
@@ -104,7 +114,10 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
       epoch: peer.epoch,
       handover: undefined,
     };
-  if (isStandby || !isFresh || peer.phase === undefined) return undefined;
+  if (isStandby || !isFresh) return undefined;
+  // An etcd restore may have erased the peer's promotion. A user's confirmation supersedes that promotion.
+  if (peer.phase === undefined)
+    return phase === "Active" && isWithoutPeer ? { epoch: peer.epoch + 1, isConfirmed: true } : undefined;
   // The peer is a standby despite its higher mirror epoch, so this site stays primary and adopts that epoch.
   if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };

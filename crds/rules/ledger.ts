@@ -28,6 +28,8 @@ export interface LedgerEntry {
    * erased the mirror. Cleared when the Guest is released from its mirror by one of `RELEASE_ANNOTATIONS`.
    */
   readonly mirrorId?: string;
+  /** The last epoch of that mirror in which this site was the active primary. */
+  readonly primaryEpoch?: number;
   /** The annotations (`key=value`) that allow this formerly mirrored Guest to start without a GuestMirror. */
   readonly releases?: readonly string[];
   /** Annotations that once let the Guest start without a GuestMirror, and became invalid when it was mirrored again. */

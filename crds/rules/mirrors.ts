@@ -118,6 +118,19 @@ export function awaitsUnplannedPromotion(mirror: GuestMirror, promotions: readon
   return mirror.status?.role === "Standby" && open.some((one) => one.spec.type === "Unplanned" && isWaiting(one));
 }
 
+/**
+ * Whether the guest's own disks, of epoch `onDisks`, prove a promotion that the GuestMirror has lost. A standby that is
+ * ahead of its primary may have taken that epoch from a copy, while the host with the disks was off.
+ */
+export function provesPromotion(
+  onDisks: number,
+  { phase, epoch = 0 }: { readonly phase?: string | undefined; readonly epoch?: number },
+  peer: PeerStatement | undefined,
+): boolean {
+  const isAhead = phase === "Following" && peer?.role === "Primary" && peer.epoch < epoch;
+  return onDisks > epoch || (onDisks === epoch && isAhead);
+}
+
 /** Whether the Guest belongs to the GuestMirror, instead of only sharing its name. */
 export function isGuestOf({ metadata, spec, status }: GuestMirror, guest: Guest): boolean {
   if (guest.metadata.name !== metadata.name) return false;

@@ -1,12 +1,12 @@
 /** An etcd restore at a promoted site erases the promotion, with the Guest that it created. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { HA_RESOURCES, MIGRATIONS } from "../../crds/index.ts";
+import { GUEST_MIRRORS, HA_RESOURCES, MIGRATIONS, MIRRORS, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
 import { edit, keyOf, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
-/** Site a is lost, and b runs the guest on a host that had no standby copy. `restore` reverts the etcd of b. */
-async function promoteAndMove(backupBefore: "mirror" | "promotion") {
+/** Site a is lost, and b runs the guest. `restore` reverts the etcd of b. */
+async function promote(backupBefore: "mirror" | "promotion") {
   let restore = () => {};
   const beforeMirror = async (early: TwoSites) => {
     await early.run(12);
@@ -17,6 +17,12 @@ async function promoteAndMove(backupBefore: "mirror" | "promotion") {
   if (backupBefore === "promotion") restore = sites.b.api.backup();
   sites.a.powerOff();
   assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned")), "Completed");
+  return { sites, restore };
+}
+
+/** Also moves the guest to a host that had no standby copy. */
+async function promoteAndMove(backupBefore: "mirror" | "promotion") {
+  const { sites, restore } = await promote(backupBefore);
   const spec = { guestName: GUEST, targetNodeName: "b3", mode: "Relocate", ttlSecondsAfterFinished: 3600 } as const;
   await sites.b.admin.create(MIGRATIONS, { metadata: keyOf("move"), spec });
   await sites.until("the move", () => sites.starts.at(-1)?.node === "b3");
@@ -70,6 +76,36 @@ for (const backupBefore of ["mirror", "promotion"] as const)
         assert.equal(sites.starts.filter(({ node }) => node.startsWith("a")).length, 1);
         assert.equal(await outcomeOf(sites, sites.promote(a)), "Completed");
         assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll, sites.violations], ["a", true, []]);
+      });
+
+    for (const until of ["that host returns", "a user confirms"])
+      it(`holds the peer if the host with its disks is off, until ${until}`, async () => {
+        const promoted = await promote(backupBefore);
+        using sites = promoted.sites;
+        const { a, b } = sites;
+        await sites.run(10);
+        const host = b.nodes.filter(({ name }) => name === sites.starts.at(-1)?.node);
+        b.powerOff();
+        const last = sites.writer.newest;
+        promoted.restore();
+        b.powerOn();
+        b.powerOff(host);
+        a.powerOn();
+        await sites.until("the settling", () => b.record(GUEST)?.status?.contactRequest?.startsWith("F") === true);
+        await sites.run(40);
+        assert.equal(sites.runsAt, "", sites.history.join());
+        if (until === "a user confirms") {
+          const annotations = { [WITHOUT_PEER_ANNOTATION]: a.record(GUEST)?.status?.contactRequest };
+          await edit(a, GUEST_MIRRORS, GUEST, { metadata: { annotations } });
+          await sites.until("the start", () => sites.runsAt === "a");
+          await sites.until("the standby", () => a.record(GUEST)?.status?.peer?.phase === "Following");
+          await sites.until("the refusal", () => a.record(GUEST)?.status?.transfer?.reason === "TargetNewer");
+          await edit(a, MIRRORS, "all", { spec: { setAside: true } });
+        }
+        b.powerOn(host);
+        await sites.run(30);
+        assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed", sites.history.join());
+        assert.deepEqual([sites.starts.at(-1)?.hasAll, sites.isKept(last), sites.violations], [true, true, []]);
       });
 
     it("gets the guest's definition back from its standby", async () => {

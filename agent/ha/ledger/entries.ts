@@ -21,7 +21,7 @@ export function withRun(entry: LedgerEntry, { status }: Guest): LedgerEntry {
 }
 
 export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {
-  const { mirrorId: known, releases: seen = [], spent: spentBefore = [], ...rest } = entry;
+  const { mirrorId: known, primaryEpoch, releases: seen = [], spent: spentBefore = [], ...rest } = entry;
   const id = guest.metadata.annotations?.[MIRROR_ANNOTATION]?.slice(0, LONGEST_MIRROR_ID);
   const present = releasesOf(guest);
   const spent = new Set([
@@ -36,6 +36,7 @@ export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {
   return {
     ...rest,
     ...(mirrorId !== undefined && { mirrorId }),
+    ...(primaryEpoch !== undefined && mirrorId === known && { primaryEpoch }),
     ...(releases.length > 0 && { releases }),
     ...(spent.size > 0 && { spent: [...spent] }),
   };

@@ -20,6 +20,7 @@ const ENTRY = record({
   uid: text,
   run: optional(record({ number: count, nodeName: text, moved: optional(list(MOVED)) })),
   mirrorId: optional(text),
+  primaryEpoch: optional(count),
   releases: optional(list(text)),
   spent: optional(list(text)),
 });

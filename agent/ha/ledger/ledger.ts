@@ -150,6 +150,21 @@ export class Ledger {
     );
   }
 
+  /** Records that this site is the Guest's active primary in this mirror epoch. */
+  recordPrimary({ metadata }: Guest, primaryEpoch: number): void {
+    this.#enterGuests();
+    const entry = this.#entries.get(metadata.uid ?? "");
+    if (entry !== undefined && primaryEpoch > (entry.primaryEpoch ?? 0)) this.#enter({ ...entry, primaryEpoch });
+  }
+
+  /** By mirror id: the last epoch in which this site was the active primary. */
+  primaryEpochs(): Map<string, number> {
+    const epochs = new Map<string, number>();
+    for (const { mirrorId, primaryEpoch = 0 } of this.#entries.values())
+      if (mirrorId !== undefined && primaryEpoch > (epochs.get(mirrorId) ?? 0)) epochs.set(mirrorId, primaryEpoch);
+    return epochs;
+  }
+
   withoutSpentReleases(guest: Guest): Guest {
     const annotations = { ...guest.metadata.annotations };
     for (const { key } of RELEASE_ANNOTATIONS) {

@@ -45,8 +45,12 @@ export class Contact {
   }
 
   reconcile(peer: ClusterPeer): void {
-    const { clock, caches, mayBeRestored } = this.#parts;
+    const { clock, caches, guestOf, ledger, mayBeRestored } = this.#parts;
     const mirrors = this.#parts.mirrors().filter(({ spec }) => spec.peerName === this.#peer);
+    for (const mirror of mirrors) {
+      const guest = guestOf(mirror);
+      if (guest && mirror.status?.phase === "Active") ledger.recordPrimary(guest, mirror.status.epoch ?? 0);
+    }
     const links = this.#links.of(this.#peer);
     const statements = JSON.stringify(
       mirrors.map((mirror) => {

@@ -50,13 +50,14 @@ export class Exchange {
 
   /** Answers a peer's poll with this site's GuestMirror states. Bypasses the cache, so none predates the request. */
   async answer(body: unknown): Promise<Of<typeof pollResponse>> {
-    const { client, namespace, caches, clock } = this.#parts;
+    const { client, namespace, caches, clock, ledger } = this.#parts;
     const asked = pollRequest(body, "question");
     const known = new Set(asked.known);
     // List Promotions before GuestMirrors, so that a promotion that takes effect in between is not missed.
     const { items: promotions } = await client.list(PROMOTIONS, { namespace });
     const { items } = await client.list(GUEST_MIRRORS, { namespace });
     const isRestored = items.some(({ status }) => status?.role === "Standby") && (await this.#isRestored());
+    const primaryEpochs = findCondition(caches.cluster(), STORE_WENT_BACK) && ledger.primaryEpochs();
     let bytes = 0;
     const guests = this.#ofPeer(items).map((mirror): GuestReport => {
       const { metadata, spec } = mirror;
@@ -67,6 +68,13 @@ export class Exchange {
       // that returns from an outage would take the phase as proof that this site is the standby, and start the guest.
       if (awaitsUnplannedPromotion(mirror, promotions) || (statement.role === "Standby" && isRestored))
         delete statement.phase;
+      // A primary becomes the standby in a higher epoch. Otherwise an etcd restore has erased its promotion, and the
+      // newest data may be on a host that is off.
+      const primaryEpoch = primaryEpochs?.get(spec.id);
+      if (statement.role === "Standby" && primaryEpoch !== undefined && primaryEpoch >= statement.epoch) {
+        statement.epoch = primaryEpoch;
+        delete statement.phase;
+      }
       const json = JSON.stringify([metadata.name, spec.id, statement]);
       const digest = createHash("sha256").update(json).digest("base64url");
       if (known.has(digest) || bytes > PAGE_BYTES) return { ...about, digest };

@@ -3,6 +3,7 @@ import {
   type GuestMirror,
   type MirrorVolumes,
   placedVolumes,
+  provesPromotion,
   receives,
   uidsOf,
   volumeUidOf,
@@ -170,6 +171,7 @@ export class Holder {
     // If the disks have a later epoch than the GuestMirror, that object was restored from an old backup of Kubernetes.
     // Change nothing until the controllers have corrected its epoch.
     if (nodeNames[0] !== parts.node || epochOn(states) > epoch) return false;
+    if (held.every(isOwn) && provesPromotion(epochOn(states), { phase, epoch }, mirror.status?.peer)) return false;
     const isBehind = states.some((state) => epochOn([state]) < epoch);
     if (role === "Primary" && phase === "Promoting") {
       if (held.length > 0 && held.every(isOwn) && !isBehind) return false;

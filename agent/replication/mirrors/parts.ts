@@ -11,7 +11,10 @@ import type { NodeReplication } from "../jobs/index.ts";
 export interface MirrorOptions
   extends Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random" | "locks"> {
   readonly caches: Pick<NodeCaches, "claimant" | "cluster" | "isAdopted" | "guest" | "guests" | "self" | "subscribe">;
-  readonly ledger: Pick<Ledger, "isLeaseRestored" | "lastRunOfMirror" | "mirrorIdOf" | "withoutSpentReleases">;
+  readonly ledger: Pick<
+    Ledger,
+    "isLeaseRestored" | "lastRunOfMirror" | "mirrorIdOf" | "primaryEpochs" | "recordPrimary" | "withoutSpentReleases"
+  >;
   /** Whether the objects may be from an etcd backup, and not yet corrected. */
   readonly mayBeRestored: () => boolean;
   readonly inventory: Pick<Inventory, "hasPromotedDisks">;
