@@ -245,6 +245,10 @@ describe("the replication controller", { skip }, () => {
     await report("web1.n3", { state: "Idle", lastAttemptTime: at(5, 0) });
     await controlPlane.kubectl(["delete", "clusternode", "n3", "-n", namespace]);
     await controlPlane.kubectl(["delete", "replicationjob", "web1.n3", "-n", namespace, "--timeout=120s"]);
-    assert.deepEqual(told, ["CopiesLeft"]);
+    await eventually(
+      "the event",
+      async () => told,
+      (reasons) => assert.deepEqual(reasons, ["CopiesLeft"]),
+    );
   });
 });
