@@ -41,3 +41,12 @@ test("a standby reports the newest snapshot of a guest that has lost a volume", 
   const runs = diskReports(held, undefined).map(({ run }) => run);
   assert.deepEqual(runs, [2, 1]);
 });
+
+test("without a Guest, a run that reached only one volume is not reported", () => {
+  const held = [[1, 2], [1]].map((runs, i) => ({
+    storageName: "tank",
+    state: { id: { vmid: 100, volume: NAMES[i] }, exists: true, replicaOf: "100-2", versions: runs.map(snapshot) },
+  }));
+  const runs = diskReports(held, undefined).map(({ run }) => run);
+  assert.deepEqual(runs, [1, 1]);
+});

@@ -2,14 +2,7 @@
 import { type DiskReport, type Guest, nodeOfDisk, pendingVolumes, volumesOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { type HandoverRecord, newestCompleteSet } from "../../replication/jobs/index.ts";
-import {
-  isRetainedId,
-  latestSet,
-  mirrorEpochOn,
-  type Snapshot,
-  type Stamp,
-  type VolumeState,
-} from "../drivers/index.ts";
+import { latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
 
 export interface HeldVolume {
   readonly storageName: string;
@@ -23,10 +16,7 @@ export interface HeldVolume {
  */
 export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined, isStandby = false): DiskReport[] {
   const copies = held.map(({ state }) => state).filter(({ replicaOf }) => replicaOf !== undefined);
-  const together =
-    isStandby || (guest === undefined && copies.every(({ replicaOf }) => isRetainedId(replicaOf)))
-      ? (latestSet(copies)?.volumes ?? [])
-      : startSet(held, guest);
+  const together = isStandby || guest === undefined ? (latestSet(copies)?.volumes ?? []) : startSet(held, guest);
   return held.map(({ storageName, state }) => {
     const { id, guest: uid, replicaOf } = state;
     const mirrorEpoch = mirrorEpochOn([state]);
@@ -50,8 +40,7 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
  * The copies from which the guest would start. A volume awaiting hot-plug is included only if it has the newest
  * snapshot that the other volumes share.
  */
-function startSet(held: readonly HeldVolume[], guest: Guest | undefined): VolumeState[] {
-  if (guest === undefined) return [];
+function startSet(held: readonly HeldVolume[], guest: Guest): VolumeState[] {
   const isUsed = ({ storageName, state }: HeldVolume) =>
     volumesOf(guest).some((it) => it.replicate && it.name === state.id.volume && it.storageName === storageName);
   const replicated = held
