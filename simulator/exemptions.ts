@@ -54,6 +54,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "internals/fencing-protocol.md#the-controllers",
     applies: ({ details }) => details.isSuspended === true,
   },
+  "lost-with-override": {
+    rules: /^data\.unused/,
+    because: "its host was lost before it could report the end of a quorum override, so no timeout proves it off",
+    see: "concepts/fencing.md#how-it-works",
+    applies: ({ details: { unfenced }, health }) => health.overridden.has(String(unfenced)),
+  },
   disarmed: {
     rules: /^data\.unused/,
     because: "the guest is under HA, and the Cluster has a disarm that does not wait for its failover",

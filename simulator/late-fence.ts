@@ -64,6 +64,8 @@ interface Wait {
   /** When fencing the host became possible, in virtual milliseconds. */
   readonly since: number;
   readonly bound: number;
+  /** The host's boot count at `since`. A boot can interrupt its silence, and leaves the slower proof by membership. */
+  readonly boots: number;
 }
 
 interface Majority {
@@ -128,7 +130,8 @@ export class LateFence {
       const ground =
         majority === undefined || majority.members.has(host.name) ? undefined : this.#ground(host, majority);
       const wait = this.#waits.get(host.name);
-      if (wait?.ground === ground) continue;
+      const hasBooted = wait !== undefined && wait.ground === ground && wait.boots !== host.boots;
+      if (wait?.ground === ground && !hasBooted) continue;
       if (ground === undefined) {
         if (!this.#holdsLease(host)) this.#world.judge.check("late-fence", host.name);
         this.#waits.delete(host.name);
@@ -136,9 +139,11 @@ export class LateFence {
       }
       const isSilence = majority?.hears === true && this.#reportsContact(host);
       const bound = untimed + (isSilence ? bySilence : Math.max(bySilence, byMembership));
-      const next = { ground, since: time.now, bound };
+      const next = hasBooted
+        ? { ...wait, boots: host.boots, bound: Math.max(wait.bound, UNTIMED_MS + byMembership) }
+        : { ground, since: time.now, boots: host.boots, bound };
       this.#waits.set(host.name, next);
-      time.after(bound + RESOLUTION, () => this.#judge(host.name, next));
+      time.after(Math.max(0, next.since + next.bound - time.now) + RESOLUTION, () => this.#judge(host.name, next));
     }
   }
 

@@ -344,7 +344,8 @@ export class DataRules implements DiskObserver {
     const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
     const limit = STARTS_WITHIN_MS + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
-    const shown = { state: status?.state, has, newest: numberOf(guest.newest), isDisarmed };
+    const unfenced = host?.power === false && status?.state !== "Recovery" ? host.name : undefined;
+    const shown = { state: status?.state, has, newest: numberOf(guest.newest), isDisarmed, unfenced };
     const hadFault = !isDisarmed && time.now - known.since <= limit;
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault });
   }

@@ -1,3 +1,4 @@
+import { CLUSTERS } from "../../crds/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
 import { hasInvalidTimings, isAdopted } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
@@ -19,6 +20,8 @@ export class Health {
    * Each host's last contact with a majority of the hosts: its boot count then, and the hosts that stayed off since.
    */
   readonly #witnessed = new Map<string, { readonly boots: number; absent: readonly string[] }>();
+  /** The hosts that have not been healthy since a quorum override was in the Cluster, and so may still apply it. */
+  readonly overridden = new Set<string>();
   /** When etcd was last restored, in virtual milliseconds. */
   restoredAt = 0;
 
@@ -42,6 +45,11 @@ export class Health {
     );
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))
       for (const node of this.#unreported) if (this.isOnline(node, REPORTED_MS)) this.#unreported.delete(node);
+    const isOverridden = this.#world.api.all(CLUSTERS).some(({ spec }) => spec.quorumOverride);
+    note("votes", !isOverridden);
+    if (isOverridden) for (const node of this.#joined) this.overridden.add(node);
+    else if (this.#isWell("votes", REPORTED_MS) && this.controls(REPORTED_MS))
+      for (const node of this.overridden) if (this.isOnline(node, REPORTED_MS)) this.overridden.delete(node);
     for (const host of nodes.values()) {
       const { name, agentRuns, link, life, goesDown } = host;
       note(`agent ${name}`, agentRuns && isQuick(link), life);
