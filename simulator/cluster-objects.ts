@@ -317,11 +317,3 @@ export function isAdopted(api: MemoryApi): boolean {
   const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
   return cluster !== undefined && findCondition(cluster, "Adopted")?.status !== "False";
 }
-
-/**
- * Whether a scenario has set corosync's token timeout or the watchdog timeout below the CRD's minimum. Unlike a real
- * API server, the simulated one stores such values. The CRM then makes no decisions until they are corrected.
- */
-export function hasInvalidTimings(api: MemoryApi): boolean {
-  return api.all(CLUSTERS).some(({ spec }) => spec.tokenMilliseconds < 1000 || spec.ha.watchdogTimeoutSeconds < 5);
-}

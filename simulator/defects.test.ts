@@ -1,6 +1,6 @@
 /**
  * Each known defect has a short history that fails with the defect and passes without it. So each defect has an effect,
- * and the invariants notice it. The search finds such histories by itself.
+ * and the invariants notice it. The search finds such histories by itself, if the schemas admit them.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

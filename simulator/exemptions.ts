@@ -180,6 +180,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: ({ world, health }) => world.time.now - health.restoredAt < START_MS,
   },
+  "move-erased": {
+    rules: /^data\.copy-unusable/,
+    because: "this restore of etcd set the guest back to a volume's former storage",
+    see: "reference/storage.md#storage-moves",
+    applies: ({ details, world, health }) => details.hasOtherStorage === true && health.restoredAt === world.time.now,
+  },
   "booted-alone": {
     rules: /^data\.unused/,
     because: "no more than half of the hosts are on and all of them have rebooted, so they cannot rule out a restore",

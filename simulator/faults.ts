@@ -1,8 +1,6 @@
 /** Operations of a scenario that change hosts, their processes or their network. */
 import { QuorateError } from "../lib/errors.ts";
 import { administer } from "./administration.ts";
-import { hasInvalidTimings } from "./cluster-objects.ts";
-import { mishap } from "./mishaps.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -139,8 +137,6 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       host.startAgent();
       if (host.isInMaintenance(world.api)) administer({ op: "maintenance", node: host.name, enable: false }, world);
     }
-    if (hasInvalidTimings(world.api))
-      mishap({ op: "timings.set", token_milliseconds: 3000, watchdog_seconds: 10 }, world);
     administer({ op: "arm" }, world);
     administer({ op: "quorum.override" }, world);
     for (const service of world.lockedServices()) administer({ op: "service.unlock", service }, world);

@@ -7,6 +7,7 @@ import { STATE_PATH, type StoredState } from "../agent/keeper/index.ts";
 import { BEAT_ANNOTATION, CLUSTERS, nodeLeaseName, parseBeat, STORE_WENT_BACK_ANNOTATION } from "../crds/index.ts";
 import { LEASES, type Lease, leaseHolder } from "../lib/kube/index.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
+import type { Health } from "./disks/health.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { WatchedWorld } from "./late-fence.ts";
 
@@ -19,6 +20,7 @@ type Watched = Pick<WatchedWorld, "time" | "api" | "corosync" | "judge" | "nodes
 
 export class NeedlessReset {
   readonly #world: Watched;
+  readonly #health: Health;
   /** By host: since when it has been healthy, in virtual milliseconds. */
   readonly #wellSince = new Map<string, number>();
   /** By host and boot: the highest uptime that its Lease has shown. A lower one reveals an etcd restore. */
@@ -27,7 +29,8 @@ export class NeedlessReset {
   readonly #restoredAt = new Map<string, number>();
   #checkedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(world: Watched) {
+  constructor(world: Watched, health: Health) {
+    this.#health = health;
     this.#world = world;
   }
 
@@ -71,7 +74,7 @@ export class NeedlessReset {
     const { api, corosync, time } = this.#world;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return;
-    if (this.#isFromBackup(host, lease) && !corosync.membership(host.name).quorate)
+    if (this.#isFromBackup(host, lease) && this.#health.isRestoreUnsettled && !corosync.membership(host.name).quorate)
       this.#restoredAt.set(host.name, time.now);
   }
 

@@ -154,7 +154,7 @@ export class World implements Stage {
     this.disks.migrations.inject = (op, afterMs, isOff) =>
       afterMs === undefined ? this.inject(op) : this.time.after(afterMs, () => isOff?.() || this.inject(op));
     this.#lateFence = new LateFence(this);
-    this.#needlessReset = new NeedlessReset(this);
+    this.#needlessReset = new NeedlessReset(this, this.#health);
     this.seams = defectNamed(scenario.defect).plant(this);
   }
 
@@ -330,7 +330,7 @@ export class World implements Stage {
     this.#lateFence.injected();
     if (this.disks.migrations.operate(op)) return;
     this.judge.ops.push(op);
-    if (op.op === "store.restore" && this.restore) this.dataRules.storeRestored();
+    if (op.op === "store.restore" && this.restore) this.#health.storeRestored();
     if (![administer, mishap, operateOnDisks, operateOnProtection].some((operate) => operate(op, this)))
       befall(op, this);
     if (op.op === "store.restore") this.activity.storeRestored();

@@ -74,7 +74,7 @@ export class DataRules implements DiskObserver {
   readonly losses: ShownLosses;
   readonly health: Health;
   readonly #reports: TrueReports;
-  #copies: UsableCopies | undefined;
+  readonly #copies: UsableCopies | undefined;
   readonly #sync: SyncRules;
   readonly #ends = new Map<Writer, End>();
   /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
@@ -104,15 +104,6 @@ export class DataRules implements DiskObserver {
       const end = this.#ends.get(guest);
       if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
-  }
-
-  /**
-   * Called after a simulated etcd restore. Forgets which copies were usable for a failover: the restore may revert a
-   * Guest to a volume's former storage, and the check that storage moves keep copies usable would then fail falsely.
-   */
-  storeRestored(): void {
-    this.health.storeRestored();
-    this.#copies &&= new UsableCopies(this.#world);
   }
 
   storageOf({ vmid, volume }: VolumeId, node: string): string | undefined {
@@ -287,7 +278,7 @@ export class DataRules implements DiskObserver {
   }
 
   #requireCopies(): void {
-    for (const { guest, node } of this.#copies?.lost() ?? []) this.#judge.check("data.copy-unusable", guest, { node });
+    for (const { guest, ...lost } of this.#copies?.lost() ?? []) this.#judge.check("data.copy-unusable", guest, lost);
   }
 
   /** The healthy nodes with data of the guest. */

@@ -1,6 +1,6 @@
 import { CLUSTERS } from "../../crds/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
-import { hasInvalidTimings, isAdopted } from "../cluster-objects.ts";
+import { isAdopted } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
 import type { Stage } from "../stage.ts";
 
@@ -23,7 +23,7 @@ export class Health {
   /** The hosts that have not been healthy since a quorum override was in the Cluster, and so may still apply it. */
   readonly overridden = new Set<string>();
   /** When etcd was last restored, in virtual milliseconds. */
-  restoredAt = 0;
+  restoredAt = -Infinity;
 
   constructor(world: Stage) {
     this.#world = world;
@@ -38,7 +38,7 @@ export class Health {
       this.#lives.set(part, life);
     };
     const leader = pods.find(({ leads }) => leads);
-    note("control", leader !== undefined && isQuick(leader.link) && !hasInvalidTimings(this.#world.api), leader?.life);
+    note("control", leader !== undefined && isQuick(leader.link), leader?.life);
     note(
       "view",
       pods.every(({ link }) => isQuick(link)),

@@ -241,8 +241,8 @@ export const INTERRUPTIONS: readonly Motif[] = [
 ];
 
 const newTimings = once("timings.set", ({ random }) => ({
-  ...(random.chance(0.7) && { watchdog_seconds: random.pick([3, 5, 10, 30, 60]) }),
-  ...(random.chance(0.7) && { token_milliseconds: random.pick([500, 1000, 3000, 10_000]) }),
+  ...(random.chance(0.7) && { watchdog_seconds: random.pick([5, 10, 30, 60]) }),
+  ...(random.chance(0.7) && { token_milliseconds: random.pick([1000, 3000, 10_000]) }),
 }));
 
 export const SETTINGS: readonly Motif[] = [

@@ -25,14 +25,14 @@ const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSuppor
 /** Detects a ReplicationJob's copy that was usable for a failover before a storage move, but is not afterwards. */
 export class UsableCopies {
   readonly #world: Stage;
-  /** By ReplicationJob and target node: the guest's volume names, if its copy there was usable at the last check. */
-  #usable = new Map<string, string>();
+  /** By ReplicationJob and target node: the guest's volumes, if its copy there was usable at the last check. */
+  #usable = new Map<string, { readonly volumes: string; readonly storages: string }>();
 
   constructor(world: Stage) {
     this.#world = world;
   }
 
-  lost(): { guest: string; node: string }[] {
+  lost(): { guest: string; node: string; hasOtherStorage: boolean }[] {
     const { api, disks } = this.#world;
     const before = this.#usable;
     this.#usable = new Map();
@@ -43,9 +43,10 @@ export class UsableCopies {
       if (node === object.status?.nodeName || !this.#world.isPrimary(guest)) return [];
       const key = `${metadata.uid} ${node} ${disks.emptied.get(node)}`;
       const volumes = writer.volumes.map(({ volume }) => volume).join();
+      const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
       if (disks.at(node).startable(writer.volumes) === undefined)
-        return before.get(key) === volumes ? { guest, node } : [];
-      this.#usable.set(key, volumes);
+        return known?.volumes === volumes ? { guest, node, hasOtherStorage: known.storages !== storages } : [];
+      this.#usable.set(key, { volumes, storages });
       return [];
     });
   }
