@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { crdManifests, schemaOf } from "../../crds/index.ts";
 import { CONFIG_MAPS } from "../../lib/kube/index.ts";
 import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { ApiLink } from "./api-link.ts";
@@ -7,6 +8,15 @@ import { MemoryApi } from "./memory-api.ts";
 import { apiConformance } from "./testing/api-conformance.ts";
 
 apiConformance("the API in memory", () => ({ api: new MemoryApi(new ManualClock()).client(), namespace: "lab" }));
+
+it("a new object has the default status of its CRD", async () => {
+  const api = new MemoryApi(new ManualClock()).client();
+  for (const manifest of crdManifests()) {
+    const { kind, plural } = manifest.spec.names;
+    const made = await api.create({ kind, plural }, { metadata: { namespace: "lab", name: "a" } });
+    assert.deepEqual(made.status, schemaOf(manifest).properties.status?.default, kind);
+  }
+});
 
 describe("fault injection in the in-memory API server", () => {
   const id = { namespace: "lab", name: "a" };

@@ -14,6 +14,7 @@ import {
 import type { RemoteClock } from "../../lib/remote-clock.ts";
 import { ApiLink } from "./api-link.ts";
 import { askBadly, type Call, type Caller } from "./bad-link.ts";
+import { defaultStatus } from "./default-status.ts";
 import { conflicts, fieldsOf, isEqual, merged, type Owner, withoutPath } from "./owned-fields.ts";
 import {
   type ApplyHow,
@@ -283,7 +284,7 @@ export class MemoryApi {
     return this.#put(type, this.#made(type, object), [], undefined, fieldManager);
   }
 
-  /** Adds the server-generated metadata to a new object, and drops its status. */
+  /** Adds the server-generated metadata to a new object, and resets its status to the default. */
   #made(type: ResourceType, object: KubeObject): Stored {
     const { status: _status, ...rest } = object as Stored;
     const { resourceVersion: _version, ...given } = rest.metadata;
@@ -294,7 +295,8 @@ export class MemoryApi {
       generation: 1,
       creationTimestamp: this.#wall(),
     };
-    return { ...rest, apiVersion: type.apiVersion, kind: type.kind, metadata } as Stored;
+    const status = defaultStatus(type);
+    return { ...rest, apiVersion: type.apiVersion, kind: type.kind, metadata, ...(status && { status }) } as Stored;
   }
 
   #replace(type: ResourceType, object: KubeObject, { subresource, fieldManager }: Managed & Part): KubeObject {
@@ -313,7 +315,8 @@ export class MemoryApi {
 
   #change(type: ResourceType, before: Entry, next: Stored, part: Part["subresource"], manager = ""): KubeObject {
     const { status, metadata } = before.object;
-    const changed = part !== undefined ? { ...before.object, status: next.status } : { ...next, status };
+    const changed =
+      part !== undefined ? { ...before.object, status: next.status ?? defaultStatus(type) } : { ...next, status };
     const given = part !== undefined ? metadata : { ...next.metadata, ...fixedOf(metadata) };
     const object = { ...changed, apiVersion: type.apiVersion, kind: type.kind, metadata: given } as Stored;
     return this.#put(type, object, before.owners, before.object, manager);

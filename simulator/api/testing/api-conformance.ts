@@ -94,13 +94,24 @@ function objects(make: Make): void {
 }
 
 function status(make: Make): void {
+  it("the default status survives writes of other fields, and returns when the status is removed", async () => {
+    const { api, namespace } = await make();
+    const metadata = key(namespace, "n1");
+    const how = { fieldManager: "test" };
+    const made = await api.apply(CLUSTER_NODES, { metadata, spec: {} }, how);
+    assert.deepEqual(made.status, { observedGeneration: -1 });
+    const shown = await api.applyStatus(CLUSTER_NODES, { metadata, status: { linksUp: "1/1" } }, how);
+    assert.deepEqual(shown.status, { observedGeneration: -1, linksUp: "1/1" });
+    const removed = await api.mergePatch(CLUSTER_NODES, metadata, { status: null }, { ...how, subresource: "status" });
+    assert.deepEqual(removed.status, { observedGeneration: -1 });
+  });
+
   it("the status is a separate subresource, and does not increment the generation", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "n1");
     const made = await api.create(CLUSTER_NODES, { metadata: id, spec: {}, status: { linksUp: "1/1" } } as never);
     assert.equal(made.metadata.generation, 1);
-    // Only the real API server adds the CRD's default status.
-    assert.deepEqual(made.status ?? { observedGeneration: -1 }, { observedGeneration: -1 });
+    assert.deepEqual(made.status, { observedGeneration: -1 });
     const how = { fieldManager: "test", subresource: "status" } as const;
     const shown = await api.mergePatch(CLUSTER_NODES, id, { status: { linksUp: "2/2" }, spec: { votes: 2 } }, how);
     assert.equal(shown.status?.linksUp, "2/2");
