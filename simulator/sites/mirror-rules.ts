@@ -119,6 +119,9 @@ export class MirrorRules {
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
     cluster.judge.check("data.promotion-loses", name, content !== guest.newest && shown);
+    // A former primary that was falsely confirmed off keeps writing, so the histories split before the start here.
+    const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
+    if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
   }
 }
 
