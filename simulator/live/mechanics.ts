@@ -143,7 +143,9 @@ export class MemoryMechanics implements Mechanics {
     await prepare(null);
     await this.#step("memory", move);
     for (let round = 1; round <= MEMORY_ROUNDS; round += 1) {
-      await agent.sleep(disks.transfers.slow.get(move.target) ?? 1000, signal);
+      // A slow round ends early if the link is repaired, or the machine exits.
+      const roundMs = () => (guests.runsOn(move.guest, node) && disks.transfers.slow.get(move.target)) || 1000;
+      for (let ms = 0; ms < roundMs(); ms += 1000) await agent.sleep(Math.min(1000, roundMs() - ms), signal);
       this.#requireStream(move);
       onProgress({ phase: "Memory", bytes: round * ROUND_BYTES, total: MEMORY_ROUNDS * ROUND_BYTES });
     }
