@@ -29,6 +29,8 @@ export interface GuestOutcome {
   readonly to?: string;
   /** The age of the copy that a recovery would use, if known. */
   readonly ageOfDataSeconds?: number;
+  /** The node that has this copy, if it is not `to`. */
+  readonly dataFrom?: string;
   /** Why the guest cannot be moved or recovered. */
   readonly reason?: "NoQuorum" | "NotUnderHA" | "NotGuarded" | "NoNode" | "LiveOnly";
   /** With the reason `LiveOnly`: why the guest cannot migrate live. */
@@ -63,25 +65,28 @@ const STEP_MS = 10_000;
 /** Predicts the effect of losing or draining nodes. `present` is the CRM's current state, from `onRecord`. */
 export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hypothesis, wallMs: number): Forecast {
   const quorate = keepsQuorum(objects, hypothesis.lose, present.view);
-  const { ages, ...end } = play({
+  const { holders, ...end } = play({
     state: present.state,
     view: { ...applyHypothesis(present.view, hypothesis), quorate },
   });
   const world = worldOf(end.state, end.view);
   const needed = new Map<string, number>();
   const guests = objects.guests.flatMap(({ metadata: { name: guest }, spec }): GuestOutcome[] => {
-    const { owner: from, running } = named(present.view.guests, guest) ?? {};
+    const { owner: from, running, data = {} } = named(present.view.guests, guest) ?? {};
     if (from === undefined || running !== true) return [];
     const record = named(end.state.guests, guest);
     const to = record?.node ?? from;
     needed.set(to, (needed.get(to) ?? 0) + bytesOf(spec.resources.memory));
     const isLost = hypothesis.lose.includes(from);
     if (to !== from) {
-      const time = ages.get(guest) ?? Infinity;
+      if (!isLost) return [{ guest, from, to, outcome: "Moved" }];
+      const holder = holders.get(guest) ?? to;
+      const copy = named(data, holder);
+      const time = copy?.is === "Older" ? copy.time : Infinity;
       // Round the age of an outdated copy up to 1 s, because `ageOfDataSeconds: 0` means that no data is lost.
       const least = time === Infinity ? 0 : 1;
       const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(least, Math.round((wallMs - time) / 1000)) };
-      return [{ guest, from, to, ...(isLost ? { outcome: "Recovered", ...age } : { outcome: "Moved" }) }];
+      return [{ guest, from, to, outcome: "Recovered", ...age, ...(holder !== to && { dataFrom: holder }) }];
     }
     if (!isLost && !hypothesis.drain.includes(from)) return [];
     const stays = { guest, from, outcome: isLost ? "Down" : "Stays" } as const;
@@ -121,9 +126,9 @@ function applyHypothesis(view: CrmView, { lose, drain }: Hypothesis): CrmView {
   return { ...view, policy, nodes: Object.fromEntries(nodes) };
 }
 
-/** Simulates the CRM until nothing changes. `ages` has the timestamp of the copy that each failed-over guest uses. */
-function play({ state, view }: Moment): Moment & { ages: Map<string, number> } {
-  const ages = new Map<string, number>();
+/** Simulates the CRM until nothing changes. `holders` has the node that first starts or sends each guest's data. */
+function play({ state, view }: Moment): Moment & { holders: Map<string, string> } {
+  const holders = new Map<string, string>();
   for (let step = 1; step <= MOST_STEPS; step++) {
     const result = crmStep(state, view, step * STEP_MS, DEFAULT_CRM_PARAMETERS);
     const guests = { ...view.guests };
@@ -133,15 +138,14 @@ function play({ state, view }: Moment): Moment & { ages: Map<string, number> } {
       const guest = named(guests, id);
       const isAsked = record.command.action !== "None" && guest?.result?.uid !== record.command.uid;
       if (guest === undefined || !isAsked || named(view.nodes, record.node)?.agentAlive !== true) continue;
-      const data = named(guest.data ?? {}, record.node);
-      if (record.failover !== undefined && !ages.has(id)) ages.set(id, data?.is === "Older" ? data.time : Infinity);
+      if (!holders.has(id)) holders.set(id, record.node);
       guests[id] = afterCommand(guest, record);
       isBusy = true;
     }
     view = { ...view, guests };
     if (!isBusy && !result.effects.some(({ type }) => type === "setResource")) break;
   }
-  return { state, view, ages };
+  return { state, view, holders };
 }
 
 function afterCommand(guest: GuestView, { node, target, state, command }: GuestRecord): GuestView {

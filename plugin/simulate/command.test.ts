@@ -20,6 +20,17 @@ describe("kubectl quorate simulate", () => {
     assert.equal(simulate({ lose: ["n3"] }), "No running guest is affected.\n");
   });
 
+  it("shows the age of a copy that is forwarded from a drained host", () => {
+    const withCopy = (drafts) =>
+      changed(drafts, "ReplicationJob", "web1.n2", ({ status }) => {
+        const older = { ...status.copies[0], nodeName: "n3", creationTime: "2026-11-21T00:00:00Z" };
+        return { status: { ...status, copies: [...status.copies, older] } };
+      });
+    const { guests } = forecastOf(labView(NOW, withCopy), { lose: ["n1"], drain: ["n2"] });
+    const { to, dataFrom, ageOfDataSeconds } = guests.find(({ guest }) => guest === "web1");
+    assert.deepEqual([to, dataFrom, ageOfDataSeconds], ["n3", "n2", 41]);
+  });
+
   it("names the guests that lose their synchronous target, or are paused for it", () => {
     const sync = (onTargetFailure) => (drafts) =>
       changed(drafts, "ReplicationJob", "web1.n2", ({ spec }) => ({

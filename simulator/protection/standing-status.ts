@@ -3,8 +3,8 @@
  *
  * - status.not-fresh: an HAResource is Fresh, but no other node has a copy within its limit, or no job updates the
  *   copies.
- * - status.forecast-false: `kubectl quorate simulate` recovers a guest on a node that has no data, or older data than
- *   it predicts.
+ * - status.forecast-false: `kubectl quorate simulate` recovers a guest from a node that has no data, or older data
+ *   than it predicts.
  * - status.snapshot-gone: a GuestSnapshot names a node that does not have it.
  */
 import { onRecord, whatIf } from "../../controllers/ha/index.ts";
@@ -122,7 +122,7 @@ export class StandingStatus {
     const present = onRecord(objects, wallMs);
     const hosts = new Set(writers.flatMap(({ name }) => guests.nodesOf(name)).filter((node) => nodes.has(node)));
     const outcomes = [...hosts].flatMap((node) => whatIf(objects, present, { lose: [node], drain: [] }, wallMs).guests);
-    return outcomes.flatMap(({ guest: subject, outcome, to: node = "", ageOfDataSeconds: says }) => {
+    return outcomes.flatMap(({ guest: subject, outcome, to = "", dataFrom: node = to, ageOfDataSeconds: says }) => {
       const guest = writers.find(({ name }) => name === subject);
       if (guest === undefined || outcome !== "Recovered") return [];
       const lacksMs = this.#lacksMs(guest, node);
