@@ -156,6 +156,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/disaster-recovery.md#apply-and-adopt",
     applies: (failure) => !isAdopted(failure.world.api) || awaitsAdoption(failure),
   },
+  "ambiguous-guest": {
+    rules: /^data\.unused/,
+    because: "this Guest was recreated, and no healthy host has the disks of its last run",
+    see: "reference/recovery.md#an-ambiguous-guest",
+    applies: isAmbiguous,
+  },
   "namespace-deleted": {
     rules: PROGRESS,
     because: "the cluster's namespace is being deleted",
@@ -225,6 +231,16 @@ function awaitsAdoption({ subject: name, world, ops }: Case): boolean {
   const { metadata, status } = world.api.peek(GUESTS, { namespace: NAMESPACE, name }) ?? {};
   const needsIt = status?.nodeName === undefined || world.disks.writers.has(name);
   return needsIt && ops.some((op) => deletes(op, "Guest", name)) && !metadata?.annotations?.[ADOPT_ANNOTATION];
+}
+
+function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {
+  const { volumes = [], newest } = disks.writers.get(name) ?? {};
+  const hasLastRun = (node: string) => {
+    const data = disks.at(node).startable(volumes);
+    return data !== undefined && data.name === undefined && data.content === newest && health.isKnown(node, KNOWN_MS);
+  };
+  const isUnbound = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName === undefined;
+  return isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !names.some(hasLastRun);
 }
 
 /**
