@@ -3,7 +3,7 @@
  * guest, and names its section of the manual. Try to fix the product before widening one.
  */
 import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
-import { ADOPT_ANNOTATION, GUESTS, HA_RESOURCES, nodeLeaseName } from "../crds/index.ts";
+import { ADOPT_ANNOTATION, CLUSTER_NODES, GUESTS, HA_RESOURCES, nodeLeaseName } from "../crds/index.ts";
 import { LEASES, leaseHolder, NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
@@ -71,6 +71,14 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "only its fence device may fence this host",
     see: "concepts/fencing.md#fence-devices",
     applies: ({ details }) => details.needsDevice === true,
+  },
+  "device-failed": {
+    rules: /^data\.unused/,
+    because: "only its fence device may fence the guest's host, and that device does not work",
+    see: "concepts/fencing.md#fence-devices",
+    applies: ({ details: { unfenced }, world, ops }) =>
+      world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: String(unfenced) })?.spec.fencing.mode ===
+        "Hardware" && ops.findLast(({ op, node }) => op === "fence.device" && node === unfenced)?.works === false,
   },
   "isolated-running": {
     rules: /^late-fence/,
@@ -157,7 +165,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: (failure) => !isAdopted(failure.world.api) || awaitsAdoption(failure),
   },
   "ambiguous-guest": {
-    rules: /^data\.unused/,
+    rules: /^(data\.unused|guest\.not-running|progress\.not-running)/,
     because: "this Guest was recreated, and no healthy host has the disks of its last run",
     see: "reference/recovery.md#an-ambiguous-guest",
     applies: isAmbiguous,
@@ -240,7 +248,7 @@ function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops 
     return data !== undefined && data.name === undefined && data.content === newest && health.isKnown(node, KNOWN_MS);
   };
   const isUnbound = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName === undefined;
-  return isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !names.some(hasLastRun);
+  return volumes.length > 0 && isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !names.some(hasLastRun);
 }
 
 /**
