@@ -48,12 +48,19 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
 export function operate(op: Op, sites: Sites): void {
   const cluster = clusterFor(op, sites);
   const operation = Object.hasOwn(OPERATIONS, op.op) ? OPERATIONS[op.op] : undefined;
+  if (takesMirroredVmid(op, cluster, sites)) return;
   if (op.op === "repair") repair(op, sites);
   else if (operation === undefined) cluster.inject(op);
   else {
     if (op.op !== "during") cluster.env("inject", { class: "input", cmd: op });
     operation(op, cluster, sites);
   }
+}
+
+/** Whether `op` creates a guest that could get the vmid which a mirrored guest must still get (see `createMirrors`). */
+function takesMirroredVmid(op: Op, cluster: World, sites: Sites): boolean {
+  const awaitsVmid = (guest: string) => homeOf(sites, guest) !== cluster && !sites.record(cluster, guest)?.status?.vmid;
+  return (op.op === "drill.run" || op.as !== undefined) && mirroredGuests(sites).some(awaitsVmid);
 }
 
 export function castAtSites(sites: Sites, guest: string): Cast {
