@@ -41,6 +41,22 @@ for (const [defect, ops, kind] of LONG ? PLANTED : []) {
   });
 }
 
+for (const seconds of LONG ? [1, 20] : [])
+  test(`a planned promotion ends a synchronous copy whose final snapshot takes ${seconds} s`, async () => {
+    const nodes = ["a1", "a2", "a3", "b1"].map((name) => [name, { power: true, network: true, site: name[0] }]);
+    const jobs = { a2: { schedule: "daily", synchronous: "Continue" } };
+    const m100 = { node: "a1", machine: true, volumes: 1, mirror: { interval: 10 }, jobs };
+    const setup = { nodes: Object.fromEntries(nodes), services: { m100 } };
+    const steps = [[{ op: "transfer.link", node: "a2", seconds }], [{ op: "promote", site: "b", all: true }]];
+    const times = { step_times: [19, 20], settled_at: 45, end_time: 46 };
+    const events = await untilViolation(parseScenario({ cluster: { standby_copies: 1 }, setup, steps, ...times }));
+    const notable = events.filter((event) => event.class === "violation" || event.kind === "sync.kept");
+    assert.deepEqual(
+      notable.map(({ kind }) => kind),
+      seconds === 1 ? [] : ["sync.kept"],
+    );
+  });
+
 if (LONG)
   test("only the ledger holds a promoted guest whose copy and backup of etcd predate its mirror", async () => {
     const scenario = readScenario(join(FOLDER, "etcd-from-before-mirror.json"));

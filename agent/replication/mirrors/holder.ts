@@ -50,10 +50,8 @@ export class Holder {
 
   /** Starts converting volumes to match their mirror's role, and forwarding standby copies to other nodes, if due. */
   reconcile(): void {
-    const { node, clock, peer } = this.#parts;
-    const mirrors = this.#parts
-      .mirrors()
-      .filter((mirror) => mirror.status?.nodeNames?.includes(node) || this.#entryOf(mirror));
+    const { clock, peer } = this.#parts;
+    const mirrors = this.#parts.mirrors().filter((mirror) => this.#isHolder(mirror) || this.#mayHaveClones(mirror));
     const forwarded = new Set<string>();
     for (const mirror of mirrors) {
       const { metadata, spec, status = {} } = mirror;
@@ -85,6 +83,15 @@ export class Holder {
     await Promise.all([this.#reconciles, this.#forwards].map((tasks) => tasks.cancelAll()));
   }
 
+  #isHolder(mirror: GuestMirror): boolean {
+    return mirror.status?.nodeNames?.includes(this.#parts.node) || this.#entryOf(mirror) !== undefined;
+  }
+
+  /** Whether a guest that has left for the peer may have synchronous clones here. No job will supersede them. */
+  #mayHaveClones(mirror: GuestMirror): boolean {
+    return isReleased(mirror) && this.#parts.guestOf(mirror) !== undefined;
+  }
+
   #entryOf({ status }: GuestMirror): MirrorVolumes | undefined {
     return status?.nodes?.find(({ name }) => name === this.#parts.node);
   }
@@ -106,6 +113,7 @@ export class Holder {
   async #reconcile(mirror: GuestMirror, signal: AbortSignal): Promise<void> {
     const { node, log, peer, replication } = this.#parts;
     const { role, vmid = 0, nodeNames = [] } = mirror.status ?? {};
+    if (!this.#isHolder(mirror)) return replication.saveClones(vmid);
     const isNamed = nodeNames.includes(node);
     if (!isNamed && role === "Primary") return this.#write(mirror, undefined);
     let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };

@@ -6,6 +6,7 @@ import {
   type GuestMirrorStatus,
   type MirrorRun,
   nodeOfDisk,
+  syncInForce,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { counter, rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
@@ -27,6 +28,9 @@ import { mirroredVolumes } from "./volumes.ts";
 
 /** How often a mirror run silently retries TargetNotReady: the standby needs time to accept a new guest or epoch. */
 const QUIET_RETRIES = 4;
+/** The longest time that a planned promotion waits for the final snapshot to reach a synchronous target. */
+const LOCAL_SYNC_WITHIN_MS = 3_000;
+const LOCAL_SYNC_POLL_MS = 50;
 
 /** Text to find and replace in replication errors, so that their advice fits a Mirror instead of a ReplicationJob. */
 const REMEDY = ["name the target in spec.setAsideOnNodeName", "set spec.setAside of the Mirror"] as const;
@@ -203,6 +207,7 @@ export class Sender {
     const record = async (success: ReplicationSuccess) => {
       // After a failover to such a node, the mirror could continue only by replacing the standby's copy.
       for (const node of success.nodesWithoutBase ?? []) replication.requestRun(guest, node);
+      if (why === "Handover" && syncInForce(guest)) await this.#awaitJobs(name, how.signal);
       await Promise.all([display.end(), requireAtRest()]);
       await this.#record(mirror, why, success, beganMs);
     };
@@ -230,6 +235,14 @@ export class Sender {
       await this.#write(mirror, { transfer: { ...NO_TRANSFER, state: "Failed", startTime, ...failure } });
       throw error;
     }
+  }
+
+  /** The handover aborts the guest's jobs. Without its final snapshot, a synchronous copy becomes a recovery point. */
+  async #awaitJobs(guest: string, signal: AbortSignal): Promise<void> {
+    const { clock, locks } = this.#parts;
+    const endMs = clock.elapsedMs() + LOCAL_SYNC_WITHIN_MS;
+    while (locks.isHeld(guest, "Replication") && clock.elapsedMs() < endMs)
+      await clock.sleep(LOCAL_SYNC_POLL_MS, signal);
   }
 
   #requestOf(mirror: GuestMirror, guest: Guest, why: RunTrigger): ReplicationRequest {
