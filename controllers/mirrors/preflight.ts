@@ -27,7 +27,7 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   if (role !== "Primary" && dataTime === undefined)
     return { reason: "NoCopy", message: "this site has no complete copy of it; wait for the first run" };
   if (isPlanned && peer?.obstacle !== undefined && isConnected(site, peerOf(site, record)))
-    return { reason: "PeerNotReady", message: `the peer cannot stop it: ${peer.obstacle}` };
+    return { reason: "PeerNotReady", message: `the peer cannot hand it over: ${peer.obstacle}` };
   if (!definition.isStarted) return undefined;
   if (isDisarmed(site) && haSpecHere(site, record.metadata.name, definition) !== undefined)
     return {

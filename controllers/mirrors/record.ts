@@ -105,7 +105,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
     obstacle:
       phase === "Active" || phase === "Stopping"
-        ? whyNotStoppable(site, guest)
+        ? (whyNotSendable(record) ?? whyNotStoppable(site, guest))
         : lacksDefinition
           ? NO_DEFINITION
           : undefined,
@@ -220,6 +220,14 @@ function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirro
     peer?.request !== undefined &&
     sent.runNow?.startsWith(runBefore(peer.request)) === true;
   return hasRun && transfer?.state !== "Failed";
+}
+
+/** Why no retry can send the guest's data. The node's report ends this at once, before the next run has succeeded. */
+function whyNotSendable(record: GuestMirror): string | undefined {
+  const [held, { transfer, volumes = [] } = {}] = [heldOf(record), record.status];
+  if (held === undefined || transfer?.reason !== "DataMissing") return undefined;
+  const lost = volumes.find(({ name }) => !held.volumeNames?.includes(name));
+  return lost && `its primary has lost disks on ${held.name}; recover the guest there, or promote it unplanned`;
 }
 
 /** Why this site cannot stop the guest for the peer's planned promotion. The message is shown at both sites. */

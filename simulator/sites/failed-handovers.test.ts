@@ -45,6 +45,16 @@ it("an abandoned handover begins again without a scheduled run", async () => {
   assert.deepEqual([phases.slice(0, 4), sites.violations], [["Stopping", "Sending", "Active", "Stopping"], []]);
 });
 
+it("a planned promotion fails if the primary has lost the disks, and an unplanned one starts the copy", async () => {
+  using sites = await TwoSites.mirrored();
+  sites.a.powerOff();
+  for (const { name } of sites.a.nodes) sites.disks.setPool(name, "Available", { isEmpty: true });
+  sites.a.powerOn();
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b)), "PeerNotReady");
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned")), "Completed");
+  assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
+});
+
 for (const run_strategy of [undefined, "Always", "Manual"])
   it(`a guest that does not stop fails its promotion, and remains mirrored (${run_strategy ?? "HA"})`, async () => {
     const failure_model = { start_failures: 0, move_failures: 0, cannot_stop: true };
