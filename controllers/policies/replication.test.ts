@@ -117,6 +117,10 @@ describe("a ReplicationPolicy", () => {
     world.sync(first);
     assert.equal(world.settle(), 60_000);
     assert.match(world.says(KIND, "web", "Fresh"), /^False Stale: .*: "web2";/);
+    world.apply("GuestMirror", "web2", { peerName: "b", id: world.get("Guest", "web2").metadata.uid });
+    world.status("GuestMirror", "web2", { role: "Standby" });
+    world.settle();
+    assert.match(world.says(KIND, "web", "Fresh"), /^True/, "a standby's jobs do not run");
   });
 });
 

@@ -1,5 +1,5 @@
 /** Generates the ReplicationJobs of the guests that ReplicationPolicies select. Pure. */
-import type { Cluster, Guest, ReplicationJob } from "../../crds/index.ts";
+import { type Cluster, type Guest, type ReplicationJob, withoutStandbys } from "../../crds/index.ts";
 import { storageProblem } from "../replication/index.ts";
 import { apart, type CacheSnapshot, type Work } from "../runtime/index.ts";
 import { claim } from "./claims.ts";
@@ -30,12 +30,15 @@ export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallM
   const context = jobContext(snapshot, cluster, jobsOf, wallMs);
   const replicable = guests.filter((guest) => isReplicable(guest, cluster));
   const { policyOf, overlaps } = claim(policies, replicable);
+  const active = new Set(withoutStandbys(replicable, snapshot.guestMirrors));
 
   const plans = replicable.flatMap((guest) => {
     const { name } = guest.metadata;
     const policy = policyOf.get(name);
     if (policy === undefined) return [];
-    return [{ policy, plan: planGuestJobs(guest, policy, jobsOf.get(name) ?? [], context) }];
+    const plan = planGuestJobs(guest, policy, jobsOf.get(name) ?? [], context);
+    // A standby keeps its jobs for its return, but they do not run.
+    return [{ policy, plan: { ...plan, isStale: plan.isStale && active.has(guest) } }];
   });
   const unselected = jobs
     .filter(

@@ -144,3 +144,11 @@ it("a fence lasts until its host is back, and a later loss does not revive it", 
   assert.equal(fenced({ state: "Online" })[0].isOver, true);
   assert.deepEqual(fenced({ state: "Unknown", lastTransitionTime: "2026-01-02T00:00:00Z" }, NOW + 1e9), []);
 });
+
+it("a failed job is no problem while its guest runs at the peer", () => {
+  const conditions = [{ type: "Failed", status: "True", reason: "Aborted", message: "" }];
+  const job = { ...object("ReplicationJob", { conditions }), spec: { guestName: "x" } };
+  const guest = { ...object("Guest", {}), metadata: { name: "x", uid: "u" } };
+  const count = (role) => findProblems([job, guest, object("GuestMirror", { role, guestUid: "u" })], NOW).length;
+  assert.deepEqual([count("Primary"), count("Standby")], [1, 0]);
+});

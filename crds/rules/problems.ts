@@ -9,8 +9,10 @@ import type {
   Guest,
   GuestMirror,
   HAResource,
+  ReplicationJob,
   Severity,
 } from "../types.ts";
+import { isStandby } from "./mirror-holds.ts";
 import { ADVICE, type Advice } from "./problem-advice.ts";
 import { IN_SYNC, SYNC_REASONS } from "./sync.ts";
 
@@ -77,9 +79,11 @@ const [STALE_MS, HANGS_MS] = [900_000, 600_000];
 /** The problems that the conditions of a cluster's objects show, in the order of the objects. */
 export function findProblems(objects: readonly Subject[], nowMs: number): Problem[] {
   const failed = failedManualBackups(objects.filter(({ kind }) => kind === "Backup") as Backup[]);
+  const standbys = standbysAmong(objects);
   const found = objects.flatMap((object) => {
     const { kind, metadata } = object;
     if (kind === "Backup" && !failed.has(object)) return [];
+    if (kind === "ReplicationJob" && standbys.has((object as ReplicationJob).spec.guestName)) return [];
     if (kind === "Mirror" && hasUnreadyGuest(metadata.name, objects)) return [];
     const byType = Map.groupBy(badConditions(object, nowMs), (condition) => typeOf(kind, condition));
     return [...byType].map(([type, conditions]) => {
@@ -248,6 +252,14 @@ function failedManualBackups(backups: readonly Backup[]): ReadonlySet<Subject> {
       (each) => each.status?.phase === "Failed" && each.spec.policyName === undefined && !isReplaced(each),
     ),
   );
+}
+
+/** The guests whose primary is the peer. Their ReplicationJobs do not run, so they cannot recover from a failure. */
+function standbysAmong(objects: readonly Subject[]): ReadonlySet<string> {
+  const mirrors = objects.filter(({ kind }) => kind === "GuestMirror") as GuestMirror[];
+  const byName = new Map(mirrors.map((mirror) => [mirror.metadata.name, mirror]));
+  const guests = objects.filter(({ kind }) => kind === "Guest") as Guest[];
+  return new Set(guests.flatMap((one) => (isStandby(byName.get(one.metadata.name), one) ? one.metadata.name : [])));
 }
 
 /** Whether one of the Mirror's GuestMirrors is not Ready, in which case the Mirror's problem is a duplicate. */
