@@ -137,6 +137,7 @@ export function guestParts(wiring: Wiring): GuestParts {
   const moves = liveMigrations(wiring, driving, observers, transfers);
   const { points = (...args) => new RecoveryPoints(...args) } = substitutes;
   const recoveryPoints = points(context, {
+    requests: wiring.host.requests,
     stopped,
     finalSync,
     // A change in these values triggers a search of the storages for new recovery points.
@@ -219,6 +220,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
   const health = new GuestHealth(context, { drivers, guestRecords, volumes, isKeptRunning, keepsDevices });
   const inventory = new Inventory(context, {
     ledger: wiring.host.ledger,
+    requests: wiring.host.requests,
     syncCopies,
     members: () => otherMembers(wiring.host.corosync.quorum, []).length,
     forget: async (removal) => {
@@ -264,7 +266,7 @@ function transferParts(
 ) {
   const { context, substitutes } = wiring;
   const { caches } = context;
-  const { ledger, shutdown } = wiring.host;
+  const { ledger, requests, shutdown } = wiring.host;
   const { mayBeRestored } = wiring.lrm;
   const slots = new TransferSlots(() => caches.cluster()?.spec.replication.maxParallelRuns ?? Infinity);
   const departures = new Departures(context, { slots, record: (name) => caches.record(name) });
@@ -274,7 +276,7 @@ function transferParts(
   };
   const holds: GuestWatch["holds"] = (...asked) => guests.holds(...asked);
   const report = () => inventory.flush();
-  const stopped = stoppedGuests(context, { drivers, guestRecords, guest, holds });
+  const stopped = stoppedGuests(context, { drivers, guestRecords, guest, holds, requests });
   const { isAtRest } = stopped;
   const { replication: newReplication = (...args) => new NodeReplication(...args), peers } = substitutes;
   const replication = newReplication(context, { ledger, drivers, guests, slots, isAtRest, report });
@@ -366,7 +368,7 @@ function sleepWatch({ context, lrm: { renewedAt } }: Wiring, drivers: Guests): S
 }
 
 function snapshotParts(
-  { context, options: { release }, host: { shutdown } }: Wiring,
+  { context, options: { release }, host: { requests, shutdown } }: Wiring,
   { drivers }: DriverParts,
   { guests }: ObserverParts,
   { finalSync, stopped }: TransferParts,
@@ -377,11 +379,12 @@ function snapshotParts(
     snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
   });
   const restic = `${programOnHost(release)}/bin/restic`;
-  const backups = new NodeBackups(context, { drivers, finalSync, restic, sets, stopped });
+  const backups = new NodeBackups(context, { drivers, finalSync, requests, restic, sets, stopped });
   const snapshots = nodeSnapshots(context, {
     drivers,
     finalSync,
     guests,
+    requests,
     sets,
     stopped,
     fromBackup: (...order) => backups.fill(...order),

@@ -7,7 +7,7 @@ import { CorosyncObserver } from "./cluster/corosync/index.ts";
 import { QDevice } from "./cluster/qdevice/index.ts";
 import { ResetWatch } from "./cluster/status/index.ts";
 import type { NodeContext } from "./context.ts";
-import { Ledger } from "./ha/ledger/index.ts";
+import { Ledger, requestGuard } from "./ha/ledger/index.ts";
 import { ClusterStartup, ShutdownWatch } from "./ha/shutdown/index.ts";
 import { KeeperSupervisor } from "./ha/watchdog/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
@@ -57,7 +57,11 @@ export function nodeContext(
 
 export type HostParts = ReturnType<typeof hostParts>;
 
-export function hostParts(context: NodeContext, { release }: NodeAgentOptions, { announce, onChange }: LrmHooks) {
+export function hostParts(
+  context: NodeContext,
+  { release }: NodeAgentOptions,
+  { announce, onChange, mayBeRestored }: LrmHooks,
+) {
   const { host, caches } = context;
   const reset = new ResetWatch(host);
   const corosync = new CorosyncObserver(context, { onChange });
@@ -69,13 +73,15 @@ export function hostParts(context: NodeContext, { release }: NodeAgentOptions, {
     guests: () => caches.guests(),
     config: () => caches.corosyncConfig(),
   });
+  const ledger = new Ledger(context);
   return {
     reset,
     corosync,
     shutdown,
     keeper,
     qdevice,
-    ledger: new Ledger(context),
+    ledger,
+    requests: requestGuard(context, { ledger, mayBeRestored }),
     startup: new ClusterStartup(context),
   };
 }

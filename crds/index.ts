@@ -120,6 +120,7 @@ export {
 } from "./rules/cluster-shutdown.ts";
 export { networksOf, whyNotAllowed } from "./rules/containers.ts";
 export { type DecidedState, isDecided } from "./rules/decided-state.ts";
+export * from "./rules/destructive-requests.ts";
 export {
   type ExportedObject,
   exportObjects,

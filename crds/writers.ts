@@ -15,6 +15,7 @@ import {
 } from "./names.ts";
 import { ADOPT_ANNOTATION } from "./rules/adoption.ts";
 import { BACKUP_IN_USE_LABEL, RESTORE_ANNOTATION } from "./rules/backups.ts";
+import { WITHDRAWN_REQUEST_ANNOTATION } from "./rules/destructive-requests.ts";
 import { FORCE_STOP_ANNOTATION, REQUEST_ANNOTATION } from "./rules/lifecycle.ts";
 import { RELEASE_ANNOTATIONS } from "./rules/mirror-releases.ts";
 import {
@@ -289,7 +290,10 @@ export const WRITERS: readonly Writer[] = [
     creates: true,
     deletes: true,
   },
+  { kind: "RecoveryPoint", ...CRM, owns: [], deletes: true },
   { kind: "DiskInventory", ...OWN_AGENT, owns: ["status"], creates: true },
+  { kind: "DiskInventory", ...CRM, owns: [], sets: ["spec.remove", "spec.removeLeftovers"] },
+  { kind: "GuestSnapshot", ...CRM, owns: [annotation(WITHDRAWN_REQUEST_ANNOTATION)] },
   {
     kind: "GuestSnapshot",
     ...SNAPSHOTS,
@@ -337,6 +341,7 @@ export const WRITERS: readonly Writer[] = [
     creates: true,
     deletes: true,
   },
+  { kind: "Backup", ...CRM, owns: [], deletes: true },
   { kind: "Backup", ...WORKING_AGENT, owns: ["status"], creates: true, deletes: true },
   {
     kind: "Restore",

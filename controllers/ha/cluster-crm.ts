@@ -1,5 +1,5 @@
 import { randomBytes as systemRandomBytes } from "node:crypto";
-import { CLUSTER_NODES, resourcesOf } from "../../crds/index.ts";
+import { resourcesOf } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import { type EventRecorder, histogram, type KubeApi, type Write } from "../../lib/kube/index.ts";
@@ -31,7 +31,7 @@ import { proofWrite } from "./proof-display.ts";
 import { observationOf } from "./readiness.ts";
 import { type OnRecord, readInventories, readOnRecord } from "./reading.ts";
 import { spentResults } from "./records.ts";
-import { withdrawnConfirmations } from "./restored-confirmations.ts";
+import { withdrawRevivedRequests } from "./revived-requests.ts";
 import { sideWrites, writesBeside } from "./side-writes.ts";
 import {
   type CrmState,
@@ -232,9 +232,9 @@ export class ClusterCrm {
     const check = isChecked ? this.#restCheck(objects, result.state, moment, leadership) : undefined;
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
-    // An etcd restore can bring back a confirmation that a host is off, although the host runs again. Delete these
-    // before recording the restore in the Cluster: a new leader that finds it recorded would not delete them.
-    const nodes = wentBack ? await this.#withdrawConfirmations(signal) : objects.nodes;
+    if (wentBack) this.#fences.clear();
+    // The withdrawal precedes the record of the etcd restore: a new leader that finds the record would not repeat it.
+    const nodes = wentBack ? await withdrawRevivedRequests(this.#options, signal) : objects.nodes;
     const leasesChanged = await applyCrmEffects(result.effects, { ...objects, nodes }, context, (applied) =>
       this.#report(recordedEvents(before, result, applied), objects),
     );
@@ -283,18 +283,6 @@ export class ClusterCrm {
   #report(events: readonly HaEvent[], objects: ClusterObjects): void {
     this.#metrics.count(events, (node) => this.#watch.observer.lastMemberAt(node));
     for (const event of events) emitEvent(event, objects, this.#options);
-  }
-
-  /**
-   * Removes all stored confirmations that a host is off, because an etcd restore may have revived outdated ones.
-   * @returns the ClusterNodes after the removal. A status write based on cached ones would undo it
-   */
-  async #withdrawConfirmations(signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
-    const { client, namespace } = this.#options;
-    this.#fences.clear();
-    const read = async () => (await client.list(CLUSTER_NODES, { namespace, signal })).items;
-    for (const write of withdrawnConfirmations(await read())) await execute(client, write, { signal });
-    return read();
   }
 
   #view(objects: ClusterObjects, before: CrmState, sameRound: boolean, now: Now, leasesAt = now.elapsedMs) {

@@ -24,7 +24,7 @@ spec:
       - apiGroups: [quorate.dev]
         apiVersions: ["*"]
         operations: [UPDATE]
-        resources: [clusters, clusternodes, restores]
+        resources: [clusters, clusternodes, restores, diskinventories]
       - apiGroups: [quorate.dev]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
@@ -73,6 +73,9 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'the controllers of Quorate may not change the spec of ' + request.kind.kind + ' "' + variables.name + '"'
+    - expression: variables.kind != 'diskinventories' || !(object.?spec.?remove.hasValue() || object.?spec.?removeLeftovers.hasValue())
+      reason: Forbidden
+      message: the controllers of Quorate may only withdraw the removal of disks
     # An agent removes the snapshot status.id of a Backup that is Discarded.
     - expression: >-
         variables.kind != 'backups' || (request.operation == 'CREATE' ? object.spec.state == 'Kept' && !has(object.spec.id) :

@@ -256,6 +256,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
         "simulator/disks/disks.test.ts",
         "simulator/disks/restores.test.ts",
         "simulator/protection/protection.test.ts",
+        "simulator/protection/revived-requests.test.ts",
         "simulator/sites/site-world.test.ts",
       ],
     },

@@ -2,6 +2,7 @@ import { type Guest, isNewestOn } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { ConflictError } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
+import type { RequestGuard } from "../../ha/ledger/index.ts";
 import type { GuestLocks, Holder } from "../../runtime/index.ts";
 import {
   type GuestDefinition,
@@ -15,6 +16,7 @@ import type { StartDisksOptions } from "./start-disks.ts";
 
 export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers"> {
   readonly drivers: Pick<Guests, "states">;
+  readonly requests: RequestGuard;
   readonly locks: GuestLocks;
   readonly guestRecords: GuestRecords;
   /** Records in Guest.status that this node has the newest disks. Returns the run number; a new one if `changes`. */
@@ -28,6 +30,12 @@ export const CHANGING = ["Start", "Lineage", "Restore"] as const;
 const LOCK_WITHIN_MS = 60_000;
 const CACHE_MS = 1_000;
 
+/** A request to replace a guest's disks. */
+interface Replacement extends Pick<Holder, "name" | "isRepair"> {
+  /** Reads the request again once an etcd restore is ruled out. @throws QuorateError if it was withdrawn */
+  readonly confirm?: () => Promise<void>;
+}
+
 /** Access to guests that have no process on this host. */
 export interface StoppedGuests {
   /** Whether the guest has no process here, and is neither being started nor restored. */
@@ -36,11 +44,11 @@ export interface StoppedGuests {
    * Runs `work`, which replaces a stopped guest's disks, under a lock that excludes starts, moves and replication.
    * @param restore identifies the Restore that holds the lock
    * @param signal aborts the wait for the lock
-   * @throws QuorateError NotStopped, Locked, NotPrimary, GuestNotFound
+   * @throws QuorateError NotStopped, Locked, NotPrimary, GuestNotFound, Aborted
    */
   readonly whileStopped: (
     guest: string,
-    restore: Pick<Holder, "name" | "isRepair">,
+    restore: Replacement,
     work: () => Promise<void>,
     signal?: AbortSignal,
   ) => Promise<void>;
@@ -76,11 +84,13 @@ export function stoppedGuests(
       const [status] = await drivers.states([guestDefinition(guest, namespace)]);
       return status?.state === "Stopped" && !isChanging();
     },
-    whileStopped: async (name, restore, work, signal) => {
+    whileStopped: async (name, { confirm, ...restore }, work, signal) => {
       // Refuse a running guest before locking it, because taking the lock aborts the guest's replication run.
       await requireStopped(name);
+      await options.requests.untilSettled(name, signal);
       using _lock = await locks.acquire(name, { ...restore, operation: "Restore", timeoutMs: LOCK_WITHIN_MS }, signal);
       await requireStopped(name);
+      await confirm?.();
       signal?.throwIfAborted();
       // Retry a conflict once: locking the guest updates Guest.status, so the cached Guest may be briefly stale.
       await beginRun(name).catch(async (error: unknown) => {

@@ -3,4 +3,5 @@
  * objects with its ledger: a file with guests' run numbers, mirrors, and the host's count of Lease renewals.
  */
 export { Ledger } from "./ledger.ts";
+export { type RequestGuard, requestGuard } from "./request-guard.ts";
 export { Witnesses, type WitnessReport } from "./witnesses.ts";

@@ -106,7 +106,7 @@ export class Ledger {
   setVerification(verifiedBootId: string | undefined, absent: readonly string[]): void {
     if (isDeepStrictEqual(this.verification, { verifiedBootId, absent })) return;
     this.#header = { ...this.#header, verifiedBootId, absent };
-    this.#changed();
+    this.recordChange();
   }
 
   /** Lease annotations: the next renewal count, and the ledger entries that are newer than their objects. */
@@ -165,7 +165,7 @@ export class Ledger {
   observeMirror(key: string, mirror: GuestMirror | undefined): void {
     if (mirror === undefined) return void this.#mirrors.delete(key);
     // `contactRequest` changes when an unplanned Promotion ends. An etcd restore that revives one must be detected.
-    if (mirror.status?.contactRequest !== this.#mirrors.get(key)?.status?.contactRequest) this.#changed();
+    if (mirror.status?.contactRequest !== this.#mirrors.get(key)?.status?.contactRequest) this.recordChange();
     this.#mirrors.set(key, mirror);
     const isMirrorDeleted = mirror.metadata.deletionTimestamp !== undefined;
     for (const entry of this.#entriesOfMirror(mirror.spec.id))
@@ -215,7 +215,7 @@ export class Ledger {
       if (before.get(uid) === guest) continue;
       // Save the ledger whenever a guest moves, so that an etcd restore that undoes the move is detected. Run numbers
       // do not suffice for that: a guest without volumes has none.
-      if (before.get(uid)?.status?.nodeName !== guest.status?.nodeName) this.#changed();
+      if (before.get(uid)?.status?.nodeName !== guest.status?.nodeName) this.recordChange();
       this.#enter(withRun(this.#entries.get(uid) ?? { uid }, guest));
       for (const entry of this.#entriesOf(guest)) this.#enter(withMirror(entry, guest));
     }
@@ -225,10 +225,11 @@ export class Ledger {
     if (isDeepStrictEqual(entry, this.#entries.get(entry.uid))) return;
     this.#entries.delete(entry.uid);
     this.#entries.set(entry.uid, entry);
-    this.#changed();
+    this.recordChange();
   }
 
-  #changed(): void {
+  /** Has the ledger saved soon, so that a restore of any earlier etcd backup is detected. */
+  recordChange(): void {
     this.#isChanged = true;
     // An etcd restore is detected when the Lease's renewal count falls below the saved one. So save the count of a
     // renewal sent after this ledger change: the second from now, as the first may already be in flight.

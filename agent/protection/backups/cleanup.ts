@@ -38,7 +38,7 @@ export async function cleanUp(
     return setCondition(parts, store, { type: "Pruned", status: "Unknown", reason: "AppendOnly", message });
   }
   const isPaused = isDamaged(store) || isUnverified(store);
-  const objects = await objectsOf(parts, store);
+  const objects = await confirmedObjects(parts, store);
   const ids = await unwantedIds(parts, store, { stored, objects, isPaused });
   const { lastPruneTime = store.metadata.creationTimestamp, lastPruneAttemptTime = lastPruneTime } = store.status ?? {};
   const isDayOver = parts.clock.wallMs() - Date.parse(lastPruneAttemptTime ?? "") > PRUNE_MS;
@@ -66,6 +66,14 @@ export async function cleanUp(
     return reportPrune(parts, store, { reason, message });
   }
   await reportPrune(parts, store, undefined);
+}
+
+/** The store's Backups, without any request to discard one that an etcd restore has revived. */
+async function confirmedObjects(parts: BackupParts, store: BackupStore): Promise<readonly Backup[]> {
+  const objects = await objectsOf(parts, store);
+  if (!objects.some(({ spec }) => spec.state === "Discarded")) return objects;
+  await parts.requests.untilSettled();
+  return objectsOf(parts, store);
 }
 
 async function unwantedIds(

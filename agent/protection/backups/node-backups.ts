@@ -82,6 +82,7 @@ export class NodeBackups {
     this.#stores = cache(BACKUP_STORES);
     this.#backups = cache(BACKUPS, { labelSelector: `${BACKUP_IN_USE_LABEL}=true` });
     this.#restores = cache(RESTORES);
+    this.#parts.requests.track(this.#restores, ({ spec, status }) => spec.inPlace && !status?.completionTime);
   }
 
   async run(signal: AbortSignal): Promise<void> {

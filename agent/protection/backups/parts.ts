@@ -32,6 +32,7 @@ export interface BackupParts
     | "log"
     | "random"
     | "locks"
+    | "requests"
     | "stopped"
     | "drivers"
     | "finalSync"

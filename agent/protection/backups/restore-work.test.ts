@@ -53,9 +53,12 @@ test("a cancelled restore in place that an etcd restore brings back is not execu
   const { signal } = new AbortController();
   const parts = {
     node: "n1",
-    client: { get: async ({ kind }) => ({ Guest: guest, HAResource: { spec: { state: "Stopped" } } })[kind] },
+    client: {
+      get: async ({ kind }) =>
+        ({ Cluster: { status: { conditions } }, Guest: guest, HAResource: { spec: { state: "Stopped" } } })[kind],
+    },
     host: { readFile: async () => undefined },
-    caches: { guest: () => guest, cluster: () => ({ status: { conditions } }) },
+    caches: { guest: () => guest, cluster: () => ({}) },
     locks: { acquire: async () => ({ signal, release() {}, [Symbol.dispose]() {} }) },
     storages: { of: () => ({}) },
     stopped: { isAtRest: async () => true },

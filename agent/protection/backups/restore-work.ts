@@ -1,6 +1,7 @@
 /** Restores from backups. Disks are downloaded to scratch space first, so a failed download changes nothing. */
 import {
   BACKUPS,
+  CLUSTERS,
   type ClusterStorage,
   DRILL_LABEL,
   GUESTS,
@@ -108,7 +109,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
     if (guest === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${key.name}"`);
     requireOwnDisks(parts, guest);
-    requireNotRevived(parts, restore);
+    await requireNotRevived(parts, restore);
     const { spec, status } = resource ?? implicitResource(guest);
     if ((spec.state === "Started" && status?.state !== "Error") || !(await parts.stopped.isAtRest(guest))) throw runs();
     if (before !== undefined && !isSameRun(guest, before))
@@ -145,7 +146,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     await stopped(guest);
     await parts.stopped.whileStopped(
       key.name,
-      { name, isRepair },
+      { name, isRepair, confirm: () => requireNotRevived(parts, restore) },
       async () => {
         // Reread the Guest under its lock: it may have moved to another node during the download.
         const now = await client.get(GUESTS, key);
@@ -167,8 +168,9 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
 }
 
 /** Refuses a Restore from before an etcd restore: it may have been cancelled, and the guest may have run since. */
-function requireNotRevived({ caches }: BackupParts, { metadata }: Restore): void {
-  if (predatesRestore(caches.cluster(), metadata.creationTimestamp))
+async function requireNotRevived({ caches, client }: BackupParts, { metadata }: Restore): Promise<void> {
+  const cluster = caches.cluster();
+  if (predatesRestore(cluster && (await client.get(CLUSTERS, cluster.metadata)), metadata.creationTimestamp))
     throw new QuorateError("NotRestored", "etcd was restored, so this Restore may be outdated; create a new one");
 }
 

@@ -10,6 +10,7 @@ import {
   isNewestOn,
   jobsByGuest,
   POLICY_LABEL,
+  requestsRollback,
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -59,6 +60,7 @@ export class GuestSnapshots {
     this.#parts = parts;
     this.#records = new SnapshotRecords(host, namespace);
     this.#watched = watchOf(parts, GUEST_SNAPSHOTS, { name: "agent-snapshots" });
+    parts.requests.track(this.#watched, requestsRollback);
     this.#watched.subscribe((key) => {
       const object = this.#watched.get(key);
       const set = object?.status?.snapshotName;

@@ -1,6 +1,7 @@
 import type { Guest, ReplicationJob } from "../../../crds/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Guests } from "../../guests/drivers/index.ts";
+import type { RequestGuard } from "../../ha/ledger/index.ts";
 import type { Holder } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
 import type { ConsistentSets } from "./sets.ts";
@@ -17,6 +18,7 @@ export interface SnapshotParts
     subscribe(onChange: () => void): () => void;
   };
   readonly storages: Pick<Storages, "of" | "localVolumes">;
+  readonly requests: RequestGuard;
   readonly sets: ConsistentSets;
   readonly drivers: Pick<Guests, "quiesce">;
   /** Replicates a stopped guest's disks, which would otherwise wait for the next scheduled run. Never throws. */
@@ -26,7 +28,7 @@ export interface SnapshotParts
     isAtRest(guest: Guest): Promise<boolean>;
     whileStopped(
       guest: string,
-      restore: Omit<Holder, "operation">,
+      restore: Omit<Holder, "operation"> & { readonly confirm?: () => Promise<void> },
       work: () => Promise<void>,
       signal?: AbortSignal,
     ): Promise<void>;

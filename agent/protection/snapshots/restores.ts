@@ -1,5 +1,13 @@
 /** Restores GuestSnapshots. Each request is handled once. A restore that has begun is resumed after a restart. */
-import { GUESTS, type Guest, type GuestSnapshot, isNewestOn, type SnapshotRestore } from "../../../crds/index.ts";
+import {
+  GUEST_SNAPSHOTS,
+  GUESTS,
+  type Guest,
+  type GuestSnapshot,
+  isNewestOn,
+  type SnapshotRestore,
+  WITHDRAWN_REQUEST_ANNOTATION,
+} from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { vmidOf } from "../../guests/drivers/index.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
@@ -41,14 +49,17 @@ export async function restoreAsAsked(
       throw error;
     }
   };
-  const whileStopped = (snapshot: string, isRepair: boolean, work: () => Promise<void>) =>
-    stopped.whileStopped(guest.metadata.name, { name: `of snapshot ${snapshot}`, isRepair }, work, signal);
   const left = await readJournal(host, vmidOf(guest));
   const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
   if (left?.set !== undefined && !isAbandoned) {
     // Resume the interrupted snapshot restore only if its journal still exists: a mirror's promotion may remove it.
     const resume = async () => (await readJournal(host, left.vmid)) && complete(left);
-    await whileStopped(left.set, true, resume);
+    await stopped.whileStopped(
+      guest.metadata.name,
+      { name: `of snapshot ${left.set}`, isRepair: true },
+      resume,
+      signal,
+    );
   }
   for (const [i, { status }] of objects.entries()) {
     const { restore } = records.get(status?.snapshotName ?? "") ?? {};
@@ -65,7 +76,12 @@ export async function restoreAsAsked(
       // Reject an unusable snapshot now: `whileStopped` marks the guest's copies as outdated even if the work fails.
       await journalFor(parts, guest, object);
       const work = async () => complete(await journalFor(parts, guest, object));
-      await whileStopped(object.metadata.name, isRepair, work);
+      const order = {
+        name: `of snapshot ${object.metadata.name}`,
+        isRepair,
+        confirm: () => requireOpen(parts, object),
+      };
+      await stopped.whileStopped(guest.metadata.name, order, work, signal);
     } catch (error) {
       if (signal.aborted || (!isAbandoned && (await readJournal(host, vmidOf(guest)))?.set !== undefined)) throw error;
       await answer(i, { request, state: "Failed", message: classify(error).message.slice(0, 1024) });
@@ -74,6 +90,13 @@ export async function restoreAsAsked(
   for (const [i, { status: { restore, nodeName, volumes = [] } = {} }] of objects.entries())
     if (nodeName === node && restore?.state === "Succeeded" && restore.message === undefined)
       await answer(i, await confirm(parts, guest, restore, volumes, signal));
+}
+
+async function requireOpen({ client }: SnapshotParts, { metadata, spec }: GuestSnapshot): Promise<void> {
+  const now = (await client.get(GUEST_SNAPSHOTS, metadata))?.metadata;
+  if (now?.uid !== metadata.uid || now?.deletionTimestamp !== undefined) throw refused("it was deleted meanwhile");
+  if (Number(now?.annotations?.[WITHDRAWN_REQUEST_ANNOTATION]) === spec.restoreRequest)
+    throw refused("etcd was restored, so this request may be outdated; request it again");
 }
 
 /**

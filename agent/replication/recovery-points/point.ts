@@ -109,6 +109,11 @@ export function nextPin({ metadata, spec }: RecoveryPoint, pin: string | undefin
   return generation > (pinnedUid === uid ? Number(pinnedGeneration) : 1) ? undefined : pin;
 }
 
+/** Whether an etcd restore has erased `expiry: Never`. The object is then recreated, or any edit could end the pin. */
+export function isBehindPin(object: RecoveryPoint, pin: string | undefined): boolean {
+  return object.spec.expiry !== "Never" && nextPin(object, pin)?.startsWith(`${object.metadata.uid} `) === true;
+}
+
 /** Why the recovery point is exempt from automatic expiry, if it is. */
 export function exemption({
   object: { spec },

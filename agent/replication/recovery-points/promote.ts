@@ -15,11 +15,13 @@ export interface PromoteParts extends Pick<NodeContext, "node" | "namespace" | "
 /**
  * Replaces the content of the guest's disk with that of the recovery point. The current content first becomes a new
  * recovery point. Replication sees an ordinary write, so no copy diverges.
+ * @param confirm throws if the request was withdrawn
  * @throws QuorateError NotPromoted, with the remedy
  */
 export async function promote(
   { storage: keeper, stored, object, guest: known }: Point,
   parts: PromoteParts,
+  confirm: () => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
   const { node, namespace, client, clock, stopped, storages } = parts;
@@ -52,6 +54,6 @@ export async function promote(
     await storage.activate(stored.volume, uid);
     await storage.recoveryPoints.replace(stored.volume, source.path, clock.wallMs());
   };
-  await stopped.whileStopped(name, { name: `of recovery point ${stored.name}` }, replace, signal);
+  await stopped.whileStopped(name, { name: `of recovery point ${stored.name}`, confirm }, replace, signal);
   await parts.finalSync(known, signal);
 }

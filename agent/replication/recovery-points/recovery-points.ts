@@ -7,6 +7,7 @@ import {
   RECOVERY_POINTS,
   type RecoveryPoint,
   type RecoveryPointLimits,
+  requestsPromotionOrDiscard,
   unfilledVolumes,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -21,6 +22,7 @@ import {
 import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
+import type { RequestGuard } from "../../ha/ledger/index.ts";
 import { PATHS, Recheck, watchOf, writeStatus } from "../../runtime/index.ts";
 import { compare } from "./compare.ts";
 import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
@@ -32,6 +34,7 @@ import {
   expiring,
   type Found,
   guestOf,
+  isBehindPin,
   isUnedited,
   newObject,
   nextPin,
@@ -43,6 +46,7 @@ import {
 import { type PromoteParts, promote } from "./promote.ts";
 
 export interface RecoveryPointsOptions extends PromoteParts, Pick<NodeContext, "host" | "log"> {
+  readonly requests: RequestGuard;
   readonly events: Pick<EventRecorder, "event">;
   readonly caches: Pick<NodeCaches, "cluster" | "isAdopted" | "guests" | "jobs" | "readable" | "self">;
   /** Returns a value that changes whenever a recovery point may have been created. */
@@ -93,6 +97,7 @@ export class RecoveryPoints {
     this.#options = { ...context, ...collaborators };
     this.#again = new Recheck(context.clock, EVERY_MS);
     this.#watched = watchOf(context, RECOVERY_POINTS);
+    this.#options.requests.track(this.#watched, requestsPromotionOrDiscard);
   }
 
   /**
@@ -174,8 +179,11 @@ export class RecoveryPoints {
     for (const stored of recoveryPoints) {
       const found = { storage, stored, guest: guestOf(stored, caches.guests()) };
       const oldPin = (await host.readFile(pinOf(found)))?.toString();
+      const listed = objects.find(({ spec }) => spec.location.branch === stored.name);
+      const isOutdated = listed !== undefined && isBehindPin(listed, oldPin);
+      if (isOutdated) await execute(client, remove(RECOVERY_POINTS, listed));
       const object =
-        objects.find(({ spec }) => spec.location.branch === stored.name) ??
+        (isOutdated ? undefined : listed) ??
         (await client.create(RECOVERY_POINTS, newObject(found, self, oldPin !== undefined, items), {
           fieldManager: agentManager(node),
         }));
@@ -273,7 +281,7 @@ export class RecoveryPoints {
       end,
     );
     this.#again.forget();
-    await promote(point, this.#options, signal);
+    await promote(point, this.#options, () => this.#requireUnchanged(point), signal);
     const message = `volume "${point.stored.volume.volume}" of ${point.guest?.metadata.name} has its content now; what the volume had before is a new RecoveryPoint`;
     this.#recordEvent(point, "Normal", "RecoveryPointPromoted", message);
     return { ready: { status: "True", reason: "Promoted", message } };
@@ -287,6 +295,8 @@ export class RecoveryPoints {
         "Aborted",
         "this object comes from a backup; delete it, and discard the one that its agent makes",
       );
+    if (!(await this.#options.requests.isSettled()))
+      throw new QuorateError("Locked", "it is kept until an etcd restore is ruled out");
     await this.#requireUnchanged(point);
     const reader = this.#readers().get(object.metadata.name);
     if (reader !== undefined)

@@ -13,13 +13,14 @@ import {
   guestsByVmid,
   type LeftoverDisk,
   type NodeData,
+  requestsRemoval,
   STORE_WENT_BACK,
   type StorageReport,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { gauge, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
-import type { Ledger } from "../../ha/ledger/index.ts";
+import type { Ledger, RequestGuard } from "../../ha/ledger/index.ts";
 import { readHandover } from "../../replication/jobs/index.ts";
 import type { SyncCopies } from "../../replication/sync/index.ts";
 import { KeyedMutex, watchOf, writeStatus } from "../../runtime/index.ts";
@@ -30,6 +31,7 @@ import { StorageObserver } from "./storage-observer.ts";
 
 export interface InventoryOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "mirrorIdOf">;
+  readonly requests: RequestGuard;
   readonly syncCopies: Pick<SyncCopies, "shownIn">;
   /** The number of other members in this host's corosync membership. */
   readonly members: () => number;
@@ -79,6 +81,7 @@ export class Inventory {
     this.#options = { ...context, ...collaborators };
     const fieldSelector = `metadata.name=${node}`;
     this.#object = watchOf(context, DISK_INVENTORIES, { name: "agent-inventory", fieldSelector });
+    collaborators.requests.track(this.#object, requestsRemoval);
     storages.onChange((change) => this.#changed(change));
   }
 

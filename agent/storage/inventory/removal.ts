@@ -1,9 +1,11 @@
 /** Destroys the guest data that an administrator has listed in `DiskInventory.spec.remove`. */
-import type { DiskRemoval, DiskReport } from "../../../crds/index.ts";
+import { DISK_INVENTORIES, type DiskRemoval, type DiskReport } from "../../../crds/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
+import type { RequestGuard } from "../../ha/ledger/index.ts";
 
-interface RemovalParts extends Pick<NodeContext, "log" | "storages"> {
+interface RemovalParts extends Pick<NodeContext, "client" | "log" | "namespace" | "node" | "storages"> {
+  readonly requests: RequestGuard;
   readonly caches: Pick<NodeCaches, "guests" | "readable">;
   /** Whether a guest with this vmid may have a process, or disk clones for synchronous replication, on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
@@ -29,6 +31,7 @@ export async function removeDisks(
     if (!caches.readable || (doomed.length === 0 && fulfilled.has(request))) continue;
     if (caches.guests().some(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid) || (await isInUse(vmid)))
       continue;
+    if (!(await isConfirmed(request, parts))) continue;
     for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
       const driver = storages.of(storageName);
       if (driver === undefined) continue;
@@ -42,4 +45,11 @@ export async function removeDisks(
     fulfilled.add(request);
     if (doomed.length > 0) log.warn({ vmid, uid }, "the disks of a removed guest are destroyed");
   }
+}
+
+async function isConfirmed({ vmid, uid }: DiskRemoval, parts: RemovalParts): Promise<boolean> {
+  const { client, namespace, node, requests } = parts;
+  if (!(await requests.isSettled())) return false;
+  const inventory = await client.get(DISK_INVENTORIES, { namespace, name: node });
+  return inventory?.spec.remove?.some((each) => each.vmid === vmid && each.uid === uid) === true;
 }

@@ -10,6 +10,7 @@ import { guestParts } from "../../../agent/guest-parts.ts";
 import type { CandidateGuests, GuestProcess } from "../../../agent/guests/drivers/driver.ts";
 import { FakeDriver } from "../../../agent/guests/drivers/testing/fake-driver.ts";
 import { Ledger } from "../../../agent/ha/ledger/index.ts";
+import { NEVER_RESTORED } from "../../../agent/ha/ledger/testing/index.ts";
 import { ClusterStartup } from "../../../agent/ha/shutdown/index.ts";
 import { type HostParts, type LrmHooks, nodeContext } from "../../../agent/host-parts.ts";
 import { NodeAgent, type NodeAgentOptions } from "../../../agent/node-agent.ts";
@@ -149,6 +150,7 @@ export class PlayedHost {
     const context = nodeContext(options, caches);
     const host = {
       ledger: new Ledger(context),
+      requests: NEVER_RESTORED,
       startup: new ClusterStartup(context),
       corosync: {
         start: () => {},

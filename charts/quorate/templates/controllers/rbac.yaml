@@ -44,6 +44,13 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [recoverypoints]
     verbs: [list]
+  # To withdraw the requests that an etcd restore has revived. Neither right can destroy data.
+  - apiGroups: [quorate.dev]
+    resources: [recoverypoints]
+    verbs: [delete]
+  - apiGroups: [quorate.dev]
+    resources: [diskinventories]
+    verbs: [patch]
   # What policies make for their guests.
   - apiGroups: [quorate.dev]
     resources: [haresources, replicationjobs]

@@ -1,0 +1,56 @@
+import { CLUSTERS, findCondition, nodeLeaseName, STORE_WENT_BACK } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { type KubeObject, LEASES, subscribeToFingerprints, type WatchCache } from "../../../lib/kube/index.ts";
+import type { NodeContext } from "../../context.ts";
+import type { Ledger } from "./ledger.ts";
+
+const SETTLE_WITHIN_MS = 60_000;
+const POLL_MS = 1_000;
+
+/** Delays requests that replace or destroy data, until the controllers have withdrawn any from an etcd backup. */
+export interface RequestGuard {
+  /** Whether an etcd restore is ruled out or settled. If so, read the request again, uncached, before executing it. */
+  isSettled(): Promise<boolean>;
+  /** Waits for `isSettled`, and until the named Guest shows its last run. @throws QuorateError Aborted */
+  untilSettled(guestName?: string, signal?: AbortSignal): Promise<void>;
+  /** Saves the ledger when a request changes or ends, so that its revival is detected even after a reboot. */
+  track<T extends KubeObject>(cache: WatchCache<T>, isOpen: (object: T) => boolean): void;
+}
+
+export function requestGuard(
+  { client, caches, clock, namespace, node }: NodeContext,
+  { ledger, mayBeRestored }: { readonly ledger: Ledger; readonly mayBeRestored: () => boolean },
+): RequestGuard {
+  const isSettled = async () => {
+    // The next Lease renewal and the cached Cluster would both show a restore too late.
+    const isBehind = await ledger.isLeaseRestored(() => client.get(LEASES, { namespace, name: nodeLeaseName(node) }));
+    const cluster = caches.cluster();
+    if (isBehind || mayBeRestored() || cluster === undefined) return false;
+    return findCondition(await client.get(CLUSTERS, cluster.metadata), STORE_WENT_BACK)?.status !== "True";
+  };
+  const lacksRun = (name = "") => {
+    const guest = caches.guest(name);
+    return guest !== undefined && ledger.knowsLaterRun(guest);
+  };
+  return {
+    isSettled,
+    untilSettled: async (guestName, signal) => {
+      const deadline = clock.elapsedMs() + SETTLE_WITHIN_MS;
+      while (!(await isSettled()) || lacksRun(guestName)) {
+        if (clock.elapsedMs() >= deadline)
+          throw new QuorateError(
+            "Aborted",
+            `${node} cannot rule out an etcd restore; bring the other hosts back or confirm that they are off, and try again`,
+          );
+        await clock.sleep(POLL_MS, signal);
+      }
+    },
+    track: (cache, isOpen) => {
+      subscribeToFingerprints(
+        cache,
+        (object) => (object !== undefined && isOpen(object) ? `${object.metadata.generation}` : ""),
+        () => ledger.recordChange(),
+      );
+    },
+  };
+}
