@@ -3,7 +3,7 @@
  * guest, and names its section of the manual. Try to fix the product before widening one.
  */
 import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
-import { ADOPT_ANNOTATION, CLUSTER_NODES, GUESTS, HA_RESOURCES, nodeLeaseName } from "../crds/index.ts";
+import { ADOPT_ANNOTATION, CLUSTER_NODES, GUESTS, HA_RESOURCES, MIRRORS, nodeLeaseName } from "../crds/index.ts";
 import { LEASES, leaseHolder, NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
@@ -199,6 +199,15 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "this restore of etcd set the guest back to a volume's former storage",
     see: "reference/storage.md#storage-moves",
     applies: ({ details, world, health }) => details.hasOtherStorage === true && health.restoredAt === world.time.now,
+  },
+  "mirror-erased": {
+    rules: /^(data\.unused|progress\.host-without-agent)/,
+    because: "a restore of etcd erased the guest's mirror, so it may run at the other site",
+    see: "reference/mirrors.md#a-lost-guestmirror",
+    applies: ({ subject: name, world: { api, scenario }, health }) =>
+      health.restoredAt > 0 &&
+      scenario.services[name]?.mirror !== undefined &&
+      api.peek(MIRRORS, { namespace: NAMESPACE, name }) === undefined,
   },
   "booted-alone": {
     rules: /^data\.unused/,
