@@ -50,6 +50,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
   },
   "upgrade-cluster": {
     upgrade: { only: ["e2e/compatibility/upgrade.lab.test.ts", "e2e/compatibility/upgrade-all-features.lab.test.ts"] },
+    "upgrade-synchronous": { only: ["e2e/compatibility/upgrade-synchronous.lab.test.ts"] },
     "upgrade-0.1.0": {
       only: ["e2e/compatibility/upgrade-all-features.lab.test.ts"],
       env: { QUORATE_UPGRADE_FROM: "7c5deadd" },
