@@ -295,11 +295,13 @@ export {
   DISCARD_SYNC_COPY_ANNOTATION,
   IN_SYNC,
   isSealed,
+  pausesWithoutTarget,
   precedesSealed,
   SYNC_REASONS,
   syncCondition,
   syncInForce,
   syncJobOf,
+  WOULD_WRITE_ALONE,
   whyNotSynchronous,
 } from "./rules/sync.ts";
 export { awaitsTemplate, TEMPLATE_FIELDS, templateRecord } from "./rules/templates.ts";

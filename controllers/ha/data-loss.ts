@@ -13,12 +13,11 @@ import {
   isHalted,
   isOnSharedStorage,
   nodeOfDisk,
+  pausesWithoutTarget,
   type ReplicationJob,
   requiredVolumes,
-  syncJobOf,
   UNKNOWN_TIME,
   volumesOf,
-  whyNotSynchronous,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { Memo, onceForEach } from "../../lib/memo.ts";
@@ -29,10 +28,7 @@ import type { GuestRecord, GuestView } from "./step/index.ts";
 
 export const FRESH = "Fresh";
 
-type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil" | "leftBehind" | "ranOn"> & {
-  /** `oldestData` follows from `onTargetFailure: Pause`. */
-  readonly isLimitedByPause?: true;
-};
+type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil" | "leftBehind" | "ranOn" | "isLimitedByPause">;
 
 /** The cluster-wide inputs for locating guests' disk data. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
@@ -80,11 +76,6 @@ export function dataOf(
 }
 
 const volumesLeftBehind = new Memo<Data["leftBehind"]>();
-
-function pausesWithoutTarget(guest: Guest, jobs: readonly ReplicationJob[]): boolean {
-  if (syncJobOf(guest.metadata.name, jobs)?.spec.onTargetFailure !== "Pause") return false;
-  return whyNotSynchronous(guest) === undefined && guest.status?.synchronous?.reason !== "NotSupported";
-}
 
 /**
  * With `onTargetFailure: Pause`, older data need consent. The target's data are exempt if they include the last session,

@@ -52,6 +52,16 @@ export function syncJobOf(guest: string, jobs: readonly ReplicationJob[]): Repli
   return jobs.filter((job) => asks(job) && isActiveJob(job)).sort(byAge)[0];
 }
 
+/** Whether the guest may run only while its synchronous target receives its writes (`onTargetFailure: Pause`). */
+export function pausesWithoutTarget(guest: Guest, jobs: readonly ReplicationJob[]): boolean {
+  if (syncJobOf(guest.metadata.name, jobs)?.spec.onTargetFailure !== "Pause") return false;
+  return whyNotSynchronous(guest) === undefined && guest.status?.synchronous?.reason !== "NotSupported";
+}
+
+/** Why such a guest cannot change its node or storage while it runs. */
+export const WOULD_WRITE_ALONE =
+  "the guest would write without its synchronous copy; to allow that, set onTargetFailure: Continue on its ReplicationJob";
+
 /** A ReplicationJob's condition InSync. Undefined if it is suspended, or the guest has an older synchronous job. */
 export function syncCondition({ spec, status }: ReplicationJob): Condition | undefined {
   const found = status?.conditions?.find(({ type }) => type === IN_SYNC);

@@ -197,17 +197,80 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
     assert.equal((await untilInSync(id)).source, target);
   });
 
-  it("with Pause, acknowledges nothing until a new session is in sync", async () => {
-    await scene().installed.patch("replicationjob", JOB, { onTargetFailure: "Pause" });
-    try {
-      const { id, target } = await untilInSync();
-      await target.kill(EXPORT);
+  /** Runs a test with `onTargetFailure: Pause`, from a session that is in sync. */
+  function withPause(name: string, test: (session: Awaited<ReturnType<typeof untilInSync>>) => Promise<void>) {
+    it(`with Pause, ${name}`, async () => {
+      await scene().installed.patch("replicationjob", JOB, { onTargetFailure: "Pause" });
+      try {
+        await test(await untilInSync());
+      } finally {
+        await scene().installed.patch("replicationjob", JOB, { onTargetFailure: "Continue" });
+      }
+    });
+  }
+
+  withPause("acknowledges nothing until a new session is in sync", async ({ id, target }) => {
+    await target.kill(EXPORT);
+    await client.writesOn();
+    const found = await record();
+    assert.ok(found?.state === "InSync" && found.id !== id, JSON.stringify(found));
+  });
+
+  withPause("acknowledges nothing alone during a hot-plug and an unplug", async () => {
+    const { installed } = scene();
+    const place = (await installed.guest(GUEST)).spec.volumes.length;
+    const isDetached = async () =>
+      (await installed.guest(GUEST)).status?.volumes?.find(({ name }) => name === "held")?.detached === true;
+    const holdsFor = async (change: () => Promise<unknown>) => {
+      const { id } = await untilInSync();
+      await change();
+      await until("the end of the session", async () => (await record())?.id !== id);
       await client.writesOn();
       const found = await record();
-      assert.ok(found?.state === "InSync" && found.id !== id, JSON.stringify(found));
+      assert.ok(found?.state === "InSync" || (found?.pausedAfterId ?? id) !== id, JSON.stringify(found));
+    };
+    await holdsFor(() => edit("add", "-", { name: "held", storageName: "trees", size: "8Mi" }));
+    await inGuest("test -b /dev/vdc");
+    await holdsFor(() => edit("remove", `${place}`));
+    await inGuest("test ! -b /dev/vdc");
+    await until("the removal", isDetached);
+    const isApplied = async () => findCondition(await installed.guest(GUEST), "RestartRequired")?.status !== "True";
+    await until("QEMU to close the disk", isApplied);
+  });
+
+  withPause("refuses a live migration and a live storage move, and stays in sync", async ({ id, target }) => {
+    const { installed } = scene();
+    const move = await beginMove(installed, {
+      guestName: GUEST,
+      targetNodeName: target.name,
+      onLiveUnavailable: "Fail",
+    });
+    const remedy = /to allow that, set onTargetFailure: Continue/;
+    assert.match(findCondition(await untilMoveEnds(installed, move), "Succeeded")?.message, remedy);
+    await edit("replace", "1/storageName", "tank");
+    await until("the move to wait", async () => remedy.test(JSON.stringify((await installed.guest(GUEST)).status)));
+    await edit("replace", "1/storageName", "trees");
+    assert.equal((await untilInSync()).id, id);
+  });
+
+  withPause("relocates, and boots only in sync", async ({ source, target }) => {
+    const { lab, installed } = scene();
+    await source.run("nft", [BLOCK]);
+    try {
+      await beginMove(installed, { guestName: GUEST, targetNodeName: target.name, mode: "Relocate" });
+      await until("a join in reverse", async () => (await record())?.sourceNodeName === target.name, PATIENCE_MS);
+      await target.run("pgrep", ["-f", `guest=${NAMESPACE}.${GUEST},.* -S `]);
+      const waits = async () =>
+        (await installed.guest(GUEST)).status?.conditions?.some(({ reason }) => reason === "WaitingForCopy");
+      await until("the guest to wait for its copy", waits);
     } finally {
-      await scene().installed.patch("replicationjob", JOB, { onTargetFailure: "Continue" });
+      await source.run("nft", ["delete table inet cut"]);
     }
+    await until("the join", async () => (await record())?.state === "InSync", PATIENCE_MS);
+    using before = client;
+    const connected = await RecordClient.connect(lab, address);
+    client = connected.client;
+    assert.ok(Math.min(...connected.found.last) >= before.acknowledged);
   });
 
   for (let round = 1; round <= ROUNDS; round++) it(`loses no transaction in power cut ${round}`, losesNothing);

@@ -93,11 +93,11 @@ export class GuestUnits implements GuestDriver {
     });
   }
 
-  async start({ name, volumes }: GuestDefinition, { beforeLaunch }: StartOptions): Promise<void> {
+  async start({ name, volumes }: GuestDefinition, { beforeLaunch, isHeld }: StartOptions): Promise<void> {
     await beforeLaunch?.();
     this.#parts.disks.attach(name, volumes);
     this.#parts.disks.open(name, this.#parts.node, volumes);
-    return this.#deliver(this.#start(name));
+    return this.#deliver(this.#start(name, isHeld));
   }
 
   stop({ name }: GuestProcess, { timeoutSeconds }: { timeoutSeconds: number }): Promise<void> {
@@ -129,12 +129,13 @@ export class GuestUnits implements GuestDriver {
     },
   };
 
-  async #start(name: string): Promise<void> {
+  async #start(name: string, isHeld = false): Promise<void> {
     const { guests, disks, node, machine, onStarted } = this.#parts;
     await machine.sleep(START_MS);
     const started = disks.canOpen(name, node) && guests.start(name, node);
     if (started === "hangs") await machine.sleep(START_LIMIT_MS);
     if (started !== true) throw new QuorateError("StartFailed", `${name} does not start, as the scenario says`);
+    if (isHeld) disks.sync.hold(name, node);
     onStarted(name);
     disks.started(name, node);
     const [since, panicsAfter] = [guests.startedAt(name, node), guests.panicsAfter(name, node)];
@@ -153,7 +154,7 @@ export class GuestUnits implements GuestDriver {
     // Poll, because a forced stop may end the guest earlier.
     while (machine.time.now < until && guests.startedAt(name, node) === since) await machine.sleep(STOP_MS);
     if (guests.startedAt(name, node) !== since) return;
-    const hangs = guests.hangs(name, node);
+    const hangs = guests.hangs(name, node) || disks.sync.isHeld(name, node);
     if (disks.isStuck(name, node) || !guests.stop(name, node))
       throw new QuorateError("StopFailed", `${name} does not stop, as the scenario says`);
     if (!hangs) disks.stopped(name, node);

@@ -103,9 +103,19 @@ export class SyncLinks {
     return !link.isBroken && state === "Available";
   }
 
+  hold(guest: string, node: string): void {
+    const open = this.#disks.openOn(guest, node);
+    if (open !== undefined) this.held.add(open);
+  }
+
+  isHeld(guest: string, node: string): boolean {
+    const open = this.#disks.openOn(guest, node);
+    return open !== undefined && this.held.has(open);
+  }
+
   blocks(guest: string, node: string): boolean {
-    const [open, link] = [this.#disks.openOn(guest, node), this.#joined(guest, node)];
-    if (open !== undefined && this.held.has(open)) return true;
+    if (this.isHeld(guest, node)) return true;
+    const link = this.#joined(guest, node);
     return link !== undefined && !this.carries(link) && this.defect !== "resumes";
   }
 

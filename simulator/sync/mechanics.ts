@@ -124,15 +124,11 @@ class MemorySource implements SyncSource {
 
   async held(): Promise<string[]> {
     const { disks, node } = this.#here;
-    return [...disks.writers.keys()].filter((guest) => {
-      const open = disks.openOn(guest, node);
-      return open !== undefined && disks.sync.held.has(open);
-    });
+    return [...disks.writers.keys()].filter((guest) => disks.sync.isHeld(guest, node));
   }
 
   async hold(guest: string): Promise<void> {
-    const open = this.#here.disks.openOn(guest, this.#here.node);
-    if (open !== undefined) this.#here.disks.sync.held.add(open);
+    this.#here.disks.sync.hold(guest, this.#here.node);
   }
 
   async release(guest: string): Promise<void> {

@@ -4,6 +4,7 @@
  * - sync.write-missing: the Guest's status says InSync, but its synchronous copy lacks a completed write or flush.
  * - sync.false-claim: the start command or `lastFailover` claims a lossless failover, but writes were lost.
  * - sync.pause-loses: with `onTargetFailure: Pause`, a guest started without a flushed write, and nobody consented.
+ * - sync.wrote-alone: a job with `Pause` has been in sync, and the guest completed a write that no clone has.
  */
 import {
   GUESTS,
@@ -11,8 +12,10 @@ import {
   HA_RESOURCES,
   type HAResource,
   RECOVERY_POINTS,
+  REPLICATION_JOBS,
   type RecoveryPoint,
   syncInForce,
+  syncJobOf,
 } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
@@ -28,6 +31,8 @@ export class SyncRules {
   readonly #judge: Judge;
   /** By guest: the ID of the synchronous copy last declared InSync. A status revived by an etcd restore is ignored. */
   readonly #recorded = new Map<string, string | undefined>();
+  /** By guest: the version of its job with `Pause`, once that has been in sync. */
+  readonly #promised = new Map<string, string | undefined>();
   #hasSessions = false;
 
   constructor(world: Stage, judge: Judge) {
@@ -51,6 +56,7 @@ export class SyncRules {
     this.#world.env("sync.record", { subject, state, reason, node: source, target });
     if (state !== "InSync" || disks.sync.links.get(`${subject}@${source}`)?.id !== id) return;
     this.#recorded.set(subject, id);
+    this.#promised.set(subject, this.#pausingJob(subject));
     const clones = disks.sync.clones.get(`${subject}@${target}`);
     if (clones && clones.id === id) clones.wasInSync = true;
     time.after(2000, () => disks.migrations.reached("synced", { source, target }, "sync.at"));
@@ -70,7 +76,22 @@ export class SyncRules {
       this.#world.env("sync.failover", { node: is.targetNodeName, lossless: is.lossless === true });
   }
 
+  #pausingJob(name: string): string | undefined {
+    const { api } = this.#world;
+    const { metadata, spec } = syncJobOf(name, api.all(REPLICATION_JOBS)) ?? {};
+    const guest = api.peek(GUESTS, { namespace: NAMESPACE, name })?.metadata.uid;
+    return spec?.onTargetFailure === "Pause" ? `${guest} ${metadata?.uid} ${metadata?.generation}` : undefined;
+  }
+
+  #checkPause(name: string, newest: Content, node: string): void {
+    if (this.#promised.get(name) === undefined) return;
+    if (this.#promised.get(name) !== this.#pausingJob(name)) return void this.#promised.delete(name);
+    const [disk] = this.#world.disks.sync.links.get(`${name}@${node}`)?.clones?.disks ?? [];
+    this.#judge.check("sync.wrote-alone", name, disk?.content !== newest && { node, newest: numberOf(newest) });
+  }
+
   wrote({ name, newest }: Writer, node: string): void {
+    this.#checkPause(name, newest, node);
     if (!this.#recorded.has(name)) return;
     const record = syncInForce(this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name }));
     if (record?.state !== "InSync" || record.id !== this.#recorded.get(name)) return;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PATHS } from "../../agent/runtime/index.ts";
-import { GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
+import { GUESTS, HA_RESOURCES, MIGRATIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { change } from "../administration.ts";
 import { numberOf } from "../disks/records.ts";
@@ -230,15 +230,51 @@ if (LONG) {
   test("with Pause, a guest waits for its target rather than start from an older copy", async () => {
     const nodes = { node4: { power: true, network: true }, node5: { power: true, network: true } };
     const steps = { 40: [power("node1"), power("node2")], 90: power("node2", true) };
-    assertStartsFromClones(await observe(steps, 125, { nodes, guest: withThird("Pause", { interval: 5 }) }));
+    const acts = {
+      85: ({ api }) => assert.match(JSON.stringify(api.all(HA_RESOURCES)), /onTargetFailure: Pause allows.*consent/),
+    };
+    assertStartsFromClones(await observe(steps, 125, { acts, nodes, guest: withThird("Pause", { interval: 5 }) }));
   });
 
-  test("with Pause, a growth loses nothing, and a loss during a storage move needs consent", async () => {
-    assert.deepEqual((await play({ 40: grow, 44: destroy }, 80, pause)).start, ["node2", 0]);
-    const steps = { 40: [{ ...link(true), seconds: 60, only_full: true }, moveDisks], 48: destroy };
-    const { events, world } = await observe(steps, 90, pause);
-    assert.equal(of(events, "data.start").length, 1);
-    assert.match(JSON.stringify(world.api.all(HA_RESOURCES)), /onTargetFailure: Pause allows.*consent/);
+  const move = (target, mode) => ({ op: "service.move", service, target, mode });
+  const plugging = { ...pause, guest: { hot_plug: true } };
+
+  for (const [name, op] of Object.entries({ "a growth": grow, "a hot-plug": add, "an unplug": remove }))
+    test(`with Pause, a failover during ${name} loses nothing, and needs no consent`, async () => {
+      assert.deepEqual((await play({ 40: op, 46: destroy }, 85, plugging)).start, ["node2", 0]);
+    });
+
+  test("with Pause, a new guest writes nothing before its first copy is in sync", async () => {
+    const acts = { 30: (world) => assert.equal(world.disks.writers.get(service).newest, undefined) };
+    const { world, state } = await observe({ 0: { ...link(true), seconds: 20, only_full: true } }, 70, {
+      ...pause,
+      acts,
+    });
+    assert.ok(state === "InSync" && written(world) > 5);
+  });
+
+  for (const [name, op, node] of [
+    ["a relocation", move("node3", "restart"), "node3"],
+    ["a drain", drain("node1"), "node2"],
+  ])
+    test(`with Pause, a guest shuts down in sync for ${name}, and runs again`, async () => {
+      let holds = 0;
+      const count = (world) => {
+        for (let ms = 0; ms < 20_000; ms += 100)
+          world.time.after(ms, () => (holds += world.disks.sync.isHeld(service, "node1")));
+      };
+      const { world, start, newest, state } = await observe({ 30: op }, 70, { ...pause, acts: { 30: count } });
+      assert.deepEqual([start, state, holds], [[node, 0], "InSync", 0]);
+      assert.ok(written(world) > newest + 10);
+    });
+
+  test("with Pause, a live migration is refused, and a storage move waits for a stop", async () => {
+    const refused = await observe({ 30: { ...move("node2", "live"), only_live: true }, 35: moveDisks }, 50, pause);
+    assert.deepEqual([refused.reasons, refused.state], [[], "InSync"]);
+    for (const kind of [MIGRATIONS, GUESTS])
+      assert.match(JSON.stringify(refused.world.api.all(kind)), /set onTargetFailure: Continue/);
+    const { world, state } = await observe({ 20: moveDisks, 30: want("stopped"), 55: want("started") }, 80, pause);
+    assert.deepEqual([world.api.all(GUESTS)[0].status.volumes[0].storageName, state], ["fast", "InSync"]);
   });
 
   test("with Pause, a volume that awaits a restart does not stop the guest", async () => {

@@ -315,7 +315,7 @@ if (LONG) {
   ])
     test(`a guest leaves once for ${name}, and joins again`, async () => {
       const { events, reasons, state, kept } = await play(steps, 120, {
-        synchronous: "Pause",
+        synchronous: shows === "data.resume" || shows === "data.moved" ? "Continue" : "Pause",
         guest: { hot_plug: true },
       });
       assert.deepEqual([reasons.length, state, kept], [1, "InSync", []], `${reasons}`);

@@ -153,6 +153,8 @@ export interface StartOptions {
   readonly disks: readonly Disk[];
   readonly media?: Media;
   readonly signal?: AbortSignal;
+  /** Keeps the machine paused until it is joined to its synchronous copy. */
+  readonly isHeld?: boolean;
   /** Called just before the process starts, with its virtual hardware. Throwing aborts the start. */
   readonly beforeLaunch?: (hardware?: GuestHardware) => Promise<void>;
 }

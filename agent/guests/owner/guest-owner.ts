@@ -42,8 +42,12 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
   readonly media: Pick<GuestMedia, "of">;
   readonly health: Pick<GuestHealth, "startEnded">;
   readonly replication: Pick<NodeReplication, "abortReceives" | "finalSync" | "forwardCopy" | "sendVolumes">;
-  /** `applyClones` turns a synchronous copy on this host, if there is one, into the guest's disks. */
-  readonly sync: { applyClones(name: string): Promise<void> };
+  readonly sync: {
+    /** Turns a synchronous copy on this host, if there is one, into the guest's disks. */
+    applyClones(name: string): Promise<void>;
+    /** Whether the guest may run only while it is joined to its synchronous copy. */
+    pauses(guest: Guest): boolean;
+  };
   readonly checks: StartChecks;
 }
 
@@ -146,7 +150,7 @@ export class GuestOwner {
       await permit.announce(name, signal);
       if (definition.volumes.length > 0) lastRead = await permit.confirm(name, command, guest);
       const disks = await activateVolumes(host, definition, storage);
-      await drivers.start(definition, { disks, media, signal, beforeLaunch });
+      await drivers.start(definition, { disks, media, signal, beforeLaunch, isHeld: this.#options.sync.pauses(known) });
     } finally {
       permit.ended(name);
     }
@@ -210,10 +214,23 @@ export class GuestOwner {
     const bulk = sendsRunning
       ? (stop: AbortSignal) => replication.sendVolumes(this.#owned(name), target, stop)
       : undefined;
+    const confirm = async () => {
+      this.#owned(name);
+      signal.throwIfAborted();
+      await beforeStop?.();
+    };
+    // The locks of a migration end synchronous replication, which would pause this guest. So it shuts down first.
+    if (this.#options.sync.pauses(guest)) {
+      const sendAhead = async () => {
+        using run = await locks.acquire(name, { operation: "Replication", name: `to ${target}`, target }, signal);
+        await bulk?.(run.signal);
+      };
+      await stops.after(guest, sendAhead(), signal);
+      await confirm();
+      await this.#end(name, {}, signal);
+    }
     using cutover = await stops.after(guest, departures.begin(name, target, signal, bulk), signal);
-    this.#owned(name);
-    signal.throwIfAborted();
-    await beforeStop?.();
+    await confirm();
     await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal));
     // Reread the Guest: a volume may have moved to another storage while this relocation waited for the guest's lock.
     const stopped = this.#owned(name);

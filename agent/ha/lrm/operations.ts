@@ -71,8 +71,9 @@ export class GuestOperations {
       await owner.forwardCopy(guest, target, command.data, signal);
       return undefined;
     }
-    await sync?.beforeMove(guest, signal);
-    if (mode === "live" && command && guests.running(guest) !== false) {
+    const isLive = () => mode === "live" && guests.running(guest) !== false;
+    await sync?.beforeMove(guest, isLive(), signal);
+    if (command && isLive()) {
       await moves.send(guest, target, command, signal);
       return undefined;
     }

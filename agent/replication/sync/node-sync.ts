@@ -1,11 +1,11 @@
-import { syncInForce } from "../../../crds/index.ts";
+import { type Guest, syncInForce, WOULD_WRITE_ALONE } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { ConflictError } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
 import type { VolumeRef } from "../../storage/drivers/index.ts";
 import { covers, READ_EVERY_MS } from "./copies.ts";
 import { hostMechanics } from "./host-mechanics.ts";
-import type { SyncMechanics, SyncParts } from "./parts.ts";
+import { pauses, type SyncMechanics, type SyncParts } from "./parts.ts";
 import { runBeforeMove } from "./runs.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
@@ -77,8 +77,14 @@ export class NodeSync {
   }
 
   /** Sends a snapshot to the synchronous target before the guest changes nodes, which ends synchronous replication. */
-  beforeMove(guest: string, signal: AbortSignal): Promise<void> {
-    return runBeforeMove(this.#parts, guest, signal);
+  async beforeMove(guest: string, isLive: boolean, signal: AbortSignal): Promise<void> {
+    if (isLive && pauses(this.#parts, this.#parts.caches.guest(guest)))
+      throw new QuorateError("LiveUnavailable", WOULD_WRITE_ALONE);
+    await runBeforeMove(this.#parts, guest, signal);
+  }
+
+  pauses(guest: Guest): boolean {
+    return pauses(this.#parts, guest);
   }
 
   /** Reconciles synchronous replication. Call it several times a second; it is cheap if no guest uses the feature. */

@@ -1,4 +1,11 @@
-import { type Guest, pendingVolumes, stateVolumes, syncJobOf } from "../../../crds/index.ts";
+import {
+  type Guest,
+  pausesWithoutTarget,
+  pendingVolumes,
+  stateVolumes,
+  syncJobOf,
+  volumesOf,
+} from "../../../crds/index.ts";
 import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Guests, GuestWatch } from "../../guests/drivers/index.ts";
@@ -24,6 +31,12 @@ export interface SyncMechanics {
   readonly target: SyncTarget;
   ask(guest: Guest, target: string, request: SyncRequest, signal: AbortSignal): Promise<unknown>;
   serve(answer: (from: string, request: SyncRequest) => Promise<object>): void;
+}
+
+/** Whether the guest may run only while it is joined. */
+export function pauses({ caches, storages }: SyncParts, guest: Guest | undefined): boolean {
+  if (guest === undefined || !pausesWithoutTarget(guest, caches.jobs())) return false;
+  return volumesOf(guest).some(({ replicate, storageName }) => replicate && !storages.of(storageName)?.shared);
 }
 
 /**

@@ -15,7 +15,7 @@ import { cloneUsage, type SyncExport } from "../../peer/index.ts";
 import { type GuestLock, patchStatus } from "../../runtime/index.ts";
 import { targetOf } from "../jobs/index.ts";
 import type { SourceStatus } from "./mechanics/index.ts";
-import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
+import { pauses, type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
 import { hasOwnDisks, lockForRun, sendRun, stampSession } from "./runs.ts";
 import {
   type Action,
@@ -173,6 +173,7 @@ export class Source {
       job,
       session,
       isHeld,
+      pauses: pauses(this.#parts, guest),
       disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
       sessionAgeMs: now - since,
       isOvergrown: this.#seen?.isOvergrown === true,
@@ -354,7 +355,7 @@ export class Source {
     if (this.#lock === undefined) return;
     this.#joining = { job, outdated: new AbortController() };
     const holds = job.spec.onTargetFailure === "Pause";
-    // Other operations cannot use a paused guest, so they wait for its join.
+    // Other operations wait for the join of a paused guest, or they could keep it paused.
     const signal = AbortSignal.any([stopping, this.#joining.outdated.signal, ...(holds ? [] : [this.#lock.signal])]);
     if (holds && !wasHeld) await source.hold(this.#name);
     const unique = `${await this.#parts.host.bootId()} ${clock.elapsedMs()} ${guest.metadata.uid}`;

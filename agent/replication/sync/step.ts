@@ -37,7 +37,9 @@ export interface SourceView {
   /** The clones take too much space on the target. */
   readonly isOvergrown: boolean;
   readonly running: boolean | "unknown";
-  /** The guest is paused until its target is in sync again (`onTargetFailure: Pause`). */
+  /** The guest may run only while it is joined (`onTargetFailure: Pause`). */
+  readonly pauses: boolean;
+  /** The guest is paused until its target is in sync. */
   readonly isHeld: boolean;
   /** Describes an operation on the guest, such as a migration, for which synchronous replication must stop. */
   readonly conflict: string | undefined;
@@ -68,11 +70,16 @@ export type Action =
 const WAIT: Action = { type: "Wait" };
 
 export function sourceStep(view: SourceView): Action {
+  const action = nextAction(view);
+  return action.type === "Leave" && view.pauses && view.running !== false ? { ...action, hold: true } : action;
+}
+
+function nextAction(view: SourceView): Action {
   const { node, guest, job, session, isHeld } = view;
   const record = syncInForce(guest);
   const isOwn = guest?.status?.nodeName === node;
   const isProtected = session?.state === "Joined" && record?.state === "InSync" && record.id === session.id;
-  if (isHeld && (isProtected || (session === undefined && !wantsPause(view)))) return { type: "Resume" };
+  if (isHeld && (isProtected || (session === undefined && !view.pauses))) return { type: "Resume" };
   if (session !== undefined) {
     if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
     const { reservedRun = 0, synchronous } = guest?.status ?? {};
@@ -81,7 +88,7 @@ export function sourceStep(view: SourceView): Action {
     const isMigrating = !isHeld && reservedRun > (synchronous?.reservedRun ?? Infinity);
     if (isMigrating || synchronous?.reason === "OtherOperation")
       return leave("OtherOperation", "a migration has begun");
-    return leave("Interrupted", "the guest has restarted, or its record has changed", pauses(view));
+    return leave("Interrupted", "the guest has restarted, or its record has changed");
   }
   if (!isOwn) return WAIT;
   if (job === undefined)
@@ -90,7 +97,7 @@ export function sourceStep(view: SourceView): Action {
   if (record !== undefined) return leave("Interrupted", "the session on record does not exist");
   const hasCopy = job.status?.lastSyncTime !== undefined && guest.status?.lastNodeName === node;
   const isUnprotected = view.isTargetDown || (!hasCopy && (job.status?.failCount ?? 0) > 1);
-  if (wantsPause(view) && isUnprotected && !isHeld && !view.conflict) return { type: "Hold" };
+  if (view.pauses && isUnprotected && !isHeld && !view.conflict) return { type: "Hold" };
   return currentRun(guest) !== undefined && hasCopy && view.mayJoin && view.hasMajority && !view.conflict
     ? { type: "Join" }
     : WAIT;
@@ -103,7 +110,7 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   // A node cut off from the corosync majority must not set `Guest.status.synchronous` to OutOfSync: the guest may be
   // about to fail over to the synchronous copy.
   if (!view.hasMajority || guest === undefined) return WAIT;
-  if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed", pauses(view));
+  if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed");
   if (view.running === false) {
     if (conflict !== undefined) return leave("OtherOperation", conflict);
     // Keep `Guest.status.synchronous` InSync until the target has the stopped guest's final snapshot. Until then, only
@@ -115,19 +122,19 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   // A run shows that the target works, and shortens the next join.
   const afterRun = (action: Action): Action => (view.isCaughtUp ? action : { type: "Replicate" });
   if (session.state !== "Joined") {
-    const failed = leave("TargetFailed", session.message ?? "the target does not answer", pauses(view));
-    return failed.hold ? afterRun(failed) : failed;
+    const failed = leave("TargetFailed", session.message ?? "the target does not answer");
+    return view.pauses ? afterRun(failed) : failed;
   }
-  // A paused guest resumes before another operation begins, which may need it to run.
+  // A paused guest resumes first, or repeated operations could keep it paused.
   if (conflict !== undefined && !view.isHeld) return leave("OtherOperation", conflict);
   if (view.disks.some((disk) => !Object.hasOwn(session.sizes, disk)))
-    return leave("OtherOperation", "a volume was added", pauses(view));
+    return leave("OtherOperation", "a volume was added");
   if (record.state === "Joining") return { type: "RecordInSync" };
   const grown = volumesOf(guest).find(({ name, size }) => bytesOf(size) > (session.sizes[name] ?? Infinity));
   if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))
-    return leave("OtherOperation", `volume "${grown.name}" grows`, pauses(view));
+    return leave("OtherOperation", `volume "${grown.name}" grows`);
   if (!view.isOvergrown && shownReason(view) !== SYNC_REASONS.unconfirmed) return WAIT;
-  return afterRun(leave("Renewing", "the target gets new clones", pauses(view)));
+  return afterRun(leave("Renewing", "the target gets new clones"));
 }
 
 function shownReason({ job, sessionAgeMs }: SourceView): string | undefined {
@@ -139,19 +146,9 @@ export function isOvergrown({ freeBytes, stagedBytes }: CloneUsage, mostFreeByte
   return freeBytes < mostFreeBytes / 2 || stagedBytes > Math.min(MAX_STAGED_BYTES, freeBytes / 2);
 }
 
-function wantsPause({ guest, job }: SourceView): boolean {
-  return job?.spec.onTargetFailure === "Pause" && guest?.status?.synchronous?.reason !== "NotSupported";
-}
-
 /** Whether a volume in the guest's spec is waiting to be hot-plugged, or for the replication that precedes that. */
 export function awaitsVolume(guest: Guest): boolean {
   return volumesOf(guest).some(({ name }) => pendingVolumes(guest).has(name));
-}
-
-/** Whether `onTargetFailure: Pause` applies: the guest has not stopped or restarted since it began replicating. */
-function pauses({ guest, job, running }: SourceView): boolean {
-  const isSameRun = guest !== undefined && guest.status?.synchronous?.run === currentRun(guest);
-  return job?.spec.onTargetFailure === "Pause" && running !== false && isSameRun;
 }
 
 function leave(reason: string, message: string, hold = false): Leave {

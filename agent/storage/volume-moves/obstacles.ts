@@ -7,11 +7,13 @@ import {
   type Guest,
   type HAResource,
   nodeOfDisk,
+  pausesWithoutTarget,
   pendingVolumes,
   type ReplicationJob,
   STORE_WENT_BACK,
   type VolumeMove,
   volumesOf,
+  WOULD_WRITE_ALONE,
   whyNotMovable,
 } from "../../../crds/index.ts";
 import { copyOnTarget, targetOf } from "../../replication/jobs/index.ts";
@@ -25,6 +27,7 @@ export interface MoveView {
   readonly jobs: readonly ReplicationJob[];
   readonly record: HAResource["status"];
   readonly isMirrored: boolean;
+  readonly isRunning: boolean;
 }
 
 export function waiting(why: string): Obstacle {
@@ -49,6 +52,8 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
   if (findCondition(view.cluster, STORE_WENT_BACK)?.status === "True")
     return waiting(`etcd was restored; see the Cluster's condition ${STORE_WENT_BACK}`);
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
+  if (view.isRunning && pausesWithoutTarget(guest, view.jobs))
+    return waiting(`${WOULD_WRITE_ALONE}. Otherwise, stop the guest until its volumes have moved`);
   const elsewhere = moves.find(({ name }) => nodeOfDisk(guest, name) !== node || guest.status?.lastNodeName !== node);
   if (elsewhere === undefined) return undefined;
   return waiting(`the guest has not run on ${node} with volume "${elsewhere.name}"; start it`);

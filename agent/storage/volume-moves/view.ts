@@ -7,11 +7,21 @@ import type { MoveParts } from "./parts.ts";
  * Collects from the caches the objects that decide whether a guest's volumes may move. GuestMirrors are not cached, so
  * `isMirrored` is always false. `confirmedView` reads the GuestMirror before any data are copied.
  */
-export function viewOf({ node, caches }: MoveParts, guest: Guest): MoveView {
+export function viewOf({ node, caches, guests }: MoveParts, guest: Guest): MoveView {
   const [{ name }, cluster] = [guest.metadata, caches.cluster()];
   if (cluster === undefined) throw new QuorateError("ClusterNotFound", "the Cluster is not known on this node");
   const jobs = caches.jobs().filter(({ spec }) => spec.guestName === name);
-  return { node, guest, cluster, nodes: caches.nodes(), jobs, record: caches.record(name), isMirrored: false };
+  const isRunning = guests.running(name) === true;
+  return {
+    node,
+    guest,
+    cluster,
+    nodes: caches.nodes(),
+    jobs,
+    record: caches.record(name),
+    isMirrored: false,
+    isRunning,
+  };
 }
 
 /**

@@ -2,7 +2,7 @@
  * The CRM's part in a live migration: it authorizes the migration and follows both agents' reports. The source agent
  * decides on which node the guest resumes.
  */
-import { refusalOfLive } from "../../../crds/index.ts";
+import { refusalOfLive, WOULD_WRITE_ALONE } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { type Change, type GuestChange, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";
@@ -66,6 +66,7 @@ export function whyNotLive({ record, view }: Case, target: string, world: World)
   if (!view.canMoveLive) return "only machines move while they run";
   if (view.migrationPolicy === "Restart") return "its migrationPolicy is Restart";
   if (world.policy.movesLiveOnlyWhatRuns && (!view.running || record.state === "Stopped")) return "it does not run";
+  if (view.isLimitedByPause) return WOULD_WRITE_ALONE;
   return tooOldForLive([record.node, target], world.view);
 }
 

@@ -324,6 +324,8 @@ export interface GuestView {
   readonly data?: Readonly<Record<string, NodeData>>;
   /** Automatic recovery uses no copy older than this timestamp. If absent, any age is accepted. */
   readonly oldestData?: number;
+  /** `onTargetFailure: Pause` determines `oldestData`, and forbids a live migration. */
+  readonly isLimitedByPause?: true;
   /** A volume that was removed from the guest and added again, and the node on which its disk remained. */
   readonly leftBehind?: { readonly volume: string; readonly node: string };
   /** When a storage failure stopped the guest's writes, in milliseconds since the epoch. */

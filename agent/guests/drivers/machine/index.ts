@@ -41,7 +41,7 @@ export { requireOwnSerial, serialOf, withSerials } from "./serials.ts";
 export * from "./shape.ts";
 export { removeIdleShapers } from "./shaping.ts";
 export { MachineSupport } from "./support.ts";
-export { hasSyncSession, requireFreeOfSync, syncPauseFile } from "./sync/marks.ts";
+export { hasSyncSession, holdFromStart, requireFreeOfSync, syncPauseFile } from "./sync/marks.ts";
 export { SyncMachines } from "./sync/sync-machines.ts";
 export {
   isJoined,

@@ -32,6 +32,7 @@ import { rotateConsoleLog } from "./runtime-folder.ts";
 import { bootVolumes, type LaunchOptions, type MachineSpec } from "./shape.ts";
 import { SnapshotHolds } from "./snapshot-holds.ts";
 import { MachineSupport, type SupportOptions } from "./support.ts";
+import { isHeldForSync } from "./sync/marks.ts";
 import type { SyncMachines } from "./sync/sync-machines.ts";
 import { Tpms } from "./tpm.ts";
 
@@ -180,7 +181,8 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
         () => true,
         () => false,
       );
-    const deadline = clock.elapsedMs() + timeoutSeconds * 1000;
+    const hasNothingToEnd = timeoutSeconds > 0 && (await this.#awaitsBoot(guest).catch(() => false));
+    const deadline = clock.elapsedMs() + (hasNothingToEnd ? 0 : timeoutSeconds * 1000);
     let agentAccepted = false;
     // Repeat the shutdown request, because a guest that is still booting misses it.
     while (clock.elapsedMs() < deadline && !(await gone())) {
@@ -198,6 +200,11 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     await this.#cleanUp(guest);
   }
 
+  /** Whether the machine has waited for its synchronous copy since its start. */
+  async #awaitsBoot(key: GuestKey): Promise<boolean> {
+    return (await isHeldForSync(this.host, key)) && (await this.runStates.query(key)) === "prelaunch";
+  }
+
   /** Applies live spec changes. Also kills or resets a failed machine, and resumes one paused by a failed write. */
   async reconcile(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<GuestDetails> {
     const { grow, resetsFailed } = options;
@@ -212,7 +219,8 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
         if ((await this.sync?.whyHeld(guest)) === undefined) await this.faults.resume(guest, runState);
       });
     if (runState === "running") await this.sync?.pauseIfHeld(guest);
-    const changes = runState === "running" ? await this.change?.(guest, options) : {};
+    const isChangeable = runState === "running" || (runState !== undefined && (await isHeldForSync(this.host, guest)));
+    const changes = isChangeable ? await this.change?.(guest, options) : {};
     const inspection = runState === undefined ? undefined : await this.inspect(guest);
     if (inspection === undefined) return { pendingChanges: [], addresses: [] };
     return { ...(await this.#reconciler.reconcile(guest, inspection, grow)), ...changes };

@@ -66,7 +66,7 @@ export class RunStates {
     // Report a live migration's target QEMU as Starting until it is resumed, even if it has all memory and disks.
     if (runState !== "running" && (await migrationEnd(this.#parts.host, key)) === "Target")
       return { state: "Starting" };
-    const held = runState === "io-error" || runState === "paused" ? await this.#parts.whyHeld(key) : undefined;
+    const held = ["io-error", "paused", "prelaunch"].includes(runState) ? await this.#parts.whyHeld(key) : undefined;
     if (held !== undefined)
       return {
         state: "Paused",

@@ -14,7 +14,15 @@ import type {
   MachineSupport,
   Tpms,
 } from "../machine/index.ts";
-import { checkDefinition, makeRuntimeFolder, paddedMemory, plug, requireBridge, tapsOf } from "../machine/index.ts";
+import {
+  checkDefinition,
+  holdFromStart,
+  makeRuntimeFolder,
+  paddedMemory,
+  plug,
+  requireBridge,
+  tapsOf,
+} from "../machine/index.ts";
 import { guestId, imageFile } from "../names.ts";
 import { HostUnits } from "../units.ts";
 import { deviceNumber } from "../volumes.ts";
@@ -64,6 +72,7 @@ export async function launchMachine(
   const reads = setup.media.seed === undefined ? [] : [setup.media.seed];
   const { properties } = await confinement.of({ writes, reads, nodes: as.nodes ?? new Map(), root });
   await writeStarted(host, { ...guest, spec: { ...guest.spec, hardware: setup.hardware } });
+  if (setup.isHeld) await holdFromStart(host, guest);
   await plug(host, setup.taps, as.user ?? 0);
   // Exempt the TPM volume's device file from the cleanup after launch: in an incoming migration, swtpm opens it late.
   const lateNode = setup.isIncoming && tpm?.device !== undefined ? tpm.path : undefined;
@@ -122,6 +131,7 @@ async function chooseSetup(
     taps: taps.map((tap) => ({ ...tap, mtu: incoming?.mtus[tap.name] ?? tap.mtu })),
     memoryBytes: incoming?.memoryBytes ?? paddedMemory(guest, accelerator, offer.version),
     isIncoming: incoming !== undefined,
+    isHeld: options.isHeld === true,
   };
   return { emulator, setup: { ...backends, ...same, accelerator, translationBufferMiB, uefi } };
 }

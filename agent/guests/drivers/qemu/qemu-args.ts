@@ -22,6 +22,8 @@ export interface Setup extends Backends {
   readonly memoryBytes?: number | undefined;
   /** If set, QEMU waits for an incoming live migration, and then stays paused until the QMP command `cont`. */
   readonly isIncoming?: boolean;
+  /** If set, the guest does not begin to boot until the QMP command `cont`. */
+  readonly isHeld?: boolean;
 }
 
 const MIB = 1024 * 1024;
@@ -48,7 +50,8 @@ export function qemuArguments(guest: Machine, setup: Setup): string[] {
     // Disable suspend-to-RAM: a suspended guest ignores the power button, and can lose its ACPI registers on waking.
     ...["-global", "ICH9-LPC.disable_s3=1"],
     ...["-smp", String(guest.cpus), "-m", memory],
-    ...(setup.isIncoming ? ["-incoming", "defer", "-S"] : []),
+    ...(setup.isIncoming ? ["-incoming", "defer"] : []),
+    ...(setup.isIncoming || setup.isHeld ? ["-S"] : []),
     ...(uuid === undefined ? [] : ["-uuid", uuid]),
     ...(generationId === undefined ? [] : json("-device", { driver: "vmgenid", guid: generationId })),
     ...[SHARED_MONITOR, HELD_MONITOR, MIGRATION_MONITOR].flatMap((socket) => [

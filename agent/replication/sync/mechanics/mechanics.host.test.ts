@@ -101,7 +101,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await writes();
     }
 
-    async function launch(machine, memory) {
+    async function launch(machine, memory, isHeld = false) {
       const disk = (bus, i) => ({ name: `d${i}`, storageName: "tank", size: "32Mi", bus, bootOrder: i + 1 });
       const volumes = [undefined, "SCSI", "SATA"].map(disk);
       const spec = { resources: { cpu: 1, memory }, volumes, machine: { driver: "QEMU", ...machine } };
@@ -109,7 +109,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await n1.drivers.provision(guest, new Set(guest.volumes.map(({ volume }) => volume)));
       const disks = await disksOn(n1);
       await n1.sh(`rm -f ${FOLDER}/console.log; dd of=${disks[0].path} conv=notrunc status=none`, WRITER);
-      await n1.drivers.start(guest, { disks });
+      await n1.drivers.start(guest, { disks, isHeld });
     }
 
     async function end() {
@@ -272,6 +272,36 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
         await n1.pool.incoming.leave(id, versions.at(-1).id);
       await run(n2, n1);
       await assertEqualDisks();
+    });
+
+    test("a machine that starts held boots only when joined, and takes a disk while it is held", async () => {
+      await launch({ hotPlug: "Enabled", agent: "Enabled" }, "16Mi", true);
+      // It has nothing to shut down, and this guest ignores the power button.
+      await n1.drivers.stop(guest, { timeoutSeconds: 3_600 });
+      await n1.drivers.start(guest, { disks: await disksOn(n1), isHeld: true });
+      n1.restartAgent();
+      const [{ state, fault }] = await n1.drivers.states([guest]);
+      assert.deepEqual([state, fault.reason, await n1.source.held()], ["Paused", "WaitingForCopy", ["web1"]]);
+      await (await n1.drivers.quiesce(guest, "Pause"))();
+      await (await n1.drivers.live.holdWrites(guest))();
+      await join();
+      assert.deepEqual([await runState(), acknowledged()], ["prelaunch", 0]);
+      await n1.source.release("web1");
+      await writes();
+      await n1.source.leave(session, { hold: true });
+      const count = acknowledged();
+      guest = { ...guest, volumes: [...guest.volumes, { ...guest.volumes[0], volume: "late", bootOrder: undefined }] };
+      const changes = async () => (await n1.drivers.reconcile(guest, {})).volumes;
+      assert.deepEqual((await changes()).add, ["late"]);
+      await n1.drivers.provision(guest, new Set(["late"]));
+      await n1.drivers.hotPlug(guest).attach(guest, (await disksOn(n1))[3]);
+      await join();
+      assert.deepEqual([(await changes()).add, acknowledged()], [[], count]);
+      await n1.source.release("web1");
+      await writes();
+      await n1.drivers.stop(guest, { timeoutSeconds: 0 });
+      await applyClones();
+      await assertHasAll(n2);
     });
 
     test("a killed target holds the writes, and one that returns gets none", async () => {

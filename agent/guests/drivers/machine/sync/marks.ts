@@ -44,6 +44,14 @@ export function syncPauseFile(key: GuestKey): string {
   return `${PATHS.syncPauses}/${guestId(key)}.json`;
 }
 
+/** Stands for the pid of a process that is about to start. The machine's cleanup removes the record. */
+const NEXT_PID = 0;
+
+/** Records, before its launch, that a machine starts paused. An agent that dies meanwhile can then still resume it. */
+export function holdFromStart(host: Host, { namespace, name }: GuestKey): Promise<void> {
+  return SYNC_PAUSE.write(host, syncPauseFile({ namespace, name }), { namespace, name, pid: NEXT_PID });
+}
+
 /** Whether the machine is at least partly attached to a synchronous copy. Its disks must not be reconfigured then. */
 export async function hasSyncSession(host: Host, key: GuestKey): Promise<boolean> {
   return (await host.readFile(syncMarkFile(key))) !== undefined;
@@ -64,5 +72,7 @@ export async function requireFreeOfSync(host: Host, key: GuestKey): Promise<void
 
 export async function isHeldForSync(host: Host, key: GuestKey): Promise<boolean> {
   const pause = await SYNC_PAUSE.read(host, syncPauseFile(key));
-  return pause !== undefined && pause.pid === (await new HostUnits(host).status(unitOf(key))).mainPid;
+  if (pause === undefined) return false;
+  const { mainPid } = await new HostUnits(host).status(unitOf(key));
+  return mainPid > 0 && [mainPid, NEXT_PID].includes(pause.pid);
 }
