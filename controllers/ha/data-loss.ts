@@ -14,6 +14,7 @@ import {
   isOnSharedStorage,
   nodeOfDisk,
   pausesWithoutTarget,
+  predatesRestore,
   type ReplicationJob,
   requiredVolumes,
   UNKNOWN_TIME,
@@ -68,11 +69,14 @@ export function dataOf(
     volumeLeftBehind(guest, requiredVolumes(sources.cluster, guest)),
   );
   if (leftBehind !== undefined) return { ...known, leftBehind, oldestData: Infinity };
-  if (pausesWithoutTarget(guest, jobs)) return { ...known, ...limitByPause(guest, known.data), isLimitedByPause: true };
-  if (maxDataAgeSeconds === undefined) return { ...known, ...limitByPeer(mirror, guest, jobs) };
   const node = ranOn ?? status?.nodeName ?? nodeName ?? "";
-  const end = Math.min(sources.ranUntil(node, metadata.name), wroteUntil ?? Infinity);
-  return { ...known, oldestData: end - maxDataAgeSeconds * 1000 };
+  const byAge =
+    maxDataAgeSeconds === undefined
+      ? undefined
+      : Math.min(sources.ranUntil(node, metadata.name), wroteUntil ?? Infinity) - maxDataAgeSeconds * 1000;
+  if (pausesWithoutTarget(guest, jobs))
+    return { ...known, ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
+  return { ...known, ...(byAge === undefined ? limitByPeer(mirror, guest, jobs) : { oldestData: byAge }) };
 }
 
 const volumesLeftBehind = new Memo<Data["leftBehind"]>();
@@ -81,15 +85,20 @@ const volumesLeftBehind = new Memo<Data["leftBehind"]>();
  * With `onTargetFailure: Pause`, older data need consent. The target's data are exempt if they include the last session,
  * and the guest has not written since: they count as older only because the target cannot confirm them.
  */
-function limitByPause(guest: Guest, data: NonNullable<Data["data"]>): Data {
+function limitByPause(guest: Guest, data: NonNullable<Data["data"]>, { cluster }: DataPlaces, byAge = 0): Data {
   const { state, id, pausedAfterId, run, targetNodeName = "" } = guest.status?.synchronous ?? {};
   const [last = "", target] = [state === "InSync" ? id : pausedAfterId, data[targetNodeName]];
   if (run !== currentRun(guest) || target?.is !== "Older" || !target.includedSessionIds?.includes(last))
     return { oldestData: Infinity };
-  // Times have a resolution of a second, so another node's copy could otherwise pass the limit too.
+  // An etcd restore can bring the record back after the guest has written alone. The age limit covers an undetected one.
+  if (predatesRestore(cluster, target.chosen.dataTime) || (state === "InSync" && target.time < byAge))
+    return { oldestData: Infinity };
+  // Another node's copy must not pass the limit by its time alone.
   const ordered = Object.entries(data).map(([node, each]) => [
     node,
-    each.is === "Older" && each.rank < target.rank ? { ...each, time: Math.min(each.time, target.time - 1) } : each,
+    each.is === "Older" && !each.includedSessionIds?.includes(last)
+      ? { ...each, time: Math.min(each.time, target.time - 1) }
+      : each,
   ]);
   return { data: Object.fromEntries(ordered), oldestData: target.time };
 }

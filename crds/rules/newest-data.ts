@@ -2,6 +2,7 @@
 
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "../types.ts";
 import { awaitsImport, isNewestOn, newVolumes, requiredVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
+import { predatesRestore } from "./ledger.ts";
 import { isSealed, precedesSealed, syncInForce } from "./sync.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
@@ -65,15 +66,22 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
   // If any copy lacks a run number, rank all copies by timestamp instead.
   if ([...found.values()].some((data) => data.is === "Older" && data.chosen.run === undefined))
     for (const [node, data] of found) if (data.is === "Older") found.set(node, { ...data, rank: data.time });
-  for (const [node, data] of found)
-    if (data.is === "Older" && isSealed(data)) found.set(node, aboveItsSnapshots(data, [...found.values()]));
+  for (const [node, data] of found) {
+    if (data.is !== "Older" || !isSealed(data)) continue;
+    const { state, id } = syncInForce(guest) ?? {};
+    const isLast =
+      state === "InSync" && id === data.sessionId && !predatesRestore(sources.cluster, data.chosen.dataTime);
+    found.set(node, aboveItsSnapshots(data, [...found.values()], isLast));
+  }
   return found;
 }
 
 /** Ranks a synchronous copy above all snapshots from within its session, and below all later ones. */
-function aboveItsSnapshots(sealed: UsableData, all: readonly NodeData[]): UsableData {
+function aboveItsSnapshots(sealed: UsableData, all: readonly NodeData[], isLast: boolean): UsableData {
   const snapshots = all.flatMap((data) =>
-    data.is === "Older" && precedesSealed({ ...data, ...data.chosen }, { ...sealed, ...sealed.chosen }) ? data : [],
+    data.is === "Older" && precedesSealed({ ...data, ...data.chosen }, { ...sealed, ...sealed.chosen }, isLast)
+      ? data
+      : [],
   );
   // The copy's sequence is one above that of its node's last snapshot, and may equal that of a later snapshot.
   const rank = Math.max(sealed.rank - (sealed.chosen.final ? 0 : 1), ...snapshots.map(({ rank }) => rank)) + 0.5;

@@ -37,13 +37,20 @@ export function isSealed(data: Pick<DiskReport, "sessionId" | "includedSessionId
   return data?.sessionId !== undefined && data.includedSessionIds?.includes(data.sessionId) === true;
 }
 
-/** Whether a snapshot is older than the sealed data of a synchronous session, whatever their sequences. */
-export function precedesSealed(snapshot: Partial<DiskReport> = {}, sealed: Partial<DiskReport> = {}): boolean {
+/**
+ * Whether a snapshot is older than the sealed data of a synchronous session, whatever their sequences.
+ * @param isLast the guest is known to have written nothing after that session
+ */
+export function precedesSealed(
+  snapshot: Partial<DiskReport> = {},
+  sealed: Partial<DiskReport> = {},
+  isLast = false,
+): boolean {
   const { sessionId, includedSessionIds, run, final, dataTime = "" } = snapshot;
   if (!isSealed(sealed) || isSealed(snapshot) || final) return false;
   if (sessionId ?? includedSessionIds) return sessionId === sealed.sessionId;
   // An agent of 0.2.0 drops the sessions from the stamps that it receives.
-  return run === sealed.run && Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? "");
+  return run === sealed.run && (isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? ""));
 }
 
 /** The guest's only synchronous job: the oldest active one with that mode. */

@@ -1,6 +1,7 @@
 /** Failovers after a session has ended, planned changes, and the promises of `onTargetFailure: Pause`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NodeReplication } from "../../agent/replication/jobs/index.ts";
 import { PATHS } from "../../agent/runtime/index.ts";
 import { GUESTS, HA_RESOURCES, MIGRATIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
@@ -196,6 +197,32 @@ if (LONG) {
     assert.deepEqual([start, state], [["node1", 0], "InSync"]);
   });
 
+  for (const [name, later, node] of [
+    ["the guest starts from them", { 36: power("node2", true) }, "node2"],
+    ["the guest has returned to its source", { 70: power("node1", true), 120: power("node2", true) }, "node1"],
+  ])
+    test(`clones that 0.2.0 has promoted need no repair if ${name}`, async () => {
+      const nodes = { node4: { power: true, network: true }, node5: { power: true, network: true } };
+      const promote = (world) => {
+        asOfRelease(world);
+        editStateFile(world, (text) => JSON.stringify({ ...JSON.parse(text), use: "Start", isPromoted: true }));
+        const [{ sync }, copies] = [world.disks, world.disks.pool("node2")];
+        for (const { ref, content } of sync.clones.get(`${service}@node2`).disks) {
+          const stamp = { ...copies.get(ref).snapshots.at(-1).stamp, sequence: 0 };
+          Object.assign(copies.get(ref), { content, stamp, replicaOf: undefined });
+        }
+        sync.clones.clear();
+        copies.clones.clear();
+      };
+      const steps = { 30: [power("node1"), power("node2")], ...later };
+      const { start, state, kept, records } = await observe(steps, node === "node1" ? 190 : 80, {
+        nodes,
+        acts: { 31: promote },
+      });
+      assert.deepEqual(start, [node, 0]);
+      if (node === "node1") assert.deepEqual([state, kept.length, records.at(-1).t > 120], ["InSync", 2, true]);
+    });
+
   test("a volume that is added again waits for its copy", async () => {
     const steps = { 20: remove, 40: { ...link(true), seconds: 40 }, 45: { ...add, name: "disk2" }, 75: power("node1") };
     assert.equal((await play(steps, 120, { guest: { hot_plug: true } })).start[0], "node2");
@@ -276,6 +303,39 @@ if (LONG) {
     const { world, state } = await observe({ 20: moveDisks, 30: want("stopped"), 55: want("started") }, 80, pause);
     assert.deepEqual([world.api.all(GUESTS)[0].status.volumes[0].storageName, state], ["fast", "InSync"]);
   });
+
+  for (const synchronous of ["Continue", "Pause"])
+    test(`a rebooted target outranks a snapshot on a node of 0.2.0 (${synchronous})`, async () => {
+      const dropSessions = ({ disks }) => {
+        for (const { snapshots } of disks.pool("node3").volumes.values())
+          for (const { stamp } of snapshots) delete stamp.sessionId;
+      };
+      const restart = { 26: kill("node3"), 28: revive("node3") };
+      const steps = { 22: runThird, ...restart, 55: [...destroy, power("node2")], 60: power("node2", true) };
+      const guest = withThird(synchronous, { schedule: "daily" });
+      assertStartsFromClones(await observe(steps, 125, { guest, acts: { 27: dropSessions } }));
+    });
+
+  const editJob = (spec) => (world) => change(world, REPLICATION_JOBS, `${service}.node2`, { spec });
+
+  test("with Pause, a record that an etcd restore brings back does not replace consent", async () => {
+    const steps = { 18: { op: "store.backup" }, 20: link(false), 70: [power("node1"), api(false)], ...restored };
+    const acts = { 25: editJob({ onTargetFailure: "Continue" }) };
+    const { events, world } = await observe(steps, 130, { ...pause, acts });
+    assert.equal(of(events, "data.start").length, 1);
+    assert.match(JSON.stringify(world.api.all(HA_RESOURCES)), /onTargetFailure: Pause allows.*consent/);
+  });
+
+  for (const [synchronous, limit] of [
+    ["Continue", 2 ** 20],
+    ["Pause", undefined],
+  ])
+    test(`bandwidth limits a join only if the guest keeps running (${synchronous})`, async (t) => {
+      const { mock } = t.mock.method(NodeReplication.prototype, "sendRunning");
+      const acts = { 18: editJob({ bandwidth: "1Mi" }), 19: () => mock.resetCalls() };
+      await observe({ 20: link(false), 26: link(true) }, 50, { synchronous, acts });
+      assert.deepEqual(new Set(mock.calls.map((call) => call.arguments[3].bytesPerSecond)), new Set([limit]));
+    });
 
   test("with Pause, a volume that awaits a restart does not stop the guest", async () => {
     const steps = { 15: remove, 20: want("stopped"), 30: want("started"), 45: { ...add, name: "disk2" } };

@@ -32,6 +32,8 @@ export interface SyncCopy extends Session, Reading {
   readonly source: string;
   readonly run: number;
   readonly volumes: readonly GuestVolume[];
+  /** The volumes that the guest wrote without replication. No snapshot of them matches the clones. */
+  readonly unreplicated?: readonly string[];
   readonly isConfirmed: boolean;
   /** Why the last read may have been stale: etcd was restored, or may have been while this node was not reading. */
   readonly doubt?: "Gap" | "Reboot" | "Restore";
@@ -41,6 +43,10 @@ export interface SyncCopy extends Session, Reading {
   readonly isStamped?: boolean;
   /** What the clones are becoming. Persisted before that begins. */
   readonly use?: "Start" | "RecoveryPoint";
+  /** Written only by 0.2.0, before it applied the clones: the copies' newest snapshots. */
+  readonly bases?: readonly { readonly id: string }[];
+  /** Written only by 0.2.0, after it applied the clones. */
+  readonly isPromoted?: true;
 }
 
 const VOLUMES = list(record({ vmid: number, volume: text, storage: text }));
@@ -87,6 +93,7 @@ export function stampOfClones(
   const { id: sessionId, askedWallMs, doubt, isStamped } = copy;
   const snapshot = snapshots.find((each) => !isIncludedIn(copy, each));
   if (snapshot === undefined || !copy.wasInSync || copy.use === "RecoveryPoint") return undefined;
+  if (snapshots.some(({ volume = "" }) => copy.unreplicated?.includes(volume))) return undefined;
   const { run = 0, sequence = 0, dataTime = "" } = snapshot;
   // Without sessions in the stamps, only the record and the clocks can order the clones and the snapshots.
   const isRecorded = syncInForce(guest)?.id === sessionId && (doubt ?? "Gap") === "Gap";

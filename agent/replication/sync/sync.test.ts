@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { afterReading } from "./copies.ts";
+import { afterReading, stampOfClones } from "./copies.ts";
 import { hasMajorityContact, sourceStep } from "./step.ts";
 
 test("a target stops confirming after a gap, a reboot or a restore, and never starts again", () => {
@@ -14,6 +14,18 @@ test("a target stops confirming after a gap, a reboot or a restore, and never st
     afterReading(copy, { ...next, restores: "True" }, 5_000),
   ])
     assert.partialDeepStrictEqual(afterReading(after, next, 5_000), { ...copy, isConfirmed: false });
+});
+
+test("clones are not combined with the snapshot of a volume that was written outside their session", () => {
+  const copy = { id: "1", wasInSync: true, isStamped: true, askedWallMs: 0, unreplicated: ["logs"] };
+  const stamp = { run: 1, sequence: 2, dataTime: "2026-01-01T00:00:00Z", sessionId: "1" };
+  const sessionWith = (other) =>
+    stampOfClones(
+      copy,
+      ["root", other].map((volume) => ({ ...stamp, volume })),
+      {},
+    )?.sessionId;
+  assert.deepEqual([sessionWith("new"), sessionWith("logs")], ["1", undefined]);
 });
 
 test("a majority counts only the members that have reported since the failure", () => {

@@ -35,6 +35,7 @@ import {
 } from "./copies.ts";
 import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
+import { sealApplied } from "./upgrade.ts";
 
 /** The retry delay if the pool fills up while synchronous writes are merged into a copy. A retry may fill it again. */
 const AFTER_NO_SPACE_MS = 60_000;
@@ -76,7 +77,8 @@ export class Target {
       if (left) await (!left.copy.isStamped && isStillOnSource(left) ? this.#discard(name) : this.#retire(left));
       const { volumes, disks, others } = syncVolumes(this.#parts, guest);
       const isStamped = (await this.#inspect(disks)).every(({ versions }) => versions.at(-1)?.stamp?.sessionId === id);
-      const origin = { source: from, run: record.run ?? 0, volumes, isStamped };
+      const unreplicated = volumesOf(guest).flatMap(({ name, replicate }) => (replicate ? [] : name));
+      const origin = { source: from, run: record.run ?? 0, volumes, unreplicated, isStamped };
       await syncCopies.set(name, { guest: name, id, ...reading, ...origin, isConfirmed: true });
       const exported = await this.#clones.prepare(session, { disks, others, address });
       void report();
@@ -207,7 +209,9 @@ export class Target {
       used.push(state);
     }
     const snapshot = areCopies ? newestCompleteSet(used)?.name : undefined;
-    const stamps = used.flatMap(({ versions }) => versions.find(({ name }) => name === snapshot)?.stamp ?? []);
+    const stamps = used.flatMap(({ id: { volume }, versions }) =>
+      versions.flatMap(({ name, stamp }) => (name === snapshot && stamp ? { ...stamp, volume } : [])),
+    );
     return { stamp: stampOfClones(copy, stamps, guest), added, snapshot };
   }
 
@@ -260,7 +264,10 @@ export class Target {
   async #stored(name: string): Promise<SyncCopy | undefined> {
     const { caches, log, syncCopies } = this.#parts;
     const [copy, session] = [(await syncCopies.all()).get(name), await this.#session(name)];
-    if (session?.state !== "Exported" && session?.state !== "Closed") return undefined;
+    if (session?.state !== "Exported" && session?.state !== "Closed") {
+      if (copy?.bases || copy?.isPromoted) await sealApplied(this.#parts, this.#clones, copy);
+      return undefined;
+    }
     const { id, volumes } = session;
     if (copy?.id !== id) {
       log.warn({ guest: name, id }, "the state file of its synchronous copy is missing or damaged, and is rebuilt");

@@ -27,7 +27,7 @@ export interface SyncClones {
   /** How many bytes `stage` would write. Absent if it writes none. */
   stagedBytes?(id: VolumeId): Promise<number>;
   /** Why flushed writes to the clone would not survive a power loss, and the remedy. */
-  whyNotDurable?(id: VolumeId): Promise<string | undefined>;
+  whyNotDurable?(): Promise<string | undefined>;
   remove(id: VolumeId): Promise<void>;
 }
 

@@ -106,7 +106,7 @@ export class HostSyncTarget implements SyncTarget {
       const { clones, incoming } = storageOf(this.#parts, ref);
       freeBytes = Math.min(freeBytes, await incoming.freeBytes());
       stagedBytes += (await clones.stagedBytes?.(ref)) ?? 0;
-      warning ??= await clones.whyNotDurable?.(ref);
+      warning ??= await clones.whyNotDurable?.();
     }
     return { freeBytes, stagedBytes, ...(warning && { warning }) };
   }

@@ -70,9 +70,9 @@ export class ZfsClones implements SyncClones {
     return (await this.#parts.zfs.numbers(this.#of(id), "used"))[0] ?? 0;
   }
 
-  async whyNotDurable(id: VolumeId): Promise<string | undefined> {
+  async whyNotDurable(): Promise<string | undefined> {
     const { zfs, dataset: parent } = this.#parts;
-    const own = (await zfs.properties([this.#of(id)], ["sync"])).get(this.#of(id));
+    const own = (await zfs.properties([parent], ["sync"])).get(parent);
     if (own?.get("sync")?.value !== "disabled") return undefined;
     return `${parent} has sync=disabled, so a power loss loses flushed writes; run zfs set sync=standard ${parent}`;
   }

@@ -38,9 +38,9 @@ async function play(settings: (node: string) => Parameters<typeof openStorage>[1
   await replicate();
   assert.equal(await replicate(), type === "ZFS" ? 2 : 1, "a clone pins only its origin");
   if (type === "ZFS") {
-    assert.equal(await clones.whyNotDurable?.(ref), undefined);
+    assert.equal(await clones.whyNotDurable?.(), undefined);
     await sh("zfs set sync=disabled n2");
-    assert.match((await clones.whyNotDurable?.(ref)) ?? "", /sync=disabled/);
+    assert.match((await clones.whyNotDurable?.()) ?? "", /sync=disabled/);
     await sh("zfs inherit sync n2");
   }
   await clones.remove(ref);
