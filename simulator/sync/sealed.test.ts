@@ -6,6 +6,7 @@ import { PATHS } from "../../agent/runtime/index.ts";
 import { GUESTS, HA_RESOURCES, MIGRATIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { change } from "../administration.ts";
+import { MemoryStorage } from "../disks/memory-storage.ts";
 import { numberOf } from "../disks/records.ts";
 import { World } from "../world.ts";
 import { api, deleteJob, drain, link, of, play, pool, power, service } from "./testing.ts";
@@ -146,6 +147,13 @@ if (LONG) {
     const { reasons, kept, world } = await observe({}, 220, { acts: { 80: fill } });
     assert.deepEqual([reasons, kept], [["Renewing"], []]);
     assert.match(JSON.stringify(world.api.all(REPLICATION_JOBS)), /Warning: on node2, sync=disabled/);
+  });
+
+  test("a source without durable flushes is shown", async (t) => {
+    MemoryStorage.prototype.clones = { whyNotDurable: async () => "sync=disabled" };
+    t.after(() => delete MemoryStorage.prototype.clones);
+    const { world } = await observe({}, 55);
+    assert.match(JSON.stringify(world.api.all(REPLICATION_JOBS)), /Warning: on node1, sync=disabled/);
   });
 
   test("the deletion of a job leaves nothing on its target", async () => {

@@ -2,30 +2,23 @@ import { createHash } from "node:crypto";
 import {
   currentRun,
   findCondition,
-  GUESTS,
   type Guest,
   type ReplicationJob,
-  type SyncRecord,
   syncInForce,
   syncJobOf,
   whyNotSynchronous,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { cloneUsage, type SyncExport } from "../../peer/index.ts";
-import { type GuestLock, patchStatus } from "../../runtime/index.ts";
+import type { SyncExport } from "../../peer/index.ts";
+import type { GuestLock } from "../../runtime/index.ts";
 import { targetOf } from "../jobs/index.ts";
+import { BackgroundRuns } from "./background-runs.ts";
 import type { SourceStatus } from "./mechanics/index.ts";
 import { pauses, type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
+import { readGuest, writeRecord } from "./record.ts";
 import { hasOwnDisks, lockForRun, sendRun, stampSession } from "./runs.ts";
-import {
-  type Action,
-  awaitsVolume,
-  hasMajorityContact,
-  isOvergrown,
-  type Leave,
-  type SourceView,
-  sourceStep,
-} from "./step.ts";
+import { type Action, awaitsVolume, hasMajorityContact, type Leave, type SourceView, sourceStep } from "./step.ts";
+import { StorageChecks } from "./storage-checks.ts";
 
 /** The delay before synchronous replication restarts, in which other operations can take the guest's lock. */
 const PAUSE_MS = 5_000;
@@ -35,10 +28,6 @@ const LONG_PAUSE_MS = 30_000;
 const HOT_PLUG_MS = 15_000;
 const QUICK_JOINS = 6;
 const QUICK_LEAVES = 3;
-const CAUGHT_UP_MS = 5_000;
-const STATE_EVERY_MS = 2_000;
-const USAGE_EVERY_MS = 30_000;
-const ANSWER_WITHIN_MS = 10_000;
 const LOCK = { operation: "Synchronous" } as const;
 
 /** A guest's current connection to its synchronous target, with the times when it was first seen and when it failed. */
@@ -47,17 +36,7 @@ interface ObservedSession {
   readonly since: number;
   failedAt?: number | undefined;
   isWarned?: boolean;
-  askedAt?: number;
-  mostFreeBytes?: number;
-  isOvergrown?: boolean;
-  /** Why the target is not durable. */
-  warning?: string | undefined;
-}
-
-interface Run {
-  readonly beganAt: number;
-  endedAt?: number;
-  succeeded?: boolean;
+  readonly storages: StorageChecks;
 }
 
 /**
@@ -68,6 +47,7 @@ export class Source {
   readonly #parts: SyncParts;
   readonly #mechanics: SyncMechanics;
   readonly #name: string;
+  readonly #runs: BackgroundRuns;
   #lock: GuestLock | undefined;
   #seen: ObservedSession | undefined;
   #failedAt = -Infinity;
@@ -80,18 +60,17 @@ export class Source {
     count: 0,
     at: -Infinity,
   };
-  #run: Run | undefined;
   /** Whether the disks' stamps may name a session as open. */
   mayBeStamped = true;
   #stampAt = -Infinity;
   /** The last Guest that listed its disks. They need their stamp even if it is deleted. */
   #known: Guest | undefined;
-  #state: { checkedAt: number; sent?: string } = { checkedAt: -Infinity };
 
   constructor(parts: SyncParts, mechanics: SyncMechanics, name: string) {
     this.#parts = parts;
     this.#mechanics = mechanics;
     this.#name = name;
+    this.#runs = new BackgroundRuns(parts, mechanics.source);
   }
 
   /**
@@ -110,12 +89,14 @@ export class Source {
     const { type } = sourceStep(cached);
     if (this.#seen && cached.running !== false && !cached.hasMajority) this.#warnOfWait(this.#seen);
     if (session === undefined) await this.#stampEnd();
-    if (type === "Wait") this.#followUsage(cached, signal);
-    if (type === "Wait") return this.#followState(cached, signal);
+    if (type === "Wait") {
+      this.#seen?.storages.follow(cached, signal);
+      return this.#runs.followState(cached, signal);
+    }
     if (type === "Replicate") return this.#execute({ type }, cached, signal);
     // Refresh the guest's state: QEMU's exit also breaks replication, and must not count as a failure of the target.
     if (session?.state === "Broken") await guests.observe();
-    const view = this.#view(await this.#read(), session, isHeld);
+    const view = this.#view(await readGuest(this.#parts, this.#name), session, isHeld);
     await this.#execute(sourceStep(view), view, signal);
   }
 
@@ -144,7 +125,12 @@ export class Source {
 
   #note(session: SourceStatus | undefined): void {
     const now = this.#parts.clock.elapsedMs();
-    if (session?.id !== this.#seen?.id) this.#seen = session && { id: session.id, since: now };
+    if (session?.id !== this.#seen?.id)
+      this.#seen = session && {
+        id: session.id,
+        since: now,
+        storages: new StorageChecks(this.#parts, this.#mechanics, session.id),
+      };
     if (this.#seen === undefined) {
       this.#unlock();
       return;
@@ -160,7 +146,6 @@ export class Source {
     const asked = guest && whyNotSynchronous(guest) === undefined ? syncJobOf(this.#name, caches.jobs()) : undefined;
     const job = asked && targetOf(asked) !== node ? asked : undefined;
     const { since = now, failedAt = -Infinity } = this.#seen ?? {};
-    const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
     const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
     const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
     // An agent restart must not end synchronous replication. So ignore the lock for mirror promotions (`Activation`),
@@ -176,14 +161,14 @@ export class Source {
       pauses: pauses(this.#parts, guest),
       disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
       sessionAgeMs: now - since,
-      isOvergrown: this.#seen?.isOvergrown === true,
+      isOvergrown: this.#seen?.storages.isOvergrown === true,
       running: session?.hasEnded ? false : guests.running(this.#name),
       conflict: aborted ?? busy,
       keepsLeaving: this.#leavesFor(guest) >= QUICK_LEAVES,
       hasMajority:
         corosync.quorate() &&
         hasMajorityContact(corosync.quorum, now - (corosync.quorumAgeMs ?? 0) - failedAt, changeMs),
-      isCaughtUp: succeeded && beganAt >= failedAt && now - endedAt < CAUGHT_UP_MS,
+      isCaughtUp: this.#runs.isCaughtUp(failedAt),
       mayJoin: isReached && now >= this.#joinAt && !isStarting,
       isTargetDown: (!isReached || this.#failedJoins > 0) && !isStarting,
     };
@@ -210,8 +195,8 @@ export class Source {
     if (action.type === "Leave") return this.#leave(guest, session?.id, action);
     if (action.type === "Resume") return this.#resume(guest);
     if (guest === undefined) return;
-    if (action.type === "Clear") return this.#record(guest, null);
-    if (action.type === "RecordInSync") return this.#recordInSync(guest, view.isHeld, signal);
+    if (action.type === "Clear") return writeRecord(this.#parts, guest, null);
+    if (action.type === "RecordInSync") return this.#recordInSync(guest, view.pauses, signal);
     if (job === undefined) return;
     if (action.type === "Hold") return this.#hold(guest, job);
     if (action.type === "Join") return this.#join(guest, job, view.isHeld, signal);
@@ -219,12 +204,12 @@ export class Source {
     // If another operation waits for the guest's lock, release it, or the replication run would queue behind that
     // operation forever. The guest's driver still refuses changes that would break synchronous replication.
     if (view.conflict !== undefined) this.#unlock();
-    void this.#replicate(guest, job, signal, session?.state !== "Joined");
+    void this.#runs.send(guest, job, signal, session?.state !== "Joined");
   }
 
   async #resume(guest: Guest | undefined): Promise<void> {
     const record = guest?.status?.synchronous;
-    if (guest && record?.pausedAfterId) await this.#record(guest, { ...record, pausedAfterId: null });
+    if (guest && record?.pausedAfterId) await writeRecord(this.#parts, guest, { ...record, pausedAfterId: null });
     await this.#mechanics.source.release(this.#name);
   }
 
@@ -233,7 +218,7 @@ export class Source {
     const seen = this.#seen;
     if (seen === undefined) return;
     try {
-      if (seen.askedAt === undefined) await this.#askTarget(guest, seen, signal);
+      await seen.storages.begin(guest, signal);
     } catch (error) {
       signal.throwIfAborted();
       return this.#leave(guest, seen.id, {
@@ -243,45 +228,11 @@ export class Source {
         hold,
       });
     }
-    seen.askedAt = this.#parts.clock.elapsedMs();
-    await this.#record(guest, { state: "InSync", pausedAfterId: null, message: seen.warning ?? null });
-  }
-
-  /** States to the target that its clones are complete, and notes the condition of its storages. */
-  async #askTarget(guest: Guest, seen: ObservedSession, signal: AbortSignal): Promise<void> {
-    const [target, limit] = [guest.status?.synchronous?.targetNodeName ?? "", new AbortController()];
-    const expire = () => limit.abort(new QuorateError("ConnectionLost", `the agent of ${target} does not answer`));
-    this.#parts.clock.sleep(ANSWER_WITHIN_MS, AbortSignal.any([signal, limit.signal])).then(expire, expire);
-    try {
-      const request = { guest: this.#name, id: "", completeId: seen.id };
-      const usage = cloneUsage(await this.#mechanics.ask(guest, target, request, limit.signal), "usage");
-      seen.mostFreeBytes = Math.max(seen.mostFreeBytes ?? 0, usage.freeBytes);
-      seen.isOvergrown = seen.askedAt !== undefined && isOvergrown(usage, seen.mostFreeBytes);
-      seen.warning = usage.warning && `on ${target}, ${usage.warning}`.slice(0, 1024);
-    } catch (error) {
-      // This is the refusal of an agent of 0.2.0, which learns from the record that its clones are complete.
-      if (!classify(error).message.includes("has no new session")) throw error;
-    } finally {
-      limit.abort();
-    }
-  }
-
-  /** Checks the target's storages in the background, and records warnings about either host's. */
-  #followUsage({ guest, session }: SourceView, signal: AbortSignal): void {
-    const [{ clock, log }, seen, record] = [this.#parts, this.#seen, syncInForce(guest)];
-    if (!guest || !seen || session?.state !== "Joined" || record?.state !== "InSync") return;
-    if (clock.elapsedMs() - (seen.askedAt ?? -Infinity) < USAGE_EVERY_MS) return;
-    seen.askedAt = clock.elapsedMs();
-    const check = async () => {
-      // A session that an agent of 0.2.0 began is not stamped yet.
-      await stampSession(this.#parts, guest, seen.id);
-      await this.#askTarget(guest, seen, signal);
-      const message = session.warning ?? seen.warning;
-      if (message !== record.message) await this.#record(guest, { message: message ?? null });
-    };
-    check().catch((error: unknown) =>
-      log.info({ guest: this.#name }, `target not checked: ${classify(error).message}`),
-    );
+    await writeRecord(this.#parts, guest, {
+      state: "InSync",
+      pausedAfterId: null,
+      message: seen.storages.warning ?? null,
+    });
   }
 
   /** Stamps the end of a session. Until that succeeds, later snapshots rank below the clones, so `reconcile` retries. */
@@ -317,7 +268,7 @@ export class Source {
     const { nodeName, lastNodeName, synchronous } = guest?.status ?? {};
     const paused = hold && id && synchronous?.state === "InSync" && synchronous.id === id && { pausedAfterId: id };
     if (guest && nodeName === node && lastNodeName === node && synchronous && synchronous.state !== "OutOfSync")
-      await this.#record(guest, { state: "OutOfSync", reason, message: message.slice(0, 1024), ...paused });
+      await writeRecord(this.#parts, guest, { state: "OutOfSync", reason, message: message.slice(0, 1024), ...paused });
     else if (id !== undefined && syncInForce(guest)?.id === id) return;
     if (id !== undefined) await this.#mechanics.source.leave({ guest: this.#name, id }, { hold: hold === true });
     await this.#stampEnd();
@@ -343,7 +294,12 @@ export class Source {
     const message = await this.#mechanics.source.whyUnsupported(this.#name);
     if (message === undefined) return false;
     this.#joinAt = clock.elapsedMs() + LONG_PAUSE_MS;
-    await this.#record(guest, { state: "OutOfSync", sourceNodeName: node, reason: "NotSupported", message });
+    await writeRecord(this.#parts, guest, {
+      state: "OutOfSync",
+      sourceNodeName: node,
+      reason: "NotSupported",
+      message,
+    });
     return true;
   }
 
@@ -362,7 +318,7 @@ export class Source {
     const id = createHash("sha256").update(unique).digest("hex").slice(0, 16);
     const run = { run: currentRun(guest) ?? 0, reservedRun: guest.status?.reservedRun ?? 0 };
     const paused = !(wasHeld && guest.status?.synchronous?.run === run.run) && { pausedAfterId: null };
-    await this.#record(guest, {
+    await writeRecord(this.#parts, guest, {
       state: "Joining",
       id,
       sourceNodeName: node,
@@ -387,51 +343,11 @@ export class Source {
       // Disconnect the target before updating the Guest's status. Its copy was never InSync, so no failover can use it.
       await source.leave({ guest: this.#name, id });
       await this.#stampEnd(id);
-      await this.#leave(await this.#read(), undefined, { type: "Leave", reason, message: classify(error).message });
+      await this.#leave(await readGuest(this.#parts, this.#name), undefined, {
+        type: "Leave",
+        reason,
+        message: classify(error).message,
+      });
     }
-  }
-
-  /** Starts a replication run when UEFI variables or TPM state change, as they are not replicated synchronously. */
-  async #followState({ guest, job, session }: SourceView, signal: AbortSignal): Promise<void> {
-    const now = this.#parts.clock.elapsedMs();
-    if (!guest || !job || session?.state !== "Joined" || now - this.#state.checkedAt < STATE_EVERY_MS) return;
-    this.#state.checkedAt = now;
-    if (syncVolumes(this.#parts, guest).others.length === 0) return;
-    const fingerprint = await this.#mechanics.source.stateFingerprint(this.#name, guest.metadata.uid);
-    if (fingerprint === this.#state.sent) return;
-    void this.#replicate(guest, job, signal).then((succeeded) => {
-      if (succeeded) this.#state.sent = fingerprint;
-    });
-  }
-
-  /**
-   * Sends a snapshot to the synchronous target, and returns false on failure. `reconcile` must not await this, or it
-   * would not notice a lost target during the transfer.
-   */
-  async #replicate(guest: Guest, job: ReplicationJob, signal: AbortSignal, isAwaited = false): Promise<boolean> {
-    const { clock, log } = this.#parts;
-    if (this.#run && clock.elapsedMs() - (this.#run.endedAt ?? Infinity) < PAUSE_MS) return false;
-    const run: Run = { beganAt: clock.elapsedMs() };
-    this.#run = run;
-    try {
-      using turn = await lockForRun(this.#parts, job, signal);
-      await sendRun(this.#parts, guest, job, turn.signal, isAwaited);
-      run.succeeded = true;
-    } catch (error) {
-      log.warn({ guest: this.#name }, `not replicated: ${classify(error).message}`);
-    }
-    run.endedAt = clock.elapsedMs();
-    return run.succeeded === true;
-  }
-
-  #read(): Promise<Guest | undefined> {
-    return this.#parts.client.get(GUESTS, { namespace: this.#parts.namespace, name: this.#name });
-  }
-
-  /** Patches `Guest.status.synchronous`. Fails with a conflict if the Guest has changed since it was read. */
-  async #record(guest: Guest, change: { [K in keyof SyncRecord]?: SyncRecord[K] | null } | null): Promise<void> {
-    const synchronous = change && { reason: null, message: null, ...change };
-    await patchStatus(this.#parts, GUESTS, guest, { synchronous }, guest.metadata);
-    this.#parts.log.info({ guest: this.#name, ...change }, "synchronous replication has changed its state");
   }
 }
