@@ -80,7 +80,7 @@ export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): b
 }
 
 /** Whether a request of this time may have returned with an etcd restore, after it was carried out or cancelled. */
-export function predatesRestore(cluster: Cluster | undefined, time = ""): boolean {
+export function predatesRestore(cluster: Pick<Cluster, "status"> | undefined, time = ""): boolean {
   return Date.parse(findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime ?? "") >= Date.parse(time);
 }
 

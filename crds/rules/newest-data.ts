@@ -7,7 +7,7 @@ import { isSealed, precedesSealed, syncInForce } from "./sync.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
 export interface DataSources {
-  readonly cluster: Pick<Cluster, "spec">;
+  readonly cluster: Pick<Cluster, "spec" | "status">;
   readonly inventories: readonly Pick<DiskInventory, "metadata" | "status">[];
   /** The guest's ReplicationJobs. Their status shows the copies on nodes that report no DiskInventory. */
   readonly jobs: readonly ReplicationJob[];

@@ -14,14 +14,14 @@ interface Operation {
   readonly before?: readonly Op[];
   /** The guest is stopped before the operation under test, and started afterwards. */
   readonly isStopped?: true;
-  readonly isSync?: true;
+  readonly synchronous?: "Continue" | "Pause";
   readonly hasSites?: true;
 }
 
 const move = (target: string, mode: string): Op => ({ op: "service.move", target, mode });
 
 /** The operations to interrupt with crashes. Their guest runs on node a1, and is replicated to node a2. */
-const OPERATIONS: Readonly<Record<string, Operation>> = {
+const ASYNCHRONOUS: Readonly<Record<string, Operation>> = {
   start: { request: want("started"), isStopped: true },
   stop: { request: want("stopped") },
   "forced-stop": {
@@ -53,11 +53,22 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   "volume-removal": { request: { op: "volume.remove" } },
   "disk-removal": { request: { op: "leftovers.remove" }, before: [{ op: "volume.remove" }] },
   "volume-move": { request: { op: "volume.move", storage: "fast" } },
-  "sync-start": { request: want("started"), isStopped: true, isSync: true },
-  "sync-failover": { request: power("a1", false), isSync: true },
-  "sync-migration": { request: move("a2", "live"), isSync: true },
   mirror: { request: { op: "mirror.run" }, hasSites: true },
   promotion: { request: { op: "promote", site: "b" }, hasSites: true },
+};
+
+const WITH_SESSION = ["start", "stop", "failover", "relocation", "volume-add", "volume-grow", "volume-removal"];
+
+function variants(prefix: string, names: readonly string[], change: Partial<Operation>): Record<string, Operation> {
+  const chosen = Object.entries(ASYNCHRONOUS).filter(([name]) => names.includes(name));
+  return Object.fromEntries(chosen.map(([name, operation]) => [`${prefix}-${name}`, { ...operation, ...change }]));
+}
+
+const OPERATIONS = {
+  ...ASYNCHRONOUS,
+  ...variants("sync", [...WITH_SESSION, "migration", "volume-move"], { synchronous: "Continue" }),
+  ...variants("sync-pause", WITH_SESSION, { synchronous: "Pause" }),
+  ...variants("sync-pause", ["volume-move"], { synchronous: "Pause", isStopped: true }),
 };
 
 function crashesOf({ hasSites }: Operation): Record<string, object> {
@@ -78,10 +89,10 @@ function crashesOf({ hasSites }: Operation): Record<string, object> {
   };
 }
 
-function planOf({ request, before = [], isStopped, isSync, hasSites }: Operation, crash?: object): Plan {
+function planOf({ request, before = [], isStopped, synchronous, hasSites }: Operation, crash?: object): Plan {
   const service = "m100";
   const daily = { schedule: "daily" };
-  const jobs = { a2: { ...daily, ...(isSync && { synchronous: "Continue" }) } };
+  const jobs = { a2: { ...daily, ...(synchronous && { synchronous }) } };
   const guest = { node: "a1", machine: true, hot_plug: true, volumes: 2, jobs, ...(hasSites && { mirror: daily }) };
   const steps: Step[] = [[FIRST_FAULT + 5, { op: "change.at", ...crash }, { ...request, service }]];
   steps.push([FIRST_FAULT + 2, ...before.map((op) => ({ ...op, service }))]);

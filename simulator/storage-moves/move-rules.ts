@@ -4,6 +4,7 @@ import {
   findCondition,
   GUESTS,
   type Guest,
+  pausesWithoutTarget,
   REPLICATION_JOBS,
   VOLUMES_MOVED,
   volumeMoves,
@@ -66,7 +67,8 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
     if (guest === undefined || node === undefined || !world.isPrimary(name)) return [];
     if (disks.at(node).startable(writer.volumes) === undefined || lacksData(name)) return [];
     const { status, reason } = findCondition(guest, VOLUMES_MOVED) ?? {};
-    const waitsForStop = reason === "WaitingForStop" && guest.spec.machine === undefined && guests.runsOn(name, node);
+    const needsStop = guest.spec.machine === undefined || pausesWithoutTarget(guest, api.all(REPLICATION_JOBS));
+    const waitsForStop = reason === "WaitingForStop" && needsStop && guests.runsOn(name, node);
     if (isMoving(guest) && !waitsForStop) return [{ node, what: `storage move of ${name}: ${reason}` }];
     const isStale = volumeMoves(guest).length === 0 && (status === "False" || guest.status?.volumeMoves?.length);
     return [

@@ -53,7 +53,7 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
     return waiting(`etcd was restored; see the Cluster's condition ${STORE_WENT_BACK}`);
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
   if (view.isRunning && pausesWithoutTarget(guest, view.jobs))
-    return waiting(`${WOULD_WRITE_ALONE}. Otherwise, stop the guest until its volumes have moved`);
+    return { reason: "WaitingForStop", message: `the move waits for a stop, because ${WOULD_WRITE_ALONE}` };
   const elsewhere = moves.find(({ name }) => nodeOfDisk(guest, name) !== node || guest.status?.lastNodeName !== node);
   if (elsewhere === undefined) return undefined;
   return waiting(`the guest has not run on ${node} with volume "${elsewhere.name}"; start it`);
