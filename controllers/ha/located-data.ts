@@ -2,10 +2,12 @@
 import {
   type DataSources,
   dataByNode,
+  findCondition,
   type Guest,
   isInFuture,
   type NodeData,
   type ReplicationJob,
+  STORE_WENT_BACK,
 } from "../../crds/index.ts";
 import { Memo, onceForEach } from "../../lib/memo.ts";
 
@@ -26,8 +28,9 @@ const partsOf = onceForEach(({ metadata: { name }, status }: DataSources["invent
 /** Returns `dataByNode` as a function of a guest and its jobs. */
 export const dataLocator = onceForEach(({ cluster, inventories, nodes, wallMs }: Places) => {
   const parts = inventories.map(partsOf);
+  const restoredAt = findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime;
   // One identity stands for all inputs that the guests share.
-  const layout = layouts.get(cluster.spec, [...nodes, ...parts.map(({ common }) => common)], () => ({}));
+  const layout = layouts.get(cluster.spec, [restoredAt, ...nodes, ...parts.map(({ common }) => common)], () => ({}));
   const disks = Map.groupBy(
     parts.flatMap((part) => part.disks),
     ({ disk }) => disk.vmid,
