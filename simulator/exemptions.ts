@@ -170,6 +170,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "reference/recovery.md#an-ambiguous-guest",
     applies: isAmbiguous,
   },
+  "peer-not-adopted": {
+    rules: /^progress\./,
+    because: "it needs an answer from the other site, whose Cluster was deleted and has not been adopted",
+    see: "how-to/disaster-recovery.md#apply-and-adopt",
+    applies: ({ details }) => details.lacksPeer === true,
+  },
   "namespace-deleted": {
     rules: PROGRESS,
     because: "the cluster's namespace is being deleted",

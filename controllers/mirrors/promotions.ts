@@ -143,12 +143,13 @@ function request({ site, promotion, record, entry, turn }: Case): Progress {
       promotionRequest,
     };
   const message = isConnected(site, peerOf(site, record))
-    ? (AT_PEER[peer?.phase ?? "Following"] ?? "the peer gives the guest up")
+    ? (AT_PEER[peer?.phase ?? "Unknown"] ?? "the peer gives the guest up")
     : "no agent reaches the peer. If that site is off, delete this Promotion and promote unplanned";
   return { entry: now(entry, "Waiting", "WaitsForPeer", message), promotionRequest };
 }
 
-const AT_PEER: Partial<Record<MirrorPhase, string>> = {
+const AT_PEER: Partial<Record<MirrorPhase | "Unknown", string>> = {
+  Unknown: "the peer has not reported its role. If this lasts, repair its API server, or apply and adopt its Cluster",
   Active:
     "the peer sends what it has, and then stops the guest. If this lasts, its GuestMirror there says why; after a repair, delete this Promotion and promote again",
   Stopping: "the peer stops the guest",

@@ -75,14 +75,14 @@ export class BoundedLoss {
   }
 
   /** The copies of running guests that currently exceed their lag limit, regardless of faults. */
-  behind(): { guest: string; copy: string }[] {
+  behind(): { guest: string; copy: string; needsPeer: boolean }[] {
     const { disks, guests } = this.#sites;
     return [...disks.writers.values()].flatMap((guest) => {
       const [source] = guests.nodesOf(guest.name);
       const paths = source === undefined ? [] : this.#paths(this.#sites.clusterOf(source), guest.name, source);
       return paths
         .filter((path) => this.#lagMs(guest, path) > limitMs(path))
-        .map(({ name }) => ({ guest: guest.name, copy: name }));
+        .map(({ name, kind }) => ({ guest: guest.name, copy: name, needsPeer: kind === "mirror" }));
     });
   }
 

@@ -47,9 +47,9 @@ it("an abandoned handover begins again without a scheduled run", async () => {
 
 it("a planned promotion fails if the primary has lost the disks, and an unplanned one starts the copy", async () => {
   using sites = await TwoSites.mirrored();
-  sites.a.powerOff();
+  sites.disks.setPool("a1", "Missing");
+  await sites.run(5);
   for (const { name } of sites.a.nodes) sites.disks.setPool(name, "Available", { isEmpty: true });
-  sites.a.powerOn();
   assert.equal(await outcomeOf(sites, sites.promote(sites.b)), "PeerNotReady");
   assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned")), "Completed");
   assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);

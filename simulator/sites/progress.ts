@@ -21,7 +21,7 @@ import {
   type Restore,
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
-import { CLUSTER, NAMESPACE } from "../cluster-objects.ts";
+import { CLUSTER, isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Op } from "../scenario.ts";
 import type { World } from "../world.ts";
 import type { BoundedLoss } from "./bounded-loss.ts";
@@ -48,6 +48,8 @@ interface Finding {
   readonly cluster: World;
   readonly guest: string;
   readonly shown?: Readonly<Record<string, unknown>>;
+  /** Whether progress depends on an answer from the other site. */
+  readonly needsPeer?: boolean;
 }
 
 interface Stall extends Finding {
@@ -118,21 +120,36 @@ export class Progress {
 
   /** Reports what is still unfinished after all faults are repaired and the recovery time has passed. */
   settled(): void {
-    for (const { kind, cluster, guest, shown = {} } of this.#remaining()) cluster.judge.check(kind, guest, shown);
+    for (const { kind, cluster, guest, shown, needsPeer } of this.#remaining()) {
+      const lacksPeer = needsPeer && !isAdopted(this.#sites.peerOf(cluster).api);
+      cluster.judge.check(kind, guest, { ...shown, ...(lacksPeer && { lacksPeer }) });
+    }
   }
 
   #remaining(): Finding[] {
     const sites = this.#sites;
     const unfinished = [...sites.clusters.values()].flatMap((cluster) =>
       [
-        ...cluster.activity.unfinished(),
-        ...openPromotions(cluster).map(({ metadata, spec }) => ({ name: metadata.name, guest: spec.guestNames?.[0] })),
-      ].map(({ guest = "", name }) => ({ kind: "progress.unfinished", cluster, guest, shown: { name } })),
+        ...cluster.activity.unfinished().map((each) => ({ ...each, needsPeer: false })),
+        ...openPromotions(cluster).map(({ metadata, spec }) => ({
+          name: metadata.name,
+          guest: spec.guestNames?.[0],
+          needsPeer: spec.type === "Planned",
+        })),
+      ].map(({ guest = "", name, needsPeer }) => ({
+        kind: "progress.unfinished",
+        cluster,
+        guest,
+        needsPeer,
+        shown: { name },
+      })),
     );
     const down = mirroredGuests(sites)
       .map((guest) => ({ kind: "progress.not-running", cluster: sites.primaryOf(guest), guest }))
-      .filter(({ cluster, guest }) => !cluster.isPrimary(guest) || this.#isDown(cluster, guest));
-    const behind = this.#copies.behind().map(({ guest, ...shown }) => ({
+      .map((finding) => ({ ...finding, needsPeer: !finding.cluster.isPrimary(finding.guest) }))
+      .filter(({ cluster, guest, needsPeer }) => needsPeer || this.#isDown(cluster, guest));
+    const behind = this.#copies.behind().map(({ guest, needsPeer, ...shown }) => ({
+      needsPeer,
       kind: "progress.copy-behind",
       cluster: sites.primaryOf(guest),
       guest,

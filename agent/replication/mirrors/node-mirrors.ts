@@ -88,7 +88,7 @@ export class NodeMirrors {
       target: (mirror) => this.#target(mirror),
       news: (mirror) => this.#links.of(mirror.spec.peerName).length,
       onEnd: wake,
-      onSent: changed,
+      onChanged: changed,
     });
     options.locks.addState((guest) => this.#stateOf(guest));
     options.slots.subscribe(() => this.#tryTo(() => this.#mayAct() && this.#sender.reconcile()));

@@ -52,7 +52,8 @@ export interface SenderOptions {
   /** Returns the number of connections to the mirror's peer. When it changes, a failed mirror run retries at once. */
   readonly news: (mirror: GuestMirror) => unknown;
   readonly onEnd: () => void;
-  readonly onSent: (vmid: number) => void;
+  /** Called when a run shows that this node's entry in `status.nodes` is outdated. */
+  readonly onChanged: (vmid: number) => void;
 }
 
 /** A successful mirror run, remembered so that it is not repeated while the cached GuestMirror lags behind. */
@@ -232,6 +233,7 @@ export class Sender {
       }
       runs.inc({ namespace, guest: name, outcome: "Failed", reason: failure.reason });
       log.warn({ guest: name, reason: failure.reason }, failure.message);
+      if (failure.reason === "DataMissing") this.#options.onChanged(mirror.status?.vmid ?? 0);
       await this.#write(mirror, { transfer: { ...NO_TRANSFER, state: "Failed", startTime, ...failure } });
       throw error;
     }
@@ -293,7 +295,7 @@ export class Sender {
       nextSyncTime: isUsed ? nextSyncTime : undefined,
     });
     if ((this.#last.get(metadata.name) ?? Infinity) <= beganMs) this.#last.delete(metadata.name);
-    if (before?.epoch !== epoch) this.#options.onSent(vmid);
+    if (before?.epoch !== epoch) this.#options.onChanged(vmid);
   }
 
   #write(mirror: GuestMirror, status: Partial<Record<keyof GuestMirrorStatus, unknown>>): Promise<void> {
