@@ -51,6 +51,7 @@ import { RecoveryPoints } from "./replication/recovery-points/index.ts";
 import { NodeSync, SyncCopies, type SyncMechanics, type SyncParts } from "./replication/sync/index.ts";
 import { TransferSlots } from "./runtime/index.ts";
 import { StorageTrials } from "./storage/drivers/index.ts";
+import { DiskExports } from "./storage/exports/index.ts";
 import { Inventory } from "./storage/inventory/index.ts";
 import { isHeldElsewhere, Leftovers } from "./storage/leftovers/index.ts";
 import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./storage/volume-moves/index.ts";
@@ -108,8 +109,8 @@ export function guestParts(wiring: Wiring): GuestParts {
   const driving = driverParts(wiring);
   const { drivers, images, machines, media, guestRecords, syncCopies } = driving;
   const observers = observerParts(wiring, driving);
-  const { guests, health, history, inventory, load } = observers;
-  const consoles = nodeConsoles(context, { drivers, images, history, inventory });
+  const { exports, guests, health, history, inventory, load } = observers;
+  const consoles = nodeConsoles(context, { drivers, exports, images, history, inventory });
   const transfers = transferParts(wiring, driving, observers);
   const { departures, finalSync, guest, holds, mirrors, replication, report, stopped } = transfers;
   const snapshots = snapshotParts(wiring, driving, observers, transfers);
@@ -218,11 +219,13 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
   const volumes = new HotVolumes(context, { drivers, guestRecords });
   const keepsDevices = (guest: Guest) => guestRecords.keepsDevices(guest, caches.cluster());
   const health = new GuestHealth(context, { drivers, guestRecords, volumes, isKeptRunning, keepsDevices });
+  const exports = new DiskExports(context);
   const inventory = new Inventory(context, {
     ledger: wiring.host.ledger,
     requests: wiring.host.requests,
     syncCopies,
     members: () => otherMembers(wiring.host.corosync.quorum, []).length,
+    onReadable: (storage) => void exports.cleanUp(storage),
     forget: async (removal) => {
       for (const guest of await guestRecords.forget(removal)) await forgetLastBackups(context, guest);
       await forgetDeletedSets(host, removal.vmid);
@@ -253,7 +256,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
       events.event({ regarding, type: "Warning", reason, action: "Watch", note }),
   });
   machineEvents.on("change", () => void guests.observe().catch(() => {}));
-  return { history: new NodeHistory(context), load, health, guests, inventory, marks, moveReports };
+  return { history: new NodeHistory(context), exports, load, health, guests, inventory, marks, moveReports };
 }
 
 type TransferParts = ReturnType<typeof transferParts>;

@@ -1,11 +1,10 @@
 import { randomBytes as systemRandomBytes } from "node:crypto";
 import { resourcesOf } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
-import { classify } from "../../lib/errors.ts";
 import { type EventRecorder, histogram, type KubeApi, type Write } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { assertSame, skippedWork } from "../../lib/memo.ts";
-import { execute, type Leadership, type Moment, wallAt } from "../runtime/index.ts";
+import { type Leadership, type Moment, wallAt } from "../runtime/index.ts";
 import { type ApplyContext, applyCrmEffects } from "./apply.ts";
 import { BackgroundWriter } from "./background-writer.ts";
 import {
@@ -21,7 +20,7 @@ import type { ProvenFence } from "./effect-writes.ts";
 import { emitEvent, recordedEvents } from "./emit-events.ts";
 import { failoverNotes } from "./failover-notes.ts";
 import { FenceOrders, fenceRequests } from "./fence-orders.ts";
-import { ROUND_MS, restAfter, withoutAges } from "./idle.ts";
+import { type Rest, ROUND_MS, restAfter, withoutAges } from "./idle.ts";
 import { countLiveMigrations, forgetLiveMigrations } from "./live-metrics.ts";
 import { CrmMetrics } from "./metrics.ts";
 import { Migrations } from "./migrations.ts";
@@ -43,6 +42,7 @@ import {
   type Milliseconds,
 } from "./step/index.ts";
 import { storeWentBackOf } from "./store-went-back.ts";
+import { tryWrites } from "./try-writes.ts";
 import { crmView } from "./view.ts";
 
 export interface ClusterCrmOptions {
@@ -73,13 +73,6 @@ const roundSteps = histogram(
 );
 
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
-
-/** A pause after an evaluation that decided nothing. */
-interface Rest {
-  readonly until: Milliseconds;
-  /** Evaluates the cluster without writing. Set only while skipped work is checked. @throws TypeError if it differs */
-  readonly check: ((objects: ClusterObjects) => void) | undefined;
-}
 
 /**
  * The CRM of one cluster. `observe` runs in every controller replica, and only tracks Leases. `round` runs in the
@@ -239,7 +232,7 @@ export class ClusterCrm {
       this.#report(recordedEvents(before, result, applied), objects),
     );
     const fences = this.#fenceOrders.follow(objects, view, result.effects, { elapsedMs: now, wallMs });
-    await this.#tryAll(fences.writes, signal);
+    await tryWrites(this.#options, fences.writes, signal);
     this.#keep(before, result);
     this.#report([...result.events, ...fences.events], objects);
     this.#metrics.step(result, view, now);
@@ -248,12 +241,12 @@ export class ClusterCrm {
 
     let isWritten = true;
     if (!sameRound) {
-      isWritten = await this.#tryAll(sideWrites(objects, result, context, moment), signal);
+      isWritten = await tryWrites(this.#options, sideWrites(objects, result, context, moment), signal);
       this.#beside.start(() => writesBeside(objects, result, context, moment), signal);
     }
     const after = { ...facts, state: result.state };
     const moves = this.#migrations.writes(after, result.refused);
-    isWritten = (await this.#tryAll(moves, signal)) && isWritten;
+    isWritten = (await tryWrites(this.#options, moves, signal)) && isWritten;
     this.#proofs.start(() => this.#proofWrites(objects, result.state, view), signal);
     if (wentBack) {
       this.#state = undefined; // all objects are being read again
@@ -361,24 +354,6 @@ export class ClusterCrm {
     if (due === undefined) return [];
     this.#proofsTried.set(due.node, now);
     return [due.write];
-  }
-
-  /**
-   * Executes writes whose failure is only logged, because the CRM plans them again at its next evaluation.
-   * @returns whether all succeeded
-   */
-  async #tryAll(writes: readonly Write[], signal: AbortSignal): Promise<boolean> {
-    let isWritten = true;
-    for (const write of writes) {
-      try {
-        await execute(this.#options.client, write, { signal });
-      } catch (error) {
-        const { reason, message } = classify(error);
-        this.#options.log.warn({ reason }, message);
-        isWritten = false;
-      }
-    }
-    return isWritten;
   }
 
   /** Reads the objects uncached if the CRM must rebuild its state or is handling an etcd restore; else undefined. */

@@ -1,7 +1,15 @@
 /** Decides how long the CRM may skip evaluations while no fact changes. Pure. */
 import { named } from "../../lib/named.ts";
 import type { StatusContext } from "./effect-writes.ts";
+import type { ClusterObjects } from "./objects.ts";
 import type { CrmStepResult, CrmView, GuestRecord, Milliseconds } from "./step/index.ts";
+
+/** A pause after an evaluation that decided nothing. */
+export interface Rest {
+  readonly until: Milliseconds;
+  /** Evaluates the cluster without writing. Set only while skipped work is checked. @throws TypeError if it differs */
+  readonly check: ((objects: ClusterObjects) => void) | undefined;
+}
 
 export const ROUND_MS = 1_000;
 /** How often the CRM evaluates an idle cluster, for its timers and for the latest measurements. */

@@ -24,12 +24,11 @@ import {
   gauge,
   histogram,
   type KubeApi,
-  type KubeObject,
   type Lease,
   leaseEpoch,
   leaseHolder,
   parseKey,
-  type WatchCache,
+  subscribeToFingerprints,
 } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import {
@@ -120,25 +119,11 @@ export class Crm {
       caches.configMaps,
     ])
       cache.subscribe(changed);
-    this.#subscribeToFacts(caches.nodes, nodeWithoutLoad);
-    this.#subscribeToFacts(caches.jobs, jobWithoutProgress);
-    this.#subscribeToFacts(caches.inventories, inventoryWithoutProgress);
+    // Changes outside these fingerprints wait for the next round.
+    subscribeToFingerprints(caches.nodes, nodeWithoutLoad, changed);
+    subscribeToFingerprints(caches.jobs, jobWithoutProgress, changed);
+    subscribeToFingerprints(caches.inventories, inventoryWithoutProgress, changed);
     caches.leases.subscribe((key) => this.#leaseChanged(key));
-  }
-
-  /** Evaluates a cluster at once when an object's fingerprint changes. The next round reads any other change. */
-  #subscribeToFacts<T extends KubeObject>(
-    cache: WatchCache<T>,
-    fingerprintOf: (object: T | undefined) => string,
-  ): void {
-    const known = new Map<string, string>();
-    cache.subscribe((key) => {
-      const fingerprint = fingerprintOf(cache.get(key));
-      if (known.get(key) === fingerprint) return;
-      if (fingerprint === "") known.delete(key);
-      else known.set(key, fingerprint);
-      this.#changed(parseKey(key).namespace ?? "");
-    });
   }
 
   /** Resolves when every cache holds what the API server has. */

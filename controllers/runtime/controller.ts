@@ -1,5 +1,5 @@
 import type { Clock } from "../../lib/clock.ts";
-import { parseKey, WorkQueue } from "../../lib/kube/index.ts";
+import { parseKey, subscribeToFingerprints, type WatchCache, WorkQueue } from "../../lib/kube/index.ts";
 import { LeaseAges } from "./agents.ts";
 import { ClusterCaches, type Kind, type ObjectOf } from "./caches.ts";
 import { type CacheSnapshot, snapshotOf } from "./snapshot.ts";
@@ -110,8 +110,6 @@ class Runner<Memory, Facts extends object> {
   readonly #memory = new Map<string, Memory>();
   /** Namespace -> a counter of its relevant object changes and failed writes. */
   readonly #changes = new Map<string, number>();
-  /** An object's kind and cache key -> its last fingerprint from `Controller.reads`, to skip irrelevant changes. */
-  readonly #fingerprints = new Map<string, string>();
 
   constructor(controller: Controller<Memory, Facts>, parts: ControllerParts, caches: ClusterCaches) {
     this.#controller = controller;
@@ -126,9 +124,7 @@ class Runner<Memory, Facts extends object> {
     this.#queue = new WorkQueue({ name, clock, log, reconcile, retry });
     this.#subscriptions = [
       caches.leases.subscribe((key) => this.#ages.changed(key)),
-      ...(Object.keys(controller.reads) as Kind[]).map((kind) =>
-        caches[kind].subscribe((key) => this.#changed(kind, key)),
-      ),
+      ...(Object.keys(controller.reads) as Kind[]).map((kind) => this.#subscribe(kind)),
     ];
   }
 
@@ -137,20 +133,20 @@ class Runner<Memory, Facts extends object> {
     await this.#queue.stop();
   }
 
-  #changed<Name extends Kind>(kind: Name, key: string): void {
-    const { namespace = key } = parseKey(key);
+  #subscribe<Name extends Kind>(kind: Name): () => void {
+    const cache = this.#caches[kind] as unknown as WatchCache<ObjectOf<Name>>;
+    const namespaceOf = (key: string) => parseKey(key).namespace ?? key;
+    const changed = (key: string) => {
+      this.#count(namespaceOf(key));
+      this.#queue.add(namespaceOf(key));
+    };
     const fingerprintOf = this.#controller.reads[kind];
-    if (typeof fingerprintOf === "function") {
-      const object = this.#caches[kind].get(key) as ObjectOf<Name> | undefined;
-      const fingerprint = fingerprintOf(object, () => this.#snapshot(namespace));
-      const id = `${kind} ${key}`;
-      const isSame = (this.#fingerprints.get(id) ?? "") === fingerprint;
-      if (fingerprint === "" || object === undefined) this.#fingerprints.delete(id);
-      else this.#fingerprints.set(id, fingerprint);
-      if (isSame) return;
-    }
-    this.#count(namespace);
-    this.#queue.add(namespace);
+    if (typeof fingerprintOf !== "function") return cache.subscribe(changed);
+    return subscribeToFingerprints(
+      cache,
+      (object, key) => fingerprintOf(object, () => this.#snapshot(namespaceOf(key))),
+      changed,
+    );
   }
 
   #snapshot(namespace: string): CacheSnapshot {

@@ -1,6 +1,6 @@
 import { KEYS_NAMESPACE } from "../../../crds/index.ts";
 import type { NodeContext } from "../../context.ts";
-import { DiskExports } from "../../storage/exports/index.ts";
+import type { DiskExports } from "../../storage/exports/index.ts";
 import type { Inventory } from "../../storage/inventory/index.ts";
 import { type Guests, guestProcess } from "../drivers/index.ts";
 import type { Images } from "../images/index.ts";
@@ -9,6 +9,7 @@ import { ConsoleSessions } from "./sessions.ts";
 
 interface Parts {
   readonly drivers: Guests;
+  readonly exports: DiskExports;
   readonly images: Images;
   readonly history: NodeHistory;
   readonly inventory: Inventory;
@@ -16,16 +17,15 @@ interface Parts {
 
 export function nodeConsoles(
   context: NodeContext,
-  { drivers, images, history, inventory }: Parts,
+  { drivers, exports, images, history, inventory }: Parts,
 ): Pick<ConsoleSessions, "run"> {
   const { client, clock, log, namespace, node, random, caches, storages } = context;
-  const exports = new DiskExports(context);
   const pools = new Pools({
     clock,
     storages: () => (caches.cluster()?.spec.storages ?? []).flatMap(({ name }) => storages.of(name) ?? []),
     reports: () => inventory.storages,
   });
-  const sessions = new ConsoleSessions({
+  return new ConsoleSessions({
     client,
     clock,
     log,
@@ -43,10 +43,4 @@ export function nodeConsoles(
     usage: { history, pools },
     exports,
   });
-  return {
-    run: (signal) => {
-      inventory.onReadable = (storage) => void exports.cleanUp(storage);
-      return sessions.run(signal);
-    },
-  };
 }

@@ -5,6 +5,7 @@ import {
   nodeOfLease,
   parseNodeMembership,
 } from "../../../crds/index.ts";
+import { describeConf, readConf } from "../../../lib/corosync/conf/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
 import { isReplaced, observePeers, type PeerMembership, type Replacement } from "./step/index.ts";
@@ -40,7 +41,12 @@ export class OthersQuorum {
     const { caches } = this.#options;
     const declared = caches.cluster()?.spec.links.map(({ number }, index) => number ?? index);
     const conf = caches.corosyncConfig()?.data?.["corosync.conf"] ?? "";
-    return [...conf.matchAll(/linknumber: (\d)/g)].some(([, link]) => declared?.includes(Number(link)) === false);
+    try {
+      return describeConf(readConf(conf)).links.some(({ number }) => declared?.includes(number) === false);
+    } catch {
+      // No host loads an invalid file, so none of its links can reconnect this one.
+      return false;
+    }
   }
 }
 

@@ -37,6 +37,8 @@ export interface InventoryOptions extends NodeContext {
   readonly members: () => number;
   /** Whether a guest with this vmid may have a process, or disk clones for synchronous replication, on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
+  /** Called after each successful read of a storage. */
+  readonly onReadable: (storage: string) => void;
   readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
@@ -58,8 +60,6 @@ const storageFree = gauge("quorate_storage_free_bytes", "Free space on each loca
 
 /** Reads what this node's storages hold, and reports it in the node's DiskInventory. */
 export class Inventory {
-  /** Called after each successful read of a storage. */
-  onReadable: ((storage: string) => void) | undefined;
   readonly #options: InventoryOptions;
   readonly #object: WatchCache<DiskInventory>;
   readonly #observers = new Map<string, StorageObserver>();
@@ -250,7 +250,7 @@ export class Inventory {
       if (isAll) this.#advanced.clear();
       try {
         await Promise.all(this.#local().map(({ observer, driver }) => observer.read(driver, false)));
-        for (const [storage, { isReadable }] of this.#observers) if (isReadable) this.onReadable?.(storage);
+        for (const [storage, { isReadable }] of this.#observers) if (isReadable) this.#options.onReadable(storage);
         const disks = await this.#reports(caches.guests());
         // To limit API writes, publish a copy's new snapshot only every ADVANCE_MS, unless it is needed sooner.
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
