@@ -38,13 +38,13 @@ describe("watching a migration", () => {
       migration("Running", {}, { phase, progress: { ...progress, etaSeconds: 3 - index } }),
     );
     phases.unshift(
-      migration("Running", {}, { phase: "Preparing", progress: { ...progress, bytes: 1, etaSeconds: 9e6 } }),
+      migration("Running", {}, { phase: "Preparing", progress: { ...progress, bytes: 256, etaSeconds: 9e6 } }),
     );
     const done = migration("Succeeded", { status: "True" }, { downtimeMilliseconds: 41 });
     const { lines, waiter } = collected();
     await watchMigration(moments(...phases, done), migration(), waiter);
     assert.deepEqual(lines, [
-      "web1: Preparing: 0 % (1 B of 1.0 KiB), 512 B/s",
+      "web1: Preparing: 25 % (256 B of 1.0 KiB), 512 B/s",
       "web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 3s left (disks and memory)",
       "~web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 2s left (disks and memory)",
       "web1: Memory: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left (disks and memory)",

@@ -15,6 +15,6 @@ export function migrationText(migration: Migration): string {
 
 /** Omits the estimated time left until enough bytes are sent; an early estimate could be days. */
 function settled({ etaSeconds, ...progress }: TransferProgress): TransferProgress {
-  const hasBegun = (progress.bytes ?? 0) >= Math.min(ENOUGH_FOR_A_RATE, (progress.total ?? 0) / 10);
+  const hasBegun = (progress.bytes ?? 0) >= Math.min(ENOUGH_FOR_A_RATE, (progress.total ?? 0) / 2);
   return hasBegun && etaSeconds !== undefined ? { ...progress, etaSeconds } : progress;
 }

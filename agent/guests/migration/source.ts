@@ -8,6 +8,7 @@ import { KeyedMutex } from "../../runtime/index.ts";
 import type { MigrationMark } from "./marks.ts";
 import { setRateMetrics } from "./metrics.ts";
 import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
+import { type RateSample, rateOf, withSample } from "./rate.ts";
 import type { Limits, MigrationRequest, Move, Progress, Route } from "./types.ts";
 
 /** The timeout of `complete`, `handOver` and `abort` requests to the target. Short, as the guest may be paused. */
@@ -21,8 +22,6 @@ const TIMEOUT_MS: Readonly<Record<MigrationRequest["op"], number>> = {
 };
 /** How long a finished migration's byte counts and downtime stay in the node's Lease. */
 const ENDED_MS = 30_000;
-/** The minimum interval for measuring a migration's transfer rate and updating its progress. */
-const RATE_MS = 900;
 
 /** The in-memory state of an outgoing migration. It is lost when the agent restarts. */
 interface Attempt extends Pick<MigrationMark, "move" | "guestUid"> {
@@ -30,7 +29,7 @@ interface Attempt extends Pick<MigrationMark, "move" | "guestUid"> {
   figures: MoveFigures;
   /** Cancels the transfer. Set only while the transfer runs. */
   transfer?: AbortController | undefined;
-  sample?: { readonly at: number; readonly bytes: number };
+  samples?: readonly RateSample[];
   pausedAt?: number;
   isNotified?: true;
   hasLeft?: true;
@@ -192,12 +191,11 @@ export class Source {
   }
 
   #note(attempt: Attempt, { phase, bytes, total }: Progress): void {
-    const at = this.#parts.clock.elapsedMs();
-    attempt.sample ??= { at, bytes };
-    const ms = at - attempt.sample.at;
-    if (ms < RATE_MS && phase === attempt.phase && phase !== "Switchover") return;
-    const rate = ms >= RATE_MS && { bytesPerSecond: whole(((bytes - attempt.sample.bytes) * 1000) / ms) };
-    if (rate) attempt.sample = { at, bytes };
+    const samples = withSample(attempt.samples ?? [], { atMs: this.#parts.clock.elapsedMs(), bytes });
+    if (samples === attempt.samples && phase === attempt.phase && phase !== "Switchover") return;
+    const bytesPerSecond = rateOf(samples);
+    const rate = bytesPerSecond !== undefined && { bytesPerSecond: whole(bytesPerSecond) };
+    attempt.samples = samples;
     attempt.phase = phase;
     attempt.figures = { ...attempt.figures, bytes: whole(bytes), total: whole(total), ...rate };
     // Progress may arrive after a failed transfer has ended, and must not bring its removed metrics back.
