@@ -100,6 +100,7 @@ const USAGE = `usage: node e2e/bench/run.ts [BENCH ...]     (default: all)
   replication-btrfs   Insecure and Secure runs beside a raw pipe, an ssh pipe and btrbk, between two files in TMPDIR (root; minutes)
       --runs N         medians of so many rounds [5 here]
       --full N         MiB of the volume [1024]
+      --only-full      measures no deltas
       --delta N        MiB of a delta [10]
       --deltas N       in each round [20]
       --datasets N     of other guests on each side, for the last table [200]
@@ -112,6 +113,7 @@ const { values, positionals } = parseArgs({
   options: {
     runs: { type: "string" },
     full: { type: "string", default: "1024" },
+    "only-full": { type: "boolean", default: false },
     delta: { type: "string", default: "10" },
     deltas: { type: "string", default: "20" },
     datasets: { type: "string", default: "200" },
@@ -139,7 +141,10 @@ const { values, positionals } = parseArgs({
   },
 });
 
-type Count = Exclude<keyof typeof values, "bin" | "failover" | "help" | "links" | "losses" | "profile" | "running">;
+type Count = Exclude<
+  keyof typeof values,
+  "bin" | "failover" | "help" | "links" | "losses" | "only-full" | "profile" | "running"
+>;
 
 function count(option: Count, unlessGiven?: number): number {
   const value = Number(values[option] ?? unlessGiven);
@@ -153,7 +158,12 @@ function losing() {
 }
 
 function copying() {
-  const sizes = { fullMib: count("full"), deltaMib: count("delta"), deltas: count("deltas") };
+  const sizes = {
+    fullMib: count("full"),
+    onlyFull: values["only-full"],
+    deltaMib: count("delta"),
+    deltas: count("deltas"),
+  };
   return { ...sizes, rounds: count("runs", 5), datasets: count("datasets"), snapshots: count("snapshots") };
 }
 

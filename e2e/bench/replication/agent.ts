@@ -2,6 +2,7 @@
  * The part of an agent that replicates, as a process that lives through the whole bench. Every peer is admitted, and
  * nothing is recorded.
  */
+import { monitorEventLoopDelay } from "node:perf_hooks";
 import { localHost } from "../../../agent/host/index.ts";
 import { DEFAULT_PORT, type TlsIdentity } from "../../../agent/peer/index.ts";
 import { replicate } from "../../../agent/replication/jobs/index.ts";
@@ -9,6 +10,15 @@ import { startTransferServer, TransferClient } from "../../../agent/replication/
 import { openStorage } from "../../../agent/storage/drivers/testing/open-storage.ts";
 import { processLog } from "../../../lib/log.ts";
 import { answerParent } from "../child.ts";
+
+export interface Usage {
+  readonly cpuSeconds: number;
+  /** The longest delay of the event loop. A renewal of the Lease would be late by as much. */
+  readonly delayMs: number;
+}
+
+const TICK_MS = 10;
+let measured = { cpu: process.cpuUsage(), ticks: monitorEventLoopDelay() };
 
 const host = localHost();
 const driver = openStorage(host, JSON.parse(process.argv[2] ?? ""));
@@ -37,8 +47,13 @@ answerParent({
     );
     if (result.outcome === "Failed") throw new Error(result.log.join("\n"));
   },
-  cpuSeconds: async () => {
-    const { user, system } = process.cpuUsage();
-    return (user + system) / 1e6;
+  startMeasuring: async () => {
+    measured = { cpu: process.cpuUsage(), ticks: monitorEventLoopDelay({ resolution: TICK_MS }) };
+    measured.ticks.enable();
+  },
+  stopMeasuring: async (): Promise<Usage> => {
+    measured.ticks.disable();
+    const { user, system } = process.cpuUsage(measured.cpu);
+    return { cpuSeconds: (user + system) / 1e6, delayMs: Math.max(0, measured.ticks.max / 1e6 - TICK_MS) };
   },
 });

@@ -12,12 +12,15 @@ import { openStorage } from "../../../agent/storage/drivers/testing/open-storage
 import { BenchChild } from "../child.ts";
 import { median, sum } from "../statistics.ts";
 import { machine, number, printTable } from "../table.ts";
+import type { Usage } from "./agent.ts";
 import { FILE_SYSTEMS, type Side } from "./file-systems.ts";
 
 export interface Contest {
   readonly type: keyof typeof FILE_SYSTEMS;
   readonly rounds: number;
   readonly fullMib: number;
+  /** Skips the tables of deltas. */
+  readonly onlyFull: boolean;
   readonly deltaMib: number;
   /** In each round. */
   readonly deltas: number;
@@ -48,7 +51,7 @@ const START_SSH = `mount -t tmpfs -o mode=755 tmpfs /etc/ssh; cd /etc/ssh; mkdir
   /usr/sbin/sshd`;
 
 const [folder = "", order = ""] = process.argv.slice(2);
-const { type, rounds, fullMib, deltaMib, deltas, datasets, snapshots } = JSON.parse(order) as Contest;
+const { type, rounds, fullMib, onlyFull, deltaMib, deltas, datasets, snapshots } = JSON.parse(order) as Contest;
 const files = FILE_SYSTEMS[type];
 const driverOf = (side: Side) => openStorage(localHost(), files.storage(side));
 const range = (length: number) => [...Array(length).keys()];
@@ -95,15 +98,15 @@ function byAgents(name: "Insecure" | "Secure"): Way {
   };
 }
 
-/** Seconds of one run: on the clock, then of the processor in each agent. */
+/** One run's seconds, the CPU seconds of each agent, and the longest delay of their event loops in milliseconds. */
 async function timed({ copy, id }: Contender): Promise<number[]> {
-  const cpu = () => Promise.all(SIDES.map((side) => agents[side].ask<number>("cpuSeconds")));
   sh(files.settle);
-  const before = await cpu();
+  for (const side of SIDES) await agents[side].ask("startMeasuring");
   const startedMs = performance.now();
   await copy(id);
   const seconds = (performance.now() - startedMs) / 1000;
-  return [seconds, ...(await cpu()).map((after, side) => after - (before[side] ?? 0))];
+  const usages = await Promise.all(SIDES.map((side) => agents[side].ask<Usage>("stopMeasuring")));
+  return [seconds, ...usages.map(({ cpuSeconds }) => cpuSeconds), Math.max(...usages.map(({ delayMs }) => delayMs))];
 }
 
 /** Measures, checks the copies, and prints a table. @param runs in each round @param prepare is not measured */
@@ -124,9 +127,19 @@ async function measure(title: string, runs: number, prepare: (who: Contender, tu
     const seconds = means(times, 0);
     const spread = [median(seconds), Math.min(...seconds), Math.max(...seconds)].map((each) => number(each, 3));
     const cpu = [1, 2].map((column) => (who.usesAgents ? number(median(means(times, column)), 3) : "-"));
-    return [who.name, ...spread, number(raw / median(seconds), 2), ...cpu];
+    const delay = who.usesAgents ? number(Math.max(...times.map((run) => run[3] ?? 0)), 0) : "-";
+    return [who.name, ...spread, number(raw / median(seconds), 2), ...cpu, delay];
   });
-  const header = ["", "median", "best", "worst", "speed of raw", "CPU of sender", "of receiver"];
+  const header = [
+    "",
+    "median",
+    "best",
+    "worst",
+    "speed of raw",
+    "CPU of sender",
+    "of receiver",
+    "worst loop delay, ms",
+  ];
   printTable(`${type}, ${title}: seconds a run, ${rounds} rounds of ${runs} (${machine()})`, header, rows);
 }
 
@@ -167,8 +180,10 @@ for (const way of [
 
 const change = ({ disk }: Contender, turn: number) => scribble(disk, deltaMib, turn * deltaMib);
 await measure(`all of ${fullMib} MiB`, 1, ({ forget, id }, turn) => turn > 0 && forget(id));
-await measure(`a delta of ${deltaMib} MiB`, deltas, change);
-await measure("a delta of nothing", 1, () => {});
-for (const side of SIDES) await crowd(side);
-await measure(`a delta of ${deltaMib} MiB beside ${datasets} datasets with ${snapshots} snapshots`, 1, change);
+if (!onlyFull) {
+  await measure(`a delta of ${deltaMib} MiB`, deltas, change);
+  await measure("a delta of nothing", 1, () => {});
+  for (const side of SIDES) await crowd(side);
+  await measure(`a delta of ${deltaMib} MiB beside ${datasets} datasets with ${snapshots} snapshots`, 1, change);
+}
 for (const side of SIDES) await agents[side].stop();
