@@ -1,42 +1,43 @@
-import { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
+import { Arrivals, GATHER_MS } from "./arrivals.ts";
 
 /** The stream is paused when this many bytes are unread. */
 const FULL_BYTES = 512 * 1024;
+/** All sockets read into this buffer. Each chunk is copied out before the next read. */
+const SCRATCH = Buffer.allocUnsafeSlow(256 * 1024);
 
-/**
- * Reads a stream into two alternating buffers, so that Node's own chunks (64 KiB or less) can be freed at once. They
- * would otherwise cause a full garbage collection every 50 MB, which costs more than the transfer itself.
- */
+/** Reads a stream into two alternating buffers, so that a transfer leaves no work for the garbage collector. */
 export class Batches {
   readonly #stream: Readable;
+  readonly #arrivals = new Arrivals();
   #filling = Buffer.alloc(0);
   #lent = Buffer.alloc(0);
   #length = 0;
-  #wake: (() => void) | undefined;
 
   /** @param stream must have no other reader */
   constructor(stream: Readable) {
     this.#stream = stream;
-    stream.on("data", (chunk: Buffer<ArrayBuffer>) => this.#add(chunk));
-    for (const event of ["end", "error", "close"]) stream.on(event, () => this.#wakeSoon());
+    stream.on("data", (chunk: Buffer) => this.#add(chunk));
+    for (const event of ["end", "error", "close"]) stream.on(event, () => this.#arrivals.notify());
+    // Chunks that the stream has buffered must come first. `read` emits them as `data` events.
+    while (stream.readableLength > 0) stream.read();
+    readIntoScratch(stream, (length) => this.#add(new Uint8Array(SCRATCH.buffer, 0, length)));
   }
 
   /**
    * The bytes received since the last call, or undefined at the end. **The next call overwrites them.** Calls must not
    * overlap.
+   * @param expected how many bytes are known to be in transit. The call waits briefly for all of them
    * @throws the stream's error, or a timeout if nothing arrives for `silenceMs`
    */
-  async next(silenceMs: number): Promise<Buffer | undefined> {
+  async next(silenceMs: number, expected = 0): Promise<Buffer | undefined> {
     const stream = this.#stream;
+    const wanted = Math.min(expected, FULL_BYTES);
+    if (this.#length < wanted) await this.#arrivals.wait(wanted, GATHER_MS);
     while (this.#length === 0) {
       if (stream.readableEnded) return undefined;
       if (stream.destroyed) throw stream.errored ?? new Error("closed before its end");
-      const { promise, resolve, reject } = Promise.withResolvers<void>();
-      const timer = setTimeout(() => reject(new Error(`the other side was silent for ${silenceMs} ms`)), silenceMs);
-      this.#wake = resolve;
-      await promise;
-      clearTimeout(timer);
+      if (!(await this.#arrivals.wait(1, silenceMs))) throw new Error(`the other side was silent for ${silenceMs} ms`);
     }
     const batch = this.#filling.subarray(0, this.#length);
     [this.#filling, this.#lent, this.#length] = [this.#lent, this.#filling, 0];
@@ -44,22 +45,27 @@ export class Batches {
     return batch;
   }
 
-  #add(chunk: Buffer<ArrayBuffer>): void {
+  #add(chunk: Uint8Array): void {
     const needed = this.#length + chunk.length;
     if (needed > this.#filling.length) this.#filling = Buffer.concat([this.#filling], 2 * needed);
     this.#filling.set(chunk, this.#length);
     this.#length = needed;
-    // Free the chunk's memory without waiting for the GC. That is safe only for sockets, which never reuse a chunk.
-    if (this.#stream instanceof Socket && chunk.length === chunk.buffer.byteLength) chunk.buffer.transfer(0);
     if (needed >= FULL_BYTES) this.#stream.pause();
-    this.#wakeSoon();
+    this.#arrivals.notify(needed);
   }
+}
 
-  /** Wakes the reader after the remaining I/O of this event loop iteration, so that batches are larger. */
-  #wakeSoon(): void {
-    if (this.#wake !== undefined) setImmediate(this.#wake);
-    this.#wake = undefined;
-  }
+/**
+ * Applies Node's `onread` option to an open socket, which saves an allocation and a `data` event for each TLS record.
+ * Servers do not offer the option, so this sets its private fields. A stream without them keeps emitting `data`.
+ */
+function readIntoScratch(stream: Readable, onRead: (length: number) => void): void {
+  const fields = Object.getOwnPropertySymbols(stream);
+  const [buffer, callback] = ["kBuffer", "kBufferCb"].map((name) => fields.find((key) => key.description === name));
+  const handle = (stream as { _handle?: { useUserBuffer?(buffer: Buffer): void } | null })._handle;
+  if (buffer === undefined || callback === undefined || handle?.useUserBuffer === undefined) return;
+  Object.assign(stream, { [buffer]: SCRATCH, [callback]: onRead });
+  handle.useUserBuffer(SCRATCH);
 }
 
 /** Writes the bytes, and resolves when their buffer may be reused. Rejects if the stream fails or closes first. */

@@ -3,6 +3,8 @@ import { written } from "./batches.ts";
 import { aliveFrame, connectionLost, FrameReader, FrameType, header, messageFrame } from "./frames.ts";
 import { ALIVE_EVERY_MS } from "./messages.ts";
 
+const SMALL_FRAME_BYTES = 256 * 1024;
+
 /** One end of a connection between two agents. It carries messages and bulk data in frames. */
 export class Connection {
   readonly reader: FrameReader;
@@ -30,8 +32,8 @@ export class Connection {
 
   /** Sends a data frame. Resolves when the buffer may be reused. */
   async sendData(bytes: Buffer, isCompressed: boolean): Promise<void> {
-    // Send the header and the data in one system call.
-    this.#socket.cork();
+    // Corking saves a system call, but makes TLS copy the header and the data into a new buffer.
+    if (bytes.length <= SMALL_FRAME_BYTES) this.#socket.cork();
     this.#socket.write(header(isCompressed ? FrameType.Compressed : FrameType.Data, bytes.length));
     const sent = this.#write(bytes);
     this.#socket.uncork();

@@ -108,7 +108,7 @@ export class FrameReader {
     // Copy the bytes of an incomplete frame header, because the next read overwrites their buffer.
     if (this.#pending.length > 0) this.#pending = Buffer.from(this.#pending);
     const batch = await this.#batches
-      .next(silenceMs)
+      .next(silenceMs, this.#dataLeft)
       .catch((error: Error) => Promise.reject(connectionLost(error.message)));
     if (batch === undefined) throw connectionLost("the other side closed the connection before it was done");
     this.#pending = this.#pending.length === 0 ? batch : Buffer.concat([this.#pending, batch]);

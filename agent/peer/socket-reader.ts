@@ -1,33 +1,36 @@
 import { Socket, type SocketConstructorOpts } from "node:net";
 import type { Readable } from "node:stream";
+import { Arrivals, GATHER_MS } from "./arrivals.ts";
 
 const BUFFER_BYTES = 1024 * 1024;
 
 /**
- * Reads an unencrypted socket into one reused buffer, at less than half the cost of the stream reader `Batches`. It
+ * Reads bulk data from an unencrypted socket into one reused buffer, without the copy that `Batches` makes. It
  * moves the socket's handle to a new `net.Socket`, because Node.js accepts `onread` only in the constructor.
  */
 export class SocketReader implements Disposable {
   readonly #socket: Socket;
-  #piece: Buffer | undefined;
-  #hasEnded = false;
-  #wake = () => {};
+  readonly #arrivals = new Arrivals();
+  readonly #buffer = Buffer.allocUnsafe(BUFFER_BYTES);
+  /** The unread part of the buffer. */
+  #start = 0;
+  #end = 0;
+  #isBulk = false;
 
   /** @param from a TCP socket or a child's output. It must have no buffered data, and is destroyed */
   constructor(from: Readable) {
-    const buffer = Buffer.allocUnsafe(BUFFER_BYTES);
+    const buffer = () => this.#buffer.subarray(this.#end % BUFFER_BYTES);
     const callback = (length: number) => {
-      this.#piece = buffer.subarray(0, length);
-      this.#wake();
-      // Pause the socket until `next` is called again.
-      return false;
+      this.#end += length;
+      this.#arrivals.notify(this.#end - this.#start);
+      // A full buffer pauses the socket.
+      return this.#end < BUFFER_BYTES;
     };
     const handle: unknown = Reflect.get(from, "_handle");
     Reflect.set(from, "_handle", null);
     from.destroy();
     this.#socket = new Socket({ handle, onread: { buffer, callback } } as SocketConstructorOpts);
-    this.#socket.on("end", () => (this.#hasEnded = true));
-    for (const event of ["end", "error", "close"]) this.#socket.on(event, () => this.#wake());
+    for (const event of ["end", "error", "close"]) this.#socket.on(event, () => this.#arrivals.notify());
     if (!handle) this.#socket.destroy();
   }
 
@@ -36,13 +39,19 @@ export class SocketReader implements Disposable {
    * @throws the error of the socket
    */
   async next(): Promise<Buffer | undefined> {
-    while (this.#piece === undefined && !this.#hasEnded) {
-      if (this.#socket.destroyed) throw this.#socket.errored ?? new Error("closed before its end");
-      this.#socket.resume();
-      await new Promise<void>((resolve) => (this.#wake = resolve));
+    const socket = this.#socket;
+    if (this.#start === BUFFER_BYTES) [this.#start, this.#end, this.#isBulk] = [0, 0, true];
+    if (this.#end < BUFFER_BYTES && socket.readable) {
+      socket.resume();
+      if (this.#isBulk) await this.#arrivals.wait(BUFFER_BYTES - this.#start, GATHER_MS);
     }
-    const piece = this.#piece;
-    this.#piece = undefined;
+    while (this.#start === this.#end) {
+      if (socket.readableEnded) return undefined;
+      if (socket.destroyed) throw socket.errored ?? new Error("closed before its end");
+      await this.#arrivals.wait(1);
+    }
+    const piece = this.#buffer.subarray(this.#start, this.#end);
+    this.#start = this.#end;
     return piece;
   }
 

@@ -158,8 +158,11 @@ async function* blocksOf(output: SocketReader | undefined, mostBytes: () => numb
   while (output !== undefined) {
     const piece = await withinStall("reading the volume", output.next());
     if (piece === undefined) return;
-    const size = mostBytes();
-    for (let at = 0; at < piece.length; at += size) yield piece.subarray(at, at + size);
+    for (let at = 0; at < piece.length; ) {
+      const block = piece.subarray(at, at + mostBytes());
+      at += block.length;
+      yield block;
+    }
   }
 }
 

@@ -45,14 +45,17 @@ export class StreamCheck {
   take(piece: Buffer): void {
     for (let at = 0; at < piece.length || this.#next.bytes === 0; ) {
       const { bytes, read } = this.#next;
-      const part = piece.subarray(at, at + bytes);
-      at += part.length;
-      this.#next.bytes -= part.length;
-      // Copy the bytes, because the caller reuses the buffer.
-      if (read !== undefined) this.#gathered.push(Buffer.from(part));
-      if (this.#next.bytes > 0) return;
+      const end = Math.min(at + bytes, piece.length);
+      const part = read && piece.subarray(at, end);
+      this.#next.bytes -= end - at;
+      at = end;
+      if (this.#next.bytes > 0) {
+        // Copy the bytes, because the caller reuses the buffer.
+        if (part) this.#gathered.push(Buffer.from(part));
+        return;
+      }
       this.#next = { bytes: HEADER_BYTES, read: (header) => this.#command(header) };
-      read?.(Buffer.concat(this.#gathered.splice(0)));
+      if (part) read?.(this.#gathered.length === 0 ? part : Buffer.concat([...this.#gathered.splice(0), part]));
     }
   }
 
