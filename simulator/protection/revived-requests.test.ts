@@ -66,11 +66,12 @@ if (LONG) {
     assert.match(answers[0].message, /etcd was restored/);
   });
 
-  test("a deleted Restore fails after a short etcd restore, even if all agents and controllers restart", async () => {
+  test("a deleted Restore fails after a short etcd restore, even after a power cut of all hosts", async () => {
     const request = { 8: op("backup.take"), 14: STOP, 24: KILL[0], 25: op("backup.restore"), 26: BACKUP };
     const cancel = ({ admin, api }) => void admin.delete(RESTORES, api.all(RESTORES)[0].metadata);
-    const crash = [...KILL, { op: "leader.crash", standby: false, seconds: 2 }];
-    const world = await play({ ...request, 27: cancel, 34: crash, 35: RESTORE, 36: START }, 75);
+    const power = (on) => onAgents("node.power").map((each) => ({ ...each, on }));
+    const crash = [...power(false), { op: "leader.crash", standby: false, seconds: 2 }];
+    const world = await play({ ...request, 27: cancel, 34: crash, 35: RESTORE, 36: power(true) }, 90);
     assert.match(first(world, RESTORES).status.conditions[0].message, /etcd was restored/);
     assert.deepEqual(world.api.all(RECOVERY_POINTS), []);
   });
