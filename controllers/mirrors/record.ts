@@ -201,6 +201,7 @@ function factsOf(
       guest !== undefined && !isRestored(site) && metadata.annotations?.[WITHOUT_PEER_ANNOTATION] === asked,
     isUnplannedApproved: promotionRequest.isUnplannedApproved === true,
     isPeerUp: promotionRequest.isPeerUp === true,
+    isRequesting: promotionRequest.request !== undefined,
     isPrepared: promotionRequest.isPrepared === true,
   };
 }

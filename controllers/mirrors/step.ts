@@ -52,6 +52,8 @@ export interface Facts {
   readonly isUnplannedApproved: boolean;
   /** The peer has responded during the unplanned Promotion. */
   readonly isPeerUp: boolean;
+  /** A planned Promotion at this site still requests the primary role. */
+  readonly isRequesting?: boolean;
   /** A Promotion has given the Guest its spec and the mirrored disks, and `startOrder` allows the guest to start. */
   readonly isPrepared: boolean;
 }
@@ -170,6 +172,8 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
     isFirst || isWithoutPeer ? { phase: "Active", epoch: 1, isConfirmed: true } : undefined,
   Promoting: (now, facts) => {
     if (facts.isPrepared) return { phase: "Active" };
+    // Wait until the local Promotion has seen the role arrive. It would otherwise request it back, without end.
+    if (facts.isRequesting) return undefined;
     // If the peer requests the primary role before the guest has run here, give it up at once: no data has changed.
     return isAsked(now, facts) && facts.isAtRest && facts.hasNotRun
       ? { phase: "Releasing", epoch: now.epoch + 1, handover: undefined }

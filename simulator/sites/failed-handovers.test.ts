@@ -55,6 +55,16 @@ it("a planned promotion fails if the primary has lost the disks, and an unplanne
   assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
 });
 
+it("the later one of two opposite promotions gets the guest", async () => {
+  using sites = await TwoSites.mirrored();
+  const promotions = [sites.promote(sites.b)];
+  sites.onPhase = (_, phase) =>
+    phase === "Sending" && sites.time.after(0, () => (promotions[1] ??= sites.promote(sites.a)));
+  assert.equal(await outcomeOf(sites, promotions[0], 30), "PeerIsUp");
+  assert.equal(await outcomeOf(sites, promotions[1]), "Completed");
+  assert.deepEqual([sites.starts.at(-1), sites.violations], [{ node: "a1", hasAll: true }, []]);
+});
+
 for (const run_strategy of [undefined, "Always", "Manual"])
   it(`a guest that does not stop fails its promotion, and remains mirrored (${run_strategy ?? "HA"})`, async () => {
     const failure_model = { start_failures: 0, move_failures: 0, cannot_stop: true };
