@@ -61,8 +61,12 @@ export function syncJobOf(guest: string, jobs: readonly ReplicationJob[]): Repli
 
 /** Whether the guest may run only while its synchronous target receives its writes (`onTargetFailure: Pause`). */
 export function pausesWithoutTarget(guest: Guest, jobs: readonly ReplicationJob[]): boolean {
-  if (syncJobOf(guest.metadata.name, jobs)?.spec.onTargetFailure !== "Pause") return false;
-  return whyNotSynchronous(guest) === undefined && guest.status?.synchronous?.reason !== "NotSupported";
+  const { spec, status } = syncJobOf(guest.metadata.name, jobs) ?? {};
+  if (spec?.onTargetFailure !== "Pause" || whyNotSynchronous(guest) !== undefined) return false;
+  const { lastNodeName = "", run, synchronous: record } = guest.status ?? {};
+  // The guest has started on the job's target, and the controller has found no node to reverse the job to.
+  if (status?.sourceNodeName === lastNodeName && status.targetNodeName === lastNodeName) return false;
+  return !(record?.reason === "NotSupported" && record.sourceNodeName === lastNodeName && record.run === run?.number);
 }
 
 /** Why such a guest cannot change its node or storage while it runs. */

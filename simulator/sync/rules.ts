@@ -78,7 +78,8 @@ export class SyncRules {
 
   #pausingJob(name: string): string | undefined {
     const { api } = this.#world;
-    const { metadata, spec } = syncJobOf(name, api.all(REPLICATION_JOBS)) ?? {};
+    const { metadata, spec, status } = syncJobOf(name, api.all(REPLICATION_JOBS)) ?? {};
+    if (status?.sourceNodeName === status?.targetNodeName) return undefined;
     const guest = api.peek(GUESTS, { namespace: NAMESPACE, name })?.metadata.uid;
     return spec?.onTargetFailure === "Pause" ? `${guest} ${metadata?.uid} ${metadata?.generation}` : undefined;
   }

@@ -345,6 +345,10 @@ if (LONG) {
       assert.deepEqual(new Set(mock.calls.map((call) => call.arguments[3].bytesPerSecond)), new Set([limit]));
     });
 
+  test("with Pause, a guest on its job's target runs", async () => {
+    assert.ok(written((await observe({}, 30, { ...pause, guest: { node: "node2" } })).world) > 5);
+  });
+
   test("with Pause, a volume that awaits a restart does not stop the guest", async () => {
     const steps = { 15: remove, 20: want("stopped"), 30: want("started"), 45: { ...add, name: "disk2" } };
     const { world, state } = await observe(steps, 120, pause);

@@ -62,6 +62,11 @@ export class GuestPoll {
     return state !== undefined && state !== "Stopped";
   }
 
+  /** Whether the guest is paused until its synchronous copy is in sync. */
+  isHeld(guest: string): boolean {
+    return this.#statuses.get(guest)?.fault?.reason === "WaitingForCopy";
+  }
+
   /** How the guest's last start went: its failure, or `isStable` after `STABLE_AFTER_MS`. Empty during a start. */
   lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
     const reported = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;

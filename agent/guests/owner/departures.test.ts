@@ -30,6 +30,19 @@ test("a guest is mirrored while it waits for its lock or a slot, and while its b
   assert.ok(mirrors(), "the migration has failed");
 });
 
+test("a relocation that keeps its session waits for a backup first, and ends the session after the shutdown", async () => {
+  const { locks, departures } = node();
+  const [session, backup] = ["Synchronous", "Backup"].map((operation) => locks.tryAcquire("web1", { operation }));
+  session.signal.addEventListener("abort", session.release);
+  const begun = departures.begin("web1", "n2", signal, async () => {}, undefined, true);
+  assert.equal(await Promise.race([begun, setImmediate("waits")]), "waits");
+  backup.release();
+  const shutdown = async () =>
+    assert.ok(!session.signal.aborted && !locks.whyBusy("web1", { operation: "Synchronous" }));
+  await departures.shareDuringShutdown(await begun, "n2", shutdown, true);
+  assert.ok(session.signal.aborted);
+});
+
 for (const [name, runMs, holder, expected] of [
   ["is its final sync if it is quick", 2_000, undefined, ["start", "run", "exclusive"]],
   ["lets jobs continue if it is slow", 4_000, undefined, ["start", "run", "stop", "shared"]],

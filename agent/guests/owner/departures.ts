@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import type { HAResource } from "../../../crds/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
@@ -50,6 +51,7 @@ export class Departures {
    * Sends most of a migrating guest's disk data while its scheduled replication continues, then locks the guest.
    * @param bulk sends the data; undefined if nothing can be sent while the guest runs
    * @param tracking QEMU's write tracking in a live migration. It is left on if no further snapshot needs to be sent
+   * @param keepsSession synchronous replication continues until `shareDuringShutdown` ends it
    * @returns the exclusive guest lock for sending the remaining data. It occupies a slot of `maxParallelRuns`
    */
   async begin(
@@ -58,14 +60,15 @@ export class Departures {
     signal: AbortSignal,
     bulk: ((signal: AbortSignal) => Promise<void>) | undefined,
     tracking?: WriteTracking,
+    keepsSession = false,
   ): Promise<GuestLock> {
     const { locks } = this.#options;
     const name = `to ${target}`;
     // Wait until `maxParallelRuns` allows another transfer. Lock the guest only then, so that it keeps replicating.
     using held = new DisposableStack();
     held.use(bulk && (await this.#takeSlot(signal)));
-    using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target }, signal);
-    const request = { operation: "MigrationCutover", name } as const;
+    using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target, keepsSession }, signal);
+    const request = { operation: "MigrationCutover", name, keepsSession } as const;
     const send = async () => bulk?.(transfer.signal);
     const early = held.use(bulk && tracking && locks.tryAcquire(guest, request, signal));
     const kept = await (early && tracking ? this.#tryAsFinal(early, tracking, send) : send().then(() => undefined));
@@ -111,9 +114,20 @@ export class Departures {
   }
 
   /** Shuts a moving guest down. If that exceeds `RUNS_WAIT_MS`, allows replication runs until it has stopped. */
-  async shareDuringShutdown(cutover: GuestLock, target: string, shutdown: () => Promise<void>): Promise<void> {
-    const endRuns = this.#shareIfSlow(cutover, { operation: "MigrationShutdown", name: `to ${target}` });
+  async shareDuringShutdown(
+    cutover: GuestLock,
+    target: string,
+    shutdown: () => Promise<void>,
+    keepsSession = false,
+  ): Promise<void> {
+    const name = `to ${target}`;
+    const endRuns = this.#shareIfSlow(cutover, { operation: "MigrationShutdown", name, keepsSession });
     await shutdown().finally(endRuns);
+    if (!keepsSession) return;
+    // The session ends only with the API server, so this wait must be abortable.
+    if (!cutover.signal.aborted)
+      await Promise.race([cutover.convert({ operation: "MigrationCutover", name }), once(cutover.signal, "abort")]);
+    cutover.signal.throwIfAborted();
   }
 
   #shareIfSlow(cutover: GuestLock, shared: LockRequest): () => Promise<void> {
@@ -125,7 +139,11 @@ export class Departures {
     share().catch(() => {});
     return () => {
       timer.abort();
-      return cutover.convert({ operation: "MigrationCutover", name: shared.name });
+      return cutover.convert({
+        operation: "MigrationCutover",
+        name: shared.name,
+        keepsSession: shared.keepsSession === true,
+      });
     };
   }
 

@@ -214,24 +214,14 @@ export class GuestOwner {
     const bulk = sendsRunning
       ? (stop: AbortSignal) => replication.sendVolumes(this.#owned(name), target, stop)
       : undefined;
-    const confirm = async () => {
-      this.#owned(name);
-      signal.throwIfAborted();
-      await beforeStop?.();
-    };
-    // The locks of a migration end synchronous replication, which would pause this guest. So it shuts down first.
-    if (this.#options.sync.pauses(guest)) {
-      const sendAhead = async () => {
-        using run = await locks.acquire(name, { operation: "Replication", name: `to ${target}`, target }, signal);
-        await bulk?.(run.signal);
-      };
-      await stops.after(guest, sendAhead(), signal);
-      await confirm();
-      await this.#end(name, {}, signal);
-    }
-    using cutover = await stops.after(guest, departures.begin(name, target, signal, bulk), signal);
-    await confirm();
-    await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal));
+    // A guest that is paused without its session could not shut down.
+    const keepsSession = this.#options.sync.pauses(guest);
+    const begun = departures.begin(name, target, signal, bulk, undefined, keepsSession);
+    using cutover = await stops.after(guest, begun, signal);
+    this.#owned(name);
+    signal.throwIfAborted();
+    await beforeStop?.();
+    await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal), keepsSession);
     // Reread the Guest: a volume may have moved to another storage while this relocation waited for the guest's lock.
     const stopped = this.#owned(name);
     await replication.sendVolumes(stopped, target, signal);

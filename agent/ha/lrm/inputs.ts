@@ -69,7 +69,9 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
     ...(caches.isAdopted()
       ? {
           bound: [
-            ...boundHere(node, caches.guests(), isUnderHa, running, (name) => startup.resumes(name)),
+            ...boundHere(node, caches.guests(), isUnderHa, running, (name) => startup.resumes(name)).map((guest) =>
+              guests.isHeld(guest.id) ? { ...guest, isHeld: true } : guest,
+            ),
             ...startup.remoteGuests(),
           ],
         }

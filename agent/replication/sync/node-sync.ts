@@ -83,8 +83,10 @@ export class NodeSync {
     await runBeforeMove(this.#parts, guest, signal);
   }
 
+  /** Whether `Pause` applies to the guest's next run, whatever made it lapse in the last one. */
   pauses(guest: Guest): boolean {
-    return pauses(this.#parts, guest);
+    const { synchronous: _, lastNodeName: _last, ...status } = guest.status ?? {};
+    return pauses(this.#parts, { ...guest, status });
   }
 
   /** Reconciles synchronous replication. Call it several times a second; it is cheap if no guest uses the feature. */

@@ -62,6 +62,7 @@ export class Source {
   };
   /** Whether the disks' stamps may name a session as open. */
   mayBeStamped = true;
+  #checkedRun: number | undefined;
   #stampAt = -Infinity;
   /** The last Guest that listed its disks. They need their stamp even if it is deleted. */
   #known: Guest | undefined;
@@ -90,6 +91,7 @@ export class Source {
     if (this.#seen && cached.running !== false && !cached.hasMajority) this.#warnOfWait(this.#seen);
     if (session === undefined) await this.#stampEnd();
     if (type === "Wait") {
+      await this.#checkSupport(cached);
       this.#seen?.storages.follow(cached, signal);
       return this.#runs.followState(cached, signal);
     }
@@ -288,6 +290,13 @@ export class Source {
     this.#parts.log.warn({ guest: this.#name }, `paused until its copy on ${targetOf(job)} is in sync`);
   }
 
+  /** A guest that starts paused must not wait for a target that its QEMU could never join. */
+  async #checkSupport({ node, guest, session, isHeld, isTargetDown }: SourceView): Promise<void> {
+    if (guest?.status?.nodeName !== node || session || !isHeld || !isTargetDown) return;
+    if (this.#checkedRun !== currentRun(guest)) await this.#isUnsupported(guest);
+    this.#checkedRun = currentRun(guest);
+  }
+
   /** Whether the guest cannot replicate synchronously. If so, writes the reason to its status. */
   async #isUnsupported(guest: Guest): Promise<boolean> {
     const { node, clock } = this.#parts;
@@ -297,6 +306,8 @@ export class Source {
     await writeRecord(this.#parts, guest, {
       state: "OutOfSync",
       sourceNodeName: node,
+      run: currentRun(guest) ?? null,
+      pausedAfterId: null,
       reason: "NotSupported",
       message,
     });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { pausesWithoutTarget } from "../../../crds/index.ts";
 import { afterReading, stampOfClones } from "./copies.ts";
 import { hasMajorityContact, sourceStep } from "./step.ts";
 
@@ -26,6 +27,18 @@ test("clones are not combined with the snapshot of a volume that was written out
       {},
     )?.sessionId;
   assert.deepEqual([sessionWith("new"), sessionWith("logs")], ["1", undefined]);
+});
+
+test("Pause lapses only for the run that cannot join, or a job that has no other node", () => {
+  const spec = { guestName: "db1", mode: "Synchronous", onTargetFailure: "Pause" };
+  const pauses = (synchronous, sourceNodeName = "n1") => {
+    const status = { nodeName: "n2", lastNodeName: "n2", run: { number: 2 }, synchronous };
+    const job = { metadata: {}, spec, status: { sourceNodeName, targetNodeName: "n2" } };
+    return pausesWithoutTarget({ metadata: { name: "db1" }, spec: { machine: {} }, status }, [job]);
+  };
+  const record = { reason: "NotSupported", sourceNodeName: "n2", run: 2 };
+  assert.deepEqual([pauses(record), pauses(undefined, "n2")], [false, false]);
+  assert.ok(pauses(undefined) && pauses({ ...record, run: 1 }) && pauses({ ...record, sourceNodeName: "n1" }));
 });
 
 test("a majority counts only the members that have reported since the failure", () => {

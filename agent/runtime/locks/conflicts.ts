@@ -151,11 +151,15 @@ export interface Holder {
    * for that repair, and so must not block it.
    */
   readonly isRepair?: boolean | undefined;
+  /** Set by a relocation whose guest must stay in sync until it has shut down. */
+  readonly keepsSession?: boolean;
 }
 
 export function conflictOf(holder: Holder, request: Holder & { readonly operation: Operation }): Conflict {
   // A guest that shuts down for a promotion stays in sync. If it is paused for its target, it must be able to rejoin.
   if (holder.operation === "Handover" && (request.isRepair || request.operation === "Synchronous")) return "Runs";
+  if (holder.operation === "Synchronous" && request.keepsSession) return "Runs";
+  if (request.operation === "Synchronous" && holder.keepsSession) return "Runs";
   if (holder.operation === "Synchronous") return OUT_OF_SYNC.includes(request.operation) ? "Aborts" : "Runs";
   if (request.operation === "Synchronous")
     return holder.operation in STATES || OUT_OF_SYNC.some((each) => each === holder.operation) ? "Waits" : "Runs";

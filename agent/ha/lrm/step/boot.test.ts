@@ -10,6 +10,7 @@ interface Played extends Partial<Pick<BootGuest, "order" | "delay" | "onBoot">> 
   readonly outcome?: Outcome;
   readonly comesAt?: number;
   readonly endsAt?: number;
+  readonly heldUntil?: number;
 }
 
 const started = (): DecidedState => "Started";
@@ -48,6 +49,7 @@ function boot(guests: Record<string, Played>, at: (second: number) => Partial<Lr
         delay: 0,
         onBoot: !guest.ha,
         running: running.has(id),
+        isHeld: running.has(id) && second < (guest.heldUntil ?? 0),
         ...guest,
       })),
       strays: [],
@@ -71,6 +73,16 @@ function boot(guests: Record<string, Played>, at: (second: number) => Partial<Lr
 }
 
 describe("a host that has booted", () => {
+  it("waits for a guest that is paused for its synchronous copy, but not without limit", () => {
+    for (const [heldUntil, due] of [
+      [30, 40],
+      [Infinity, 120],
+    ]) {
+      const { db, web } = boot({ db: { order: 1, delay: 10_000, heldUntil }, web: { order: 2 } });
+      assert.ok(db.length === 1 && web[0] >= due && web[0] <= due + 3, `${db}; ${web}`);
+    }
+  });
+
   it("starts its guests by their order, under HA or not, and waits for their delays", () => {
     const starts = boot({
       last: {},

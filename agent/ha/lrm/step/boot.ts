@@ -76,15 +76,16 @@ function fixOrder(bound: readonly BootGuest[], world: World): Change {
 function resume(boot: BootOrder, world: World): readonly Change[] {
   const { now } = world;
   const [turn = [], ...later] = boot.turns;
-  const left = turn.filter((id) => isToStart(id, world));
+  const isAwaited = (id: string) => later.length > 0 && boundGuest(id, world)?.isHeld === true;
+  const left = turn.filter((id) => isToStart(id, world) || isAwaited(id));
   const isStuck = left.length === turn.length;
   if (isStuck && (later.length === 0 || now - boot.since < TURN_TIMEOUT)) return [];
-  const delays = turn.map((id) => (hasStarted(id, world) ? (boundGuest(id, world)?.delay ?? 0) : 0));
+  const delays = turn.map((id) => (hasStarted(id, world) && !isAwaited(id) ? (boundGuest(id, world)?.delay ?? 0) : 0));
   const delayUntil = Math.max(boot.delayUntil, now + Math.max(0, ...delays));
   if (!isStuck && left.length > 0) return [{ state: { boot: { turns: [left, ...later], since: now, delayUntil } } }];
   // At boot, guests start in groups. If a group times out, move its unstarted `spec.onBoot` guests to the last group,
   // because nothing else would start them.
-  const again = left.filter((id) => boundGuest(id, world)?.onBoot === true);
+  const again = left.filter((id) => boundGuest(id, world)?.onBoot === true && !isAwaited(id));
   const turns = again.length === 0 ? later : [...later.slice(0, -1), [...(later.at(-1) ?? []), ...again]];
   const events = left.map((id) => lrmEvent("boot.passed-over", id, { seconds: TURN_TIMEOUT / 1000 }));
   return [{ events, state: { boot: { turns, since: delayUntil, delayUntil } } }];

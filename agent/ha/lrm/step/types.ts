@@ -57,6 +57,8 @@ export interface BootGuest {
   /** Whether to start the guest once at host boot (`spec.onBoot`). False if HA or a run strategy controls it. */
   readonly onBoot: boolean;
   readonly running: LrmGuestView["running"];
+  /** Its process exists, but is paused until its synchronous copy is in sync. */
+  readonly isHeld?: boolean;
   /** Another host starts the guest, after a cluster shutdown. This host only waits for it. */
   readonly isRemote?: boolean;
 }

@@ -1,4 +1,4 @@
-import type { Guest } from "../../../../crds/index.ts";
+import { findCondition, type Guest } from "../../../../crds/index.ts";
 import type { NodeContext } from "../../../context.ts";
 import { PATHS } from "../../../runtime/index.ts";
 import type { BootGuest } from "../../lrm/step/index.ts";
@@ -50,7 +50,8 @@ export class ClusterStartup {
       if (guest === undefined || nodeName === node || !this.#hasBooted(nodeName) || !this.#isWanted(guest)) return [];
       const { startOrder: order, startDelaySeconds } = guest.spec;
       // If the API server went down first, the status still shows the run from before the shutdown.
-      const running = startTime !== before && state === "Running";
+      const running =
+        startTime !== before && state === "Running" && findCondition(guest, "Ready")?.reason !== "WaitingForCopy";
       const delay = Math.max(0, startDelaySeconds * 1000 - (running ? clock.wallMs() - Date.parse(startTime) : 0));
       return { id: name, vmid, ...(order !== undefined && { order }), delay, onBoot: false, running, isRemote: true };
     });
