@@ -3,7 +3,14 @@
  * guest, and names its section of the manual. Try to fix the product before widening one.
  */
 import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
-import { ADOPT_ANNOTATION, CLUSTER_NODES, GUESTS, HA_RESOURCES, MIRRORS, nodeLeaseName } from "../crds/index.ts";
+import {
+  ADOPT_ANNOTATION,
+  CLUSTER_NODES,
+  GUESTS,
+  HA_RESOURCES,
+  HOST_OFF_ANNOTATION,
+  nodeLeaseName,
+} from "../crds/index.ts";
 import { LEASES, leaseHolder, NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
@@ -58,7 +65,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.unused/,
     because: "its host was lost before it could report the end of a quorum override, so no timeout proves it off",
     see: "concepts/fencing.md#how-it-works",
-    applies: ({ details: { unfenced }, health }) => health.overridden.has(String(unfenced)),
+    applies: (failure) => failure.health.overridden.has(String(failure.details.unfenced)) && !hasOtherProof(failure),
   },
   disarmed: {
     rules: /^data\.unused/,
@@ -76,9 +83,9 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.unused/,
     because: "only its fence device may fence the guest's host, and that device does not work",
     see: "concepts/fencing.md#fence-devices",
-    applies: ({ details: { unfenced }, world, ops }) =>
+    applies: ({ details: { unfenced }, world }) =>
       world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: String(unfenced) })?.spec.fencing.mode ===
-        "Hardware" && ops.findLast(({ op, node }) => op === "fence.device" && node === unfenced)?.works === false,
+        "Hardware" && !world.fenceDevices.working.has(String(unfenced)),
   },
   "isolated-running": {
     rules: /^late-fence/,
@@ -210,10 +217,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^(data\.unused|progress\.host-without-agent)/,
     because: "a restore of etcd erased the guest's mirror, so it may run at the other site",
     see: "reference/mirrors.md#a-lost-guestmirror",
-    applies: ({ subject: name, world: { api, scenario }, health }) =>
-      health.restoredAt > 0 &&
-      scenario.services[name]?.mirror !== undefined &&
-      api.peek(MIRRORS, { namespace: NAMESPACE, name }) === undefined,
+    applies: ({ subject, health }) => health.erasedMirrors.has(subject),
   },
   "booted-alone": {
     rules: /^data\.unused/,
@@ -254,6 +258,13 @@ function awaitsAdoption({ subject: name, world, ops }: Case): boolean {
   const { metadata, status } = world.api.peek(GUESTS, { namespace: NAMESPACE, name }) ?? {};
   const needsIt = status?.nodeName === undefined || world.disks.writers.has(name);
   return needsIt && ops.some((op) => deletes(op, "Guest", name)) && !metadata?.annotations?.[ADOPT_ANNOTATION];
+}
+
+/** Whether a fence device or a user can prove that the guest's host is off. */
+function hasOtherProof({ details: { unfenced }, world: { api, fenceDevices } }: Case): boolean {
+  const { metadata, spec } = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: String(unfenced) }) ?? {};
+  const hasDevice = spec?.fencing.mode !== "Watchdog" && fenceDevices.working.has(String(unfenced));
+  return hasDevice || metadata?.annotations?.[HOST_OFF_ANNOTATION] !== undefined;
 }
 
 function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {

@@ -1,4 +1,4 @@
-import { CLUSTERS } from "../../crds/index.ts";
+import { CLUSTERS, GUEST_MIRRORS } from "../../crds/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
 import { isAdopted } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
@@ -22,6 +22,8 @@ export class Health {
   readonly #witnessed = new Map<string, { readonly boots: number; absent: readonly string[] }>();
   /** The hosts that have not been healthy since a quorum override was in the Cluster, and so may still apply it. */
   readonly overridden = new Set<string>();
+  /** The guests that had a GuestMirror before a restore of etcd, and have had none since. */
+  readonly erasedMirrors = new Set<string>();
   /** When etcd was last restored, in virtual milliseconds. */
   restoredAt = -Infinity;
 
@@ -45,6 +47,7 @@ export class Health {
     );
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))
       for (const node of this.#unreported) if (this.isOnline(node, REPORTED_MS)) this.#unreported.delete(node);
+    for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.delete(metadata.name);
     const isOverridden = this.#world.api.all(CLUSTERS).some(({ spec }) => spec.quorumOverride);
     note("votes", !isOverridden);
     if (isOverridden) for (const node of this.#joined) this.overridden.add(node);
@@ -101,7 +104,9 @@ export class Health {
     return boots !== this.#world.host(node).boots && this.#joined.some(mayKnowMore);
   }
 
+  /** Call it just before etcd is restored. */
   storeRestored(): void {
+    for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.add(metadata.name);
     this.restoredAt = this.#world.time.now;
     this.guards.clear();
     this.#witnessed.clear();
