@@ -114,10 +114,10 @@ export function guestParts(wiring: Wiring): GuestParts {
   const transfers = transferParts(wiring, driving, observers);
   const { departures, finalSync, guest, holds, mirrors, replication, report, stopped } = transfers;
   const snapshots = snapshotParts(wiring, driving, observers, transfers);
-  const { corosync } = wiring.host;
+  const { corosync, requests } = wiring.host;
   const sync = new NodeSync(
     context,
-    { corosync, drivers, guests, replication, syncCopies, report },
+    { corosync, drivers, guests, replication, requests, syncCopies, report },
     substitutes.syncMechanics,
   );
   const checks = new StartChecks(context, { sources: snapshots.sources, mirrors, inventory });

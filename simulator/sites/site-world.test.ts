@@ -58,6 +58,24 @@ for (const seconds of LONG ? [1, 20] : [])
   });
 
 if (LONG)
+  test("a standby role from an etcd backup does not end a synchronous copy", async () => {
+    const nodes = ["a1", "a2", "a3", "b1"].map((name) => [name, { power: true, network: true, site: name[0] }]);
+    const jobs = { a2: { schedule: "daily", synchronous: "Continue" } };
+    const m100 = { node: "a1", machine: true, volumes: 1, mirror: { interval: 10 }, jobs };
+    const setup = { nodes: Object.fromEntries(nodes), services: { m100 } };
+    const [toB, toA] = ["b", "a"].map((site) => ({ op: "promote", site, all: true }));
+    const [backup, restore] = ["store.backup", "store.restore"].map((op) => ({ op, site: "a" }));
+    const steps = [[toB], [backup], [toA], [{ op: "node.power", node: "a1", on: false }, restore]];
+    const times = { step_times: [15, 28, 30, 55], end_time: 70 };
+    const events = await untilViolation(parseScenario({ cluster: { standby_copies: 1 }, setup, steps, ...times }));
+    assert.ok(events.some(({ t, kind, state }) => t > 30 && kind === "sync.record" && state === "InSync"));
+    assert.deepEqual(
+      events.filter((event) => event.class === "violation" || event.kind === "sync.kept"),
+      [],
+    );
+  });
+
+if (LONG)
   test("only the ledger holds a promoted guest whose copy and backup of etcd predate its mirror", async () => {
     const scenario = readScenario(join(FOLDER, "etcd-from-before-mirror.json"));
     assert.ok((await violations({ ...scenario, defect: "mirror-forgotten" })).includes("guest.runs-twice"));

@@ -12,9 +12,12 @@ export interface RequestGuard {
   /** Whether an etcd restore is ruled out or settled. If so, read the request again, uncached, before executing it. */
   isSettled(): Promise<boolean>;
   /** Waits for `isSettled`, and until the named Guest shows its last run. @throws QuorateError Aborted */
-  untilSettled(guestName?: string, signal?: AbortSignal): Promise<void>;
-  /** Saves the ledger when a request changes or ends, so that its revival is detected even after a reboot. */
-  track<T extends KubeObject>(cache: WatchCache<T>, isOpen: (object: T) => boolean): void;
+  untilSettled(guestName: string, signal?: AbortSignal): Promise<void>;
+  /**
+   * Saves the ledger when a request changes or ends, so that its revival is detected even after a reboot.
+   * @param requestOf whether the object's spec has an open request, or else a fingerprint of its requests
+   */
+  track<T extends KubeObject>(cache: WatchCache<T>, requestOf: (object: T) => boolean | string): void;
 }
 
 export function requestGuard(
@@ -28,7 +31,7 @@ export function requestGuard(
     if (isBehind || mayBeRestored() || cluster === undefined) return false;
     return findCondition(await client.get(CLUSTERS, cluster.metadata), STORE_WENT_BACK)?.status !== "True";
   };
-  const lacksRun = (name = "") => {
+  const lacksRun = (name: string) => {
     const guest = caches.guest(name);
     return guest !== undefined && ledger.knowsLaterRun(guest);
   };
@@ -45,10 +48,11 @@ export function requestGuard(
         await clock.sleep(POLL_MS, signal);
       }
     },
-    track: (cache, isOpen) => {
+    track: (cache, requestOf) => {
       subscribeToFingerprints(
         cache,
-        (object) => (object !== undefined && isOpen(object) ? `${object.metadata.generation}` : ""),
+        (object) =>
+          object !== undefined && requestOf(object) ? `${object.metadata.generation} ${requestOf(object)}` : "",
         () => ledger.recordChange(),
       );
     },

@@ -10,7 +10,7 @@ import {
   isUnverified,
   stableUid,
 } from "../../../crds/index.ts";
-import { classify } from "../../../lib/errors.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import { execute, remove, rfc3339 } from "../../../lib/kube/index.ts";
 import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import { patchStatus } from "../../runtime/index.ts";
@@ -72,7 +72,7 @@ export async function cleanUp(
 async function confirmedObjects(parts: BackupParts, store: BackupStore): Promise<readonly Backup[]> {
   const objects = await objectsOf(parts, store);
   if (!objects.some(({ spec }) => spec.state === "Discarded")) return objects;
-  await parts.requests.untilSettled();
+  if (!(await parts.requests.isSettled())) throw new QuorateError("StoreLocked", "etcd may have been restored");
   return objectsOf(parts, store);
 }
 

@@ -82,6 +82,8 @@ export class NodeBackups {
     this.#stores = cache(BACKUP_STORES);
     this.#backups = cache(BACKUPS, { labelSelector: `${BACKUP_IN_USE_LABEL}=true` });
     this.#restores = cache(RESTORES);
+    // A store's request changes with the set of discarded Backups, which this agent does not cache.
+    this.#parts.requests.track(this.#stores, ({ status }) => status?.request ?? false);
     this.#parts.requests.track(this.#restores, ({ spec, status }) => spec.inPlace && !status?.completionTime);
   }
 

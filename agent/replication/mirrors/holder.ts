@@ -111,9 +111,9 @@ export class Holder {
   }
 
   async #reconcile(mirror: GuestMirror, signal: AbortSignal): Promise<void> {
-    const { node, log, peer, replication } = this.#parts;
-    const { role, vmid = 0, nodeNames = [] } = mirror.status ?? {};
-    if (!this.#isHolder(mirror)) return replication.saveClones(vmid);
+    const { node, log, peer } = this.#parts;
+    const { role, nodeNames = [] } = mirror.status ?? {};
+    if (!this.#isHolder(mirror)) return this.#endClones(mirror);
     const isNamed = nodeNames.includes(node);
     if (!isNamed && role === "Primary") return this.#write(mirror, undefined);
     let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };
@@ -122,7 +122,7 @@ export class Holder {
       // The list is empty if `ClusterPeer.spec.accept` rejects the guest. Do not report its copies as missing then.
       if (volumes.length === 0) return;
       // End any synchronous replication to this node, or the copies here could be mistaken for the guest's disks.
-      if (isReleased(mirror)) await replication.saveClones(vmid);
+      if (isReleased(mirror)) await this.#endClones(mirror);
       await this.#reassign(mirror, volumes);
       let held = await this.#ours(mirror, volumes);
       entry = entryOf(node, held, volumes.length);
@@ -144,6 +144,15 @@ export class Holder {
       await this.#write(mirror, { ...entry, ...failure });
       throw error;
     }
+  }
+
+  /** Ends synchronous replication to this node, unless its copies show that the role is from an etcd backup. */
+  async #endClones(mirror: GuestMirror): Promise<void> {
+    const { replication, storages } = this.#parts;
+    const { epoch = 0, vmid = 0 } = mirror.status ?? {};
+    const volumes = this.#volumesOf(mirror).filter(({ storage }) => storages.of(storage) !== undefined);
+    const held = await heldOf(volumes, this.#parts);
+    if (epochOn(held.map(({ state }) => state)) <= epoch) await replication.saveClones(vmid);
   }
 
   /** Gives the volumes one uid on all nodes, if this site's Guest is gone. Nodes that were off may have another. */

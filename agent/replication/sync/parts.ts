@@ -9,6 +9,7 @@ import {
 import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Guests, GuestWatch } from "../../guests/drivers/index.ts";
+import type { RequestGuard } from "../../ha/ledger/index.ts";
 import type { SyncRequest } from "../../peer/index.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
 import { copyOnTarget, type NodeReplication } from "../jobs/index.ts";
@@ -20,6 +21,7 @@ export interface SyncParts extends NodeContext {
   readonly drivers: Guests;
   readonly guests: GuestWatch;
   readonly replication: NodeReplication;
+  readonly requests: RequestGuard;
   readonly syncCopies: SyncCopies;
   /** Publishes the state of this node's disks and copies in its DiskInventory object. */
   readonly report: () => Promise<void>;
