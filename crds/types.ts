@@ -8158,7 +8158,7 @@ export interface GuestMirrorStatus {
    */
   caughtUp?: string;
   /**
-   * At a primary: why the guest cannot be stopped for a planned promotion.
+   * At a primary: why the guest cannot be stopped or sent for a planned promotion.
    */
   obstacle?: string;
   /**

@@ -189,7 +189,7 @@ spec:
                 obstacle:
                   type: string
                   maxLength: 1024
-                  description: 'At a primary: why the guest cannot be stopped for a planned promotion.'
+                  description: 'At a primary: why the guest cannot be stopped or sent for a planned promotion.'
                 handover:
                   type: string
                   maxLength: 64
