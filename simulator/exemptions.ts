@@ -10,6 +10,7 @@ import {
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
   nodeLeaseName,
+  REPLICATION_JOBS,
 } from "../crds/index.ts";
 import { LEASES, leaseHolder, NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
@@ -164,6 +165,17 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/replication.md#failed-runs",
     applies: ({ details: { node, target, withinMs }, health }) =>
       !health.canSend(String(node), String(target), Number(withinMs)),
+  },
+  "copy-without-job": {
+    rules: /^leak/,
+    because: "the sealed clones are the newest data of a copy that no job updates, and expire with it",
+    see: "reference/storage.md#unused-disks",
+    applies: ({ subject, details: { node }, world: { api, disks } }) => {
+      const guest = disks.writers.get(subject.replace("synchronous clones of ", ""));
+      const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest?.name);
+      const hasCopy = guest !== undefined && disks.at(String(node)).startable(guest.volumes)?.name !== undefined;
+      return hasCopy && jobs.every(({ status }) => status?.targetNodeName !== node);
+    },
   },
   "not-adopted": {
     rules: new RegExp(`${PROGRESS.source}|^data\\.not-sent`),
