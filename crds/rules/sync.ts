@@ -53,10 +53,13 @@ export function precedesSealed(
   return run === sealed.run && (isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? ""));
 }
 
-/** The guest's only synchronous job: the oldest active one with that mode. */
+/** The guest's only synchronous job: the oldest active one with that mode, preferring those that have a target. */
 export function syncJobOf(guest: string, jobs: readonly ReplicationJob[]): ReplicationJob | undefined {
   const asks = (job: ReplicationJob) => job.spec.mode === "Synchronous" && job.spec.guestName === guest;
-  return jobs.filter((job) => asks(job) && isActiveJob(job)).sort(byAge)[0];
+  const active = jobs.filter((job) => asks(job) && isActiveJob(job)).sort(byAge);
+  return (
+    active.find(({ status }) => !status?.sourceNodeName || status.sourceNodeName !== status.targetNodeName) ?? active[0]
+  );
 }
 
 /** Whether the guest may run only while its synchronous target receives its writes (`onTargetFailure: Pause`). */

@@ -345,6 +345,20 @@ if (LONG) {
       assert.deepEqual(new Set(mock.calls.map((call) => call.arguments[3].bytesPerSecond)), new Set([limit]));
     });
 
+  test("with Pause and a job for each host, the guest waits after a failover, and joins the other job", async () => {
+    const job = { schedule: "daily", synchronous: "Pause" };
+    const guest = { jobs: { node1: job, node2: job } };
+    const { records, start } = await play({ 20: power("node1"), 55: power("node1", true) }, 80, { guest });
+    const joined = records.flatMap(({ state, target }) => (state === "InSync" ? target : []));
+    assert.deepEqual(
+      [start, joined],
+      [
+        ["node2", 0],
+        ["node2", "node1"],
+      ],
+    );
+  });
+
   test("with Pause, a guest on its job's target runs", async () => {
     assert.ok(written((await observe({}, 30, { ...pause, guest: { node: "node2" } })).world) > 5);
   });

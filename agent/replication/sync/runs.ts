@@ -1,13 +1,26 @@
 /** The snapshot transfers that synchronous replication needs, and the source's checks before it detaches a target. */
+import { addAbortListener } from "node:events";
 import { bytesOf, type Guest, isSealed, type ReplicationJob, syncInForce, syncJobOf } from "../../../crds/index.ts";
 import type { GuestLock } from "../../runtime/index.ts";
 import { afterSession, restamp } from "../../storage/drivers/index.ts";
 import { targetOf } from "../jobs/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
-export function lockForRun({ locks }: SyncParts, job: ReplicationJob, signal: AbortSignal): Promise<GuestLock> {
+/** @param endsWait aborts the wait for the lock, but not the run */
+export async function lockForRun(
+  { locks }: SyncParts,
+  job: ReplicationJob,
+  signal: AbortSignal,
+  endsWait = signal,
+): Promise<GuestLock> {
   const request = { operation: "Replication", name: job.metadata.name, target: targetOf(job) } as const;
-  return locks.acquire(job.spec.guestName, request, signal);
+  const wait = new AbortController();
+  using _listener = addAbortListener(endsWait, () => wait.abort(endsWait.reason));
+  return await locks.acquire(
+    job.spec.guestName,
+    request,
+    endsWait === signal ? signal : AbortSignal.any([signal, wait.signal]),
+  );
 }
 
 /** @param isAwaited the guest or a move waits for this run, so the job's bandwidth limit does not apply */

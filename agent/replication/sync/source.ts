@@ -320,10 +320,11 @@ export class Source {
     if (await this.#isUnsupported(guest)) return;
     this.#lock = locks.tryAcquire(this.#name, LOCK);
     if (this.#lock === undefined) return;
+    const displaced = this.#lock.signal;
     this.#joining = { job, outdated: new AbortController() };
     const holds = job.spec.onTargetFailure === "Pause";
     // Other operations wait for the join of a paused guest, or they could keep it paused.
-    const signal = AbortSignal.any([stopping, this.#joining.outdated.signal, ...(holds ? [] : [this.#lock.signal])]);
+    const signal = AbortSignal.any([stopping, this.#joining.outdated.signal, ...(holds ? [] : [displaced])]);
     if (holds && !wasHeld) await source.hold(this.#name);
     const unique = `${await this.#parts.host.bootId()} ${clock.elapsedMs()} ${guest.metadata.uid}`;
     const id = createHash("sha256").update(unique).digest("hex").slice(0, 16);
@@ -341,7 +342,8 @@ export class Source {
       this.mayBeStamped = true;
       await stampSession(this.#parts, guest, id);
       // Block other replication runs until the target has cloned the snapshot sent below, which they could prune.
-      using turn = await lockForRun(this.#parts, job, signal);
+      // An operation that this waits for may itself wait for the join to end.
+      using turn = await lockForRun(this.#parts, job, signal, displaced);
       const replicate = () => sendRun(this.#parts, guest, job, turn.signal, holds);
       // `source.join` validates the response.
       const prepare = () =>
@@ -349,8 +351,8 @@ export class Source {
       const { disks } = syncVolumes(this.#parts, guest);
       await source.join({ guest: this.#name, id }, { disks, replicate, prepare, signal });
     } catch (error) {
-      const reason = signal.aborted ? "OtherOperation" : "JoinFailed";
-      if (!signal.aborted) this.#failedJoins++;
+      const reason = signal.aborted || error === displaced.reason ? "OtherOperation" : "JoinFailed";
+      if (reason === "JoinFailed") this.#failedJoins++;
       // Disconnect the target before updating the Guest's status. Its copy was never InSync, so no failover can use it.
       await source.leave({ guest: this.#name, id });
       await this.#stampEnd(id);

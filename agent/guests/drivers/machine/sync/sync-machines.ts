@@ -75,7 +75,11 @@ export class SyncMachines {
 
   async whyUnsupported(key: GuestKey): Promise<string | undefined> {
     const { host, support, disksOf } = this.#parts;
-    if ((await disksOf(key)).size === 0) return "it does not run as a machine of the driver QEMU with disks";
+    const { size } = await disksOf(key);
+    // A machine that has just exited has no disks either, and must not lose the protection of `Pause` by that.
+    if (size === 0 && (await this.#pidOf(key)) === 0)
+      throw new QuorateError("GuestNotRunning", `guest "${key.name}" has no QEMU process`);
+    if (size === 0) return "it does not run as a machine of the driver QEMU with disks";
     const { offer } = await support.require(key.name, {});
     const { stdout } = await host.run(offer.emulator, ["-drive", "format=help"], { timeoutMs: TIMEOUT_MS });
     // The first line of QEMU's `-drive format=help` lists the writable formats, the second the read-only ones.
