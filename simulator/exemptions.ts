@@ -84,9 +84,9 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.unused/,
     because: "only its fence device may fence the guest's host, and that device does not work",
     see: "concepts/fencing.md#fence-devices",
-    applies: ({ details: { unfenced }, world }) =>
-      world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: String(unfenced) })?.spec.fencing.mode ===
-        "Hardware" && !world.fenceDevices.working.has(String(unfenced)),
+    applies: (failure) =>
+      failure.world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: String(failure.details.unfenced) })?.spec
+        .fencing.mode === "Hardware" && !hasOtherProof(failure),
   },
   "isolated-running": {
     rules: /^late-fence/,
@@ -168,13 +168,16 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "copy-without-job": {
     rules: /^leak/,
-    because: "the sealed clones are the newest data of a copy that no job updates, and expire with it",
+    because: "the sealed clones are the newest data of a copy that no job updates, and stay as long as it does",
     see: "reference/storage.md#unused-disks",
     applies: ({ subject, details: { node }, world: { api, disks } }) => {
       const guest = disks.writers.get(subject.replace("synchronous clones of ", ""));
       const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest?.name);
-      const hasCopy = guest !== undefined && disks.at(String(node)).startable(guest.volumes)?.name !== undefined;
-      return hasCopy && jobs.every(({ status }) => status?.targetNodeName !== node);
+      const { id, wasInSync, disks: cloned = [] } = disks.sync.clones.get(`${guest?.name}@${node}`) ?? {};
+      const areNewest = cloned.some(
+        ({ ref }) => disks.at(String(node)).find(ref)?.snapshots.at(-1)?.stamp?.sessionId === id,
+      );
+      return wasInSync === true && areNewest && jobs.every(({ status }) => status?.targetNodeName !== node);
     },
   },
   "not-adopted": {
