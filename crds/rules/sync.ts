@@ -55,20 +55,27 @@ export function precedesSealed(
 
 /** The guest's only synchronous job: the oldest active one with that mode, preferring those that have a target. */
 export function syncJobOf(guest: string, jobs: readonly ReplicationJob[]): ReplicationJob | undefined {
+  const active = syncJobsOf(guest, jobs);
+  return active.find((job) => idleOn(job) === undefined) ?? active[0];
+}
+
+function syncJobsOf(guest: string, jobs: readonly ReplicationJob[]): ReplicationJob[] {
   const asks = (job: ReplicationJob) => job.spec.mode === "Synchronous" && job.spec.guestName === guest;
-  const active = jobs.filter((job) => asks(job) && isActiveJob(job)).sort(byAge);
-  return (
-    active.find(({ status }) => !status?.sourceNodeName || status.sourceNodeName !== status.targetNodeName) ?? active[0]
-  );
+  return jobs.filter((job) => asks(job) && isActiveJob(job)).sort(byAge);
+}
+
+/** The job's target, if the guest is on it and the controller has found no node to reverse the job to. */
+function idleOn({ status }: ReplicationJob): string | undefined {
+  return status?.sourceNodeName === status?.targetNodeName ? status?.sourceNodeName : undefined;
 }
 
 /** Whether the guest may run only while its synchronous target receives its writes (`onTargetFailure: Pause`). */
 export function pausesWithoutTarget(guest: Guest, jobs: readonly ReplicationJob[]): boolean {
-  const { spec, status } = syncJobOf(guest.metadata.name, jobs) ?? {};
+  const { spec } = syncJobOf(guest.metadata.name, jobs) ?? {};
   if (spec?.onTargetFailure !== "Pause" || whyNotSynchronous(guest) !== undefined) return false;
   const { lastNodeName = "", run, synchronous: record } = guest.status ?? {};
-  // The guest has started on the job's target, and the controller has found no node to reverse the job to.
-  if (status?.sourceNodeName === lastNodeName && status.targetNodeName === lastNodeName) return false;
+  // The jobs' statuses follow a move one by one.
+  if (syncJobsOf(guest.metadata.name, jobs).every((job) => idleOn(job) === lastNodeName)) return false;
   return !(record?.reason === "NotSupported" && record.sourceNodeName === lastNodeName && record.run === run?.number);
 }
 

@@ -359,6 +359,19 @@ if (LONG) {
     );
   });
 
+  test("with Pause, a relocation does not wait for a join that waits for it", async () => {
+    const [first, second] = ["node2", "node3"].map((target) => ({
+      op: "service.move",
+      service,
+      target,
+      mode: "restart",
+    }));
+    const guest = withThird("Pause", { schedule: "daily" });
+    // At these times, the join begins while the second relocation holds its lock.
+    const { start, state } = await play({ 20.6: first, 20.65: second }, 40, { guest: { ...guest, volumes: 1 } });
+    assert.deepEqual([start, state], [["node3", 0], "InSync"]);
+  });
+
   test("with Pause, a guest on its job's target runs", async () => {
     assert.ok(written((await observe({}, 30, { ...pause, guest: { node: "node2" } })).world) > 5);
   });

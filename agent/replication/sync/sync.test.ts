@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pausesWithoutTarget } from "../../../crds/index.ts";
-import { afterReading, stampOfClones } from "./copies.ts";
+import { afterReading, stampOfClones, unreplicatedVolumes } from "./copies.ts";
 import { hasMajorityContact, sourceStep } from "./step.ts";
 
 test("a target stops confirming after a gap, a reboot or a restore, and never starts again", () => {
@@ -79,4 +79,30 @@ test("an overgrown session is renewed, after a run, and a growth that keeps fail
   view.session.sizes = { root: 2 ** 20 };
   const growth = (keepsLeaving, sessionAgeMs) => sourceStep({ ...view, keepsLeaving, sessionAgeMs }).type;
   assert.deepEqual([growth(false, 0), growth(true, 0), growth(true, 700_000)], ["Leave", "Wait", "Leave"]);
+});
+
+test("Pause holds while the statuses of two jobs follow a failover", () => {
+  const job = (node) => ({
+    metadata: { name: `db1.${node}` },
+    spec: { guestName: "db1", mode: "Synchronous", onTargetFailure: "Pause" },
+    status: { sourceNodeName: node, targetNodeName: node },
+  });
+  for (const lastNodeName of ["n1", "n2"]) {
+    const guest = { metadata: { name: "db1" }, spec: { machine: {} }, status: { lastNodeName } };
+    assert.ok(pausesWithoutTarget(guest, [job("n1"), job("n2")]));
+    assert.ok(!pausesWithoutTarget(guest, [job(lastNodeName)]));
+  }
+});
+
+test("a removed volume counts as unreplicated until the guest has released it", () => {
+  const spec = {
+    volumes: [
+      { name: "root", replicate: true },
+      { name: "swap", replicate: false },
+    ],
+  };
+  const volumes = ["root", "swap", "old"].map((name) => ({ name }));
+  const of = (status) =>
+    unreplicatedVolumes({ spec, status: { volumes, conditions: [{ type: "RestartRequired", status }] } });
+  assert.deepEqual([of("True"), of("False")], [["swap", "old"], ["swap"]]);
 });

@@ -32,6 +32,7 @@ import {
   type Reading,
   type SyncCopy,
   stampOfClones,
+  unreplicatedVolumes,
 } from "./copies.ts";
 import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
@@ -77,8 +78,13 @@ export class Target {
       if (left) await (!left.copy.isStamped && isStillOnSource(left) ? this.#discard(name) : this.#retire(left));
       const { volumes, disks, others } = syncVolumes(this.#parts, guest);
       const isStamped = (await this.#inspect(disks)).every(({ versions }) => versions.at(-1)?.stamp?.sessionId === id);
-      const unreplicated = volumesOf(guest).flatMap(({ name, replicate }) => (replicate ? [] : name));
-      const origin = { source: from, run: record.run ?? 0, volumes, unreplicated, isStamped };
+      const origin = {
+        source: from,
+        run: record.run ?? 0,
+        volumes,
+        unreplicated: unreplicatedVolumes(guest),
+        isStamped,
+      };
       await syncCopies.set(name, { guest: name, id, ...reading, ...origin, isConfirmed: true });
       const exported = await this.#clones.prepare(session, { disks, others, address });
       void report();
@@ -128,13 +134,14 @@ export class Target {
    * that the guest runs nowhere, and that no replication run arrives meanwhile.
    */
   async applyClones(name: string): Promise<void> {
-    const { node, namespace, caches, client, clock, log } = this.#parts;
+    const { node, namespace, caches, client, clock, log, syncCopies } = this.#parts;
     const cluster = await client.get(CLUSTERS, { namespace, name: caches.cluster()?.metadata.name ?? "" });
     const apply = async ({ guest, copy }: Found) => {
       if (guest === undefined) return;
       if (guest.status?.nodeName !== node) throw new QuorateError("WrongNode", `Guest "${name}" has left ${node}`);
       const { stamp, added, snapshot } = await this.#startOf(guest, copy);
       if (stamp === undefined) return this.#retire({ guest, copy });
+      await syncCopies.set(name, { ...copy, use: "Start" });
       await this.#rollBack(copy, [...((await this.#session(name))?.others ?? []), ...added], snapshot);
       // A confirmed copy has every write of the guest, so it ranks as new as the guest's own disks.
       const hasAll = copy.isConfirmed && added.length === 0 && syncInForce(guest)?.state === "InSync";
@@ -156,9 +163,12 @@ export class Target {
    * @returns the copy and its Guest, or undefined if no copy remains
    */
   async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
-    const { node, clock, syncCopies, report } = this.#parts;
+    const { node, clock, storages, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
+    // An interrupted start may have left a copy under a temporary name.
+    for (const ref of before.use === "Start" ? before.volumes : [])
+      await storages.of(ref.storage)?.replication?.finishRecoveryPoint(ref);
     // Report the copy as usable again after a lack of space, so that HA retries the start.
     const isRetryDue = clock.elapsedMs() - (syncCopies.noSpaceAt.get(name) ?? Infinity) >= AFTER_NO_SPACE_MS;
     if (isRetryDue) syncCopies.noSpaceAt.delete(name);
@@ -183,6 +193,8 @@ export class Target {
     if (isOpen && (guest?.status?.state !== "Stopped" || (await this.#needed(found)).length > 0)) return found;
     await this.#clones.seal(copy);
     if (guest === undefined && (await this.#isRemoved(copy))) return void (await this.#discard(name));
+    // Without their copies, the clones cannot be ranked.
+    if (wasInSync && placed(found).some(({ storage }) => storages.of(storage) === undefined)) return found;
     // The clones of a deleted Guest stay, as its copies do, because it may be created again.
     const isNewest = guest
       ? (await this.#startOf(guest, copy)).stamp
@@ -287,7 +299,6 @@ export class Target {
   async #apply(copy: SyncCopy, added: readonly VolumeRef[], stamp: Stamp): Promise<void> {
     const { clock, log, report, syncCopies } = this.#parts;
     if (syncCopies.noSpaceAt.has(copy.guest)) throw noSpace(this.#parts, copy);
-    await syncCopies.set(copy.guest, { ...copy, use: "Start" });
     try {
       await this.#clones.applyClones(copy, () => stamp, added);
     } catch (error) {
