@@ -126,9 +126,10 @@ export function isInUse(guest: Guest, volume: string): boolean {
   return !pendingVolumes(guest).has(volume) && volumesOf(guest).some((each) => each.name === volume && each.replicate);
 }
 
-/** The volumes to which the guest may write without a clone. Until a restart, that includes removed ones. */
+/** The volumes to which the guest may write without a clone. That includes removed ones until it releases them. */
 export function unreplicatedVolumes(guest: Guest): string[] {
-  const mayHaveRemoved = findCondition(guest, "RestartRequired")?.status === "True";
+  const whileAttached = guest.spec.machine?.hotPlug === "Enabled" ? "DeviceNotReleased" : "SpecChanged";
+  const mayHaveRemoved = findCondition(guest, "RestartRequired")?.reason === whileAttached;
   const names = [...volumesOf(guest), ...((mayHaveRemoved && guest.status?.volumes) || [])].map(({ name }) => name);
   return [...new Set(names)].filter((name) => !volumesOf(guest).some((each) => each.name === name && each.replicate));
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pausesWithoutTarget } from "../../../crds/index.ts";
+import { nextStamp } from "../../storage/drivers/index.ts";
 import { afterReading, stampOfClones, unreplicatedVolumes } from "./copies.ts";
 import { hasMajorityContact, sourceStep } from "./step.ts";
 
@@ -102,7 +103,17 @@ test("a removed volume counts as unreplicated until the guest has released it", 
     ],
   };
   const volumes = ["root", "swap", "old"].map((name) => ({ name }));
-  const of = (status) =>
-    unreplicatedVolumes({ spec, status: { volumes, conditions: [{ type: "RestartRequired", status }] } });
-  assert.deepEqual([of("True"), of("False")], [["swap", "old"], ["swap"]]);
+  const of = (reason) =>
+    unreplicatedVolumes({
+      spec: { ...spec, machine: { hotPlug: "Enabled" } },
+      status: { volumes, conditions: [{ type: "RestartRequired", reason }] },
+    });
+  assert.deepEqual([of("DeviceNotReleased"), of("SpecChanged")], [["swap", "old"], ["swap"]]);
+});
+
+test("a snapshot includes the earlier sessions although a hot-plugged disk lacks them", () => {
+  const added = { run: 1, sequence: 0, dataTime: "2026-01-01T00:00:00Z", sessionId: "2".repeat(16) };
+  const includedSessionIds = ["1".repeat(16)];
+  const disks = [{ ...added, includedSessionIds }, added].map((stamp) => ({ stamp, versions: [] }));
+  assert.deepEqual(nextStamp(disks, { atRest: false, wallMs: 0 }).includedSessionIds, includedSessionIds);
 });

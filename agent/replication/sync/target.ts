@@ -248,7 +248,13 @@ export class Target {
 
   /** Deletes the clones that a snapshot includes, or that were never complete. The others become recovery points. */
   async #retire({ guest, copy }: Found): Promise<void> {
-    const { clock, log, replication, syncCopies } = this.#parts;
+    const { clock, log, node, replication, storages, syncCopies } = this.#parts;
+    const unknown = copy.volumes.find(({ storage }) => storages.of(storage) === undefined);
+    if (copy.wasInSync && unknown)
+      throw new QuorateError(
+        "StorageMissing",
+        `storage "${unknown.storage}" has the synchronous copy of "${copy.guest}"; define it for ${node} in the Cluster again`,
+      );
     const needed = copy.isStamped && !copy.wasInSync ? [] : await this.#needed({ guest, copy });
     if (needed.length > 0) {
       await syncCopies.set(copy.guest, { ...copy, isConfirmed: false, use: "RecoveryPoint" });

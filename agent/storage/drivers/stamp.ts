@@ -94,8 +94,9 @@ export function nextStamp(
   // other nodes. To exceed their numbers too, use at least the seconds since the guest started.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
   const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
-  // A disk that was just added has no sessions in its stamp.
-  const sessions = sessionsIn(disks.findLast(({ stamp }) => stamp?.sessionId ?? stamp?.includedSessionIds)?.stamp);
+  // A disk that was just added lacks the earlier sessions in its stamp.
+  const count = ({ stamp }: Stamped) => (stamp?.includedSessionIds?.length ?? 0) + (stamp?.sessionId ? 1 : 0);
+  const sessions = sessionsIn(disks.toSorted((a, b) => count(a) - count(b)).at(-1)?.stamp);
   const end = atRest && { final: true as const, ...afterSession(sessions) };
   return { run, sequence, ...sessions, ...end, dataTime: rfc3339(wallMs) };
 }
