@@ -1,5 +1,5 @@
 /** The request and the response with which two agents begin a session of synchronous replication. */
-import { number, type Of, optional, record, text } from "../runtime/index.ts";
+import { list, number, type Of, optional, record, text } from "../runtime/index.ts";
 
 /** Synchronous replication opens a migration channel to the target's agent under this name. Older agents reject it. */
 export const SYNC_CHANNEL = "synchronous";
@@ -8,7 +8,13 @@ export const SYNC_CHANNEL = "synchronous";
  * Asks the target to export clones of its copy of `guest`, for the session `id`. With `completeId`, it instead states
  * that the clones of that session are complete. `id` is empty then, so that an agent of 0.2.0 refuses the request.
  */
-export const syncRequest = record({ guest: text, id: text, completeId: optional(text) });
+export const syncRequest = record({
+  guest: text,
+  id: text,
+  completeId: optional(text),
+  /** The volumes that the machine has, including any that have left the spec. */
+  attached: optional(list(text)),
+});
 export type SyncRequest = Of<typeof syncRequest>;
 
 /**

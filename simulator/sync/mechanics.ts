@@ -73,6 +73,9 @@ class MemorySource implements SyncSource {
   }
 
   whyUnsupported = async () => undefined;
+  attachedVolumes = async (guest: string) => [
+    ...(this.#here.disks.openOn(guest, this.#here.node)?.storages.keys() ?? []),
+  ];
   stateFingerprint = async () => "";
   close(): void {}
 

@@ -372,6 +372,29 @@ if (LONG) {
     assert.deepEqual([start, state], [["node3", 0], "InSync"]);
   });
 
+  test("a deleted job's clones stay until the job that replaces it is in sync", async () => {
+    const guest = withThird("Continue", { schedule: "daily", synchronous: "Continue" });
+    const cut = { op: "transfer.link", node: "node3", up: false };
+    assertStartsFromClones(
+      await observe({ 25: [cut, kill("node3"), deleteJob], 45: [...destroy, revive("node3")] }, 90, { guest }),
+    );
+    const { world } = await observe({ 25: deleteJob }, 70, { guest });
+    assert.deepEqual(
+      [world.api.all(REPLICATION_JOBS).length, [...world.disks.sync.clones.keys()]],
+      [1, [`${service}@node3`]],
+    );
+  });
+
+  test("a removed volume that stays attached is known to have no clone", async () => {
+    const { world } = await observe({ 15: remove, 20: link(false), 28: link(true) }, 50, {
+      guest: { hot_plug: false },
+    });
+    editStateFile(world, (state) => {
+      assert.deepEqual(JSON.parse(state).unreplicated, ["disk2"]);
+      return state;
+    });
+  });
+
   test("with Pause, a guest on its job's target runs", async () => {
     assert.ok(written((await observe({}, 30, { ...pause, guest: { node: "node2" } })).world) > 5);
   });

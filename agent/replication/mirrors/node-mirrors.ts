@@ -298,7 +298,10 @@ export class NodeMirrors {
     if (isReleased(mirror)) return { operation: "Standby", name: `of ${peer}` } as const;
     if (phase === "Promoting") return { operation: "Activation", name: `from ${peer}` } as const;
     const isActive = role !== "Standby" && (phase ?? "Active") === "Active";
-    return isActive ? undefined : ({ operation: "Handover", name: `to ${peer}` } as const);
+    // A demoted guest may already run at the peer, so a paused one must not resume here.
+    return isActive
+      ? undefined
+      : ({ operation: "Handover", name: `to ${peer}`, keepsSession: phase !== "Demoting" } as const);
   }
 
   #mayForward(vmid: number, from: string): Verdict | undefined {

@@ -1,12 +1,5 @@
 /** Stores the state of the disk clones that receive synchronous writes here, and adds it to the DiskInventory. */
-import {
-  type DiskReport,
-  findCondition,
-  type Guest,
-  pendingVolumes,
-  syncInForce,
-  volumesOf,
-} from "../../../crds/index.ts";
+import { type DiskReport, type Guest, pendingVolumes, syncInForce, volumesOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
 import { boolean, list, number, PATHS, record, StateFile, text } from "../../runtime/index.ts";
@@ -124,14 +117,6 @@ export function covers({ volumes }: SyncCopy, volume: string, storage: string): 
 /** Whether the guest uses the volume. The copies of other volumes have no bearing on the age of its data. */
 export function isInUse(guest: Guest, volume: string): boolean {
   return !pendingVolumes(guest).has(volume) && volumesOf(guest).some((each) => each.name === volume && each.replicate);
-}
-
-/** The volumes to which the guest may write without a clone. That includes removed ones until it releases them. */
-export function unreplicatedVolumes(guest: Guest): string[] {
-  const whileAttached = guest.spec.machine?.hotPlug === "Enabled" ? "DeviceNotReleased" : "SpecChanged";
-  const mayHaveRemoved = findCondition(guest, "RestartRequired")?.reason === whileAttached;
-  const names = [...volumesOf(guest), ...((mayHaveRemoved && guest.status?.volumes) || [])].map(({ name }) => name);
-  return [...new Set(names)].filter((name) => !volumesOf(guest).some((each) => each.name === name && each.replicate));
 }
 
 /** Whether the volume was added after the session began. The machine got it only afterwards, so it needs no clone. */

@@ -34,11 +34,11 @@ export class NodeSync {
     parts.caches.subscribe(() => {
       this.#hasNews = true;
     });
-    this.#mechanics.serve(async (from, { completeId, ...session }) => {
+    this.#mechanics.serve(async (from, { completeId, attached = [], ...session }) => {
       if (parts.caches.guest(session.guest) === undefined)
         throw new QuorateError("GuestNotFound", `${parts.node} knows no such Guest`);
       if (completeId !== undefined) return this.#target.complete(from, { ...session, id: completeId });
-      return this.#target.prepare(from, session).finally(() => this.#cloned.set(session.guest, undefined));
+      return this.#target.prepare(from, session, attached).finally(() => this.#cloned.set(session.guest, undefined));
     });
     parts.replication.guardClones({
       beforeRun: (vmid) => this.#beforeRun(vmid),

@@ -345,9 +345,9 @@ export class Source {
       // An operation that this waits for may itself wait for the join to end.
       using turn = await lockForRun(this.#parts, job, signal, displaced);
       const replicate = () => sendRun(this.#parts, guest, job, turn.signal, holds);
+      const request = { guest: this.#name, id, attached: await source.attachedVolumes(this.#name) };
       // `source.join` validates the response.
-      const prepare = () =>
-        ask(guest, targetOf(job), { guest: this.#name, id }, signal).finally(turn.release) as Promise<SyncExport>;
+      const prepare = () => ask(guest, targetOf(job), request, signal).finally(turn.release) as Promise<SyncExport>;
       const { disks } = syncVolumes(this.#parts, guest);
       await source.join({ guest: this.#name, id }, { disks, replicate, prepare, signal });
     } catch (error) {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pausesWithoutTarget } from "../../../crds/index.ts";
 import { nextStamp } from "../../storage/drivers/index.ts";
-import { afterReading, stampOfClones, unreplicatedVolumes } from "./copies.ts";
+import { afterReading, stampOfClones } from "./copies.ts";
 import { hasMajorityContact, sourceStep } from "./step.ts";
 
 test("a target stops confirming after a gap, a reboot or a restore, and never starts again", () => {
@@ -93,22 +93,6 @@ test("Pause holds while the statuses of two jobs follow a failover", () => {
     assert.ok(pausesWithoutTarget(guest, [job("n1"), job("n2")]));
     assert.ok(!pausesWithoutTarget(guest, [job(lastNodeName)]));
   }
-});
-
-test("a removed volume counts as unreplicated until the guest has released it", () => {
-  const spec = {
-    volumes: [
-      { name: "root", replicate: true },
-      { name: "swap", replicate: false },
-    ],
-  };
-  const volumes = ["root", "swap", "old"].map((name) => ({ name }));
-  const of = (reason) =>
-    unreplicatedVolumes({
-      spec: { ...spec, machine: { hotPlug: "Enabled" } },
-      status: { volumes, conditions: [{ type: "RestartRequired", reason }] },
-    });
-  assert.deepEqual([of("DeviceNotReleased"), of("SpecChanged")], [["swap", "old"], ["swap"]]);
 });
 
 test("a snapshot includes the earlier sessions although a hot-plugged disk lacks them", () => {

@@ -32,7 +32,6 @@ import {
   type Reading,
   type SyncCopy,
   stampOfClones,
-  unreplicatedVolumes,
 } from "./copies.ts";
 import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
@@ -60,8 +59,9 @@ export class Target {
   /**
    * Exports writable clones of the guest's copies over NBD, to receive its synchronous writes.
    * @param from the authenticated source node
+   * @param attached the machine's volumes. A source of 0.2.0 names none
    */
-  prepare(from: string, session: Session): Promise<SyncExport> {
+  prepare(from: string, session: Session, attached: readonly string[]): Promise<SyncExport> {
     const { node, caches, replication, syncCopies, report } = this.#parts;
     const { guest: name, id } = session;
     return this.#mutex.run(name, async () => {
@@ -78,11 +78,15 @@ export class Target {
       if (left) await (!left.copy.isStamped && isStillOnSource(left) ? this.#discard(name) : this.#retire(left));
       const { volumes, disks, others } = syncVolumes(this.#parts, guest);
       const isStamped = (await this.#inspect(disks)).every(({ versions }) => versions.at(-1)?.stamp?.sessionId === id);
+      const excluded = volumesOf(guest).flatMap(({ name, replicate }) => (replicate ? [] : name));
+      const unreplicated = [...new Set([...excluded, ...attached])].filter(
+        (name) => !volumes.some(({ volume }) => volume === name),
+      );
       const origin = {
         source: from,
         run: record.run ?? 0,
         volumes,
-        unreplicated: unreplicatedVolumes(guest),
+        unreplicated,
         isStamped,
       };
       await syncCopies.set(name, { guest: name, id, ...reading, ...origin, isConfirmed: true });
@@ -124,6 +128,14 @@ export class Target {
         throw new QuorateError(
           "Locked",
           `${this.#parts.node} keeps the copy of "${name}" while it is on record as in sync`,
+        );
+      const { state, synchronous } = found.guest?.status ?? {};
+      const successor = syncJobOf(name, this.#parts.caches.jobs());
+      // A policy replaces a job once another has a snapshot, which lacks the writes that were flushed since.
+      if (successor && state !== "Stopped" && synchronous?.state !== "InSync")
+        throw new QuorateError(
+          "Locked",
+          `${this.#parts.node} keeps the copy of "${name}" until ReplicationJob "${successor.metadata.name}" is in sync`,
         );
       await (isStillOnSource(found) ? this.#discard(name) : this.#retire(found));
     });

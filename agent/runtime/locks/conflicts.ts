@@ -151,13 +151,14 @@ export interface Holder {
    * for that repair, and so must not block it.
    */
   readonly isRepair?: boolean | undefined;
-  /** Set by a relocation whose guest must stay in sync until it has shut down. */
+  /** Whether the guest stays in sync until it has shut down for a relocation or handover. */
   readonly keepsSession?: boolean;
 }
 
 export function conflictOf(holder: Holder, request: Holder & { readonly operation: Operation }): Conflict {
   // A guest that shuts down for a promotion stays in sync. If it is paused for its target, it must be able to rejoin.
-  if (holder.operation === "Handover" && (request.isRepair || request.operation === "Synchronous")) return "Runs";
+  const rejoins = request.operation === "Synchronous" && holder.keepsSession !== false;
+  if (holder.operation === "Handover" && (request.isRepair || rejoins)) return "Runs";
   if (holder.operation === "Synchronous" && request.keepsSession) return "Runs";
   if (request.operation === "Synchronous" && holder.keepsSession) return "Runs";
   if (holder.operation === "Synchronous") return OUT_OF_SYNC.includes(request.operation) ? "Aborts" : "Runs";

@@ -20,6 +20,11 @@ export class HostSyncSource implements SyncSource {
     return drivers.sync.whyUnsupported({ namespace, name });
   }
 
+  attachedVolumes(name: string): Promise<string[]> {
+    const { drivers, namespace } = this.#parts;
+    return drivers.sync.attachedVolumes({ namespace, name });
+  }
+
   join({ guest: name, id }: Session, options: JoinOptions): Promise<void> {
     const { drivers, namespace } = this.#parts;
     const { disks, signal } = options;

@@ -48,6 +48,7 @@ export interface SourceStatus extends Session {
 export interface SyncSource {
   /** Why the running guest cannot replicate synchronously from this host. Undefined if it can. */
   whyUnsupported(guest: string): Promise<string | undefined>;
+  attachedVolumes(guest: string): Promise<string[]>;
   /**
    * Starts synchronous replication. Resolves when the target has durably caught up and gets each write. Call `leave`
    * after a failure. Until `leave`, disks cannot be added, removed, grown or moved, and the guest cannot migrate live.

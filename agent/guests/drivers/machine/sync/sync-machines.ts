@@ -88,6 +88,10 @@ export class SyncMachines {
     return lacking && `the QEMU of this host lacks the block driver ${lacking}`;
   }
 
+  async attachedVolumes(key: GuestKey): Promise<string[]> {
+    return [...(await this.#parts.disksOf(key)).keys()];
+  }
+
   /** Attaches a synchronous copy, which then receives every disk write of the machine. Call `leave` on any failure. */
   async join(key: GuestKey, { id, volumes, prepare, signal: outer }: Join): Promise<void> {
     if (this.#mutex.isTaken(guestId(key))) throw new QuorateError("Locked", `guest "${key.name}" joins or leaves`);
