@@ -773,7 +773,11 @@ describe("a node that leaves", () => {
     const resources = [{ metadata: { name: "web2" }, status: { targetNodeName: "n3" } }] as HAResource[];
     const arrives = without({ guests: [guest("web2", "n1")], resources, jobs: [] }, third);
     assert.match(found(arrives, "Removable", "n3") ?? "", /^False Needed: guest web2 on n3/, "on its way there");
-    const forced = without({ guests, jobs }, node(3, { removalPolicy: "Force" }, runs(1), leaving));
+    const reversed = job("web1", "n3");
+    const forced = without(
+      { guests, jobs: [...jobs, reversed] },
+      node(3, { removalPolicy: "Force" }, runs(1), leaving),
+    );
     assert.equal(forced.decision.step, "Leave");
     assert.deepEqual(
       forced.jobsToRemove.map(({ metadata }) => metadata.name),

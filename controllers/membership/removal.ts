@@ -45,8 +45,10 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   // Do not delete a ReplicationPolicy's jobs to the leaving node. The policy does, once it has made copies elsewhere.
   const ofPolicies = drains ? (policyJobsByCopy(jobs).get(name) ?? []) : [];
   const toHere = (jobsByTarget(jobs).get(name) ?? []).filter((job) => !ofPolicies.includes(job));
-  const jobsToRemove =
-    drains && guests.length > 0 ? [] : toHere.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  // The job of a guest on this node runs in reverse, and its copy is the data that remain in the cluster.
+  const isUnused = ({ metadata, spec }: ReplicationJob) =>
+    metadata.deletionTimestamp === undefined && !guests.some((guest) => guest.metadata.name === spec.guestName);
+  const jobsToRemove = drains && guests.length > 0 ? [] : toHere.filter(isUnused);
   const neededBy = drains ? neededFor(name, guests, toHere, ofPolicies) : undefined;
   const notOff = offProblem(node, alive, fenced);
   return { jobsToRemove, ...(neededBy === undefined ? {} : { neededBy }), ...(notOff === undefined ? {} : { notOff }) };
