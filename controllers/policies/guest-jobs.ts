@@ -117,8 +117,10 @@ function targetsFor(
     if (!fits || storageProblem(guest, name, cluster) !== undefined) return [];
     return [{ node: name, place: placeOf(name), isOnline: isOnline(node) }];
   });
+  // An asynchronous job does not replace a synchronous one.
+  const needsOwn = spec.mode === "Synchronous" && !byHand.some(({ job }) => job.spec.mode === "Synchronous");
   const chosen = chooseTargets({
-    count: count - byHand.length,
+    count: Math.max(count - byHand.length, needsOwn ? 1 : 0),
     candidates,
     taken: others.map(placeOf),
     present: new Map(made.map((each) => [each.target ?? "", copyTimeOf(each) !== undefined])),

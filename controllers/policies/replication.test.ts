@@ -90,6 +90,15 @@ describe("a ReplicationPolicy", () => {
     assert.equal(world.get<ReplicationJob>("ReplicationJob", "web1.n3").spec.schedule, "*/1");
   });
 
+  it("does not count an asynchronous job as its synchronous copy", () => {
+    const world = new World();
+    world.guest("web1", "n1", { tier: "web" });
+    world.apply("ReplicationJob", "web1.n3", { guestName: "web1", targetNodeName: "n3" });
+    world.apply(KIND, "all", { guestSelector: {}, mode: "Synchronous" });
+    world.settle();
+    assert.deepEqual(world.names("ReplicationJob"), ["web1.n3", "web1.n2"]);
+  });
+
   it("leaves a guest to an older policy, and reports it; the younger takes its jobs over when the older releases it", () => {
     const world = started();
     const uids = () => world.jobs().map(({ metadata }) => metadata.uid);

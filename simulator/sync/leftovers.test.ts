@@ -94,9 +94,9 @@ if (LONG) {
       assert.deepEqual([start[0], afterLastMirrorRun(kept)], ["node2", 2]);
     });
 
-  test("a planned promotion keeps the clones that its final sync has not replaced", async () => {
+  test("a planned promotion leaves no recovery point", async () => {
     const { kept, start, state } = await play({ 45: promote("b"), 90: promote("a") }, 140, mirrored);
-    assert.deepEqual([kept.length, start, state], [2, ["node1", 0], "InSync"]);
+    assert.deepEqual([kept, start, state], [[], ["node1", 0], "InSync"]);
   });
 
   for (const synchronous of ["Continue", "Pause"])

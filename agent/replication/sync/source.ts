@@ -160,6 +160,7 @@ export class Source {
       job,
       session,
       isHeld,
+      isDemoted: locks.holders(this.#name).some((each) => each.operation === "Handover" && !each.keepsSession),
       pauses: pauses(this.#parts, guest),
       disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
       sessionAgeMs: now - since,

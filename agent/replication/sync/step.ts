@@ -41,6 +41,8 @@ export interface SourceView {
   readonly pauses: boolean;
   /** The guest is paused until its target is in sync. */
   readonly isHeld: boolean;
+  /** The peer site has taken the guest over, and may already run it. */
+  readonly isDemoted: boolean;
   /** Describes an operation on the guest, such as a migration, for which synchronous replication must stop. */
   readonly conflict: string | undefined;
   /** Whether this node has quorum, confirmed by pings from a corosync majority after any failure of the target. */
@@ -79,7 +81,7 @@ function nextAction(view: SourceView): Action {
   const record = syncInForce(guest);
   const isOwn = guest?.status?.nodeName === node;
   const isProtected = session?.state === "Joined" && record?.state === "InSync" && record.id === session.id;
-  if (isHeld && (isProtected || (session === undefined && !view.pauses))) return { type: "Resume" };
+  if (isHeld && !view.isDemoted && (isProtected || (session === undefined && !view.pauses))) return { type: "Resume" };
   if (session !== undefined) {
     if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
     const { reservedRun = 0, synchronous } = guest?.status ?? {};

@@ -101,3 +101,11 @@ test("a snapshot includes the earlier sessions although a hot-plugged disk lacks
   const disks = [{ ...added, includedSessionIds }, added].map((stamp) => ({ stamp, versions: [] }));
   assert.deepEqual(nextStamp(disks, { atRest: false, wallMs: 0 }).includedSessionIds, includedSessionIds);
 });
+
+test("a paused guest does not resume at a demoted site", () => {
+  const view = { node: "n1", isHeld: true, pauses: false };
+  assert.deepEqual(
+    [false, true].map((isDemoted) => sourceStep({ ...view, isDemoted }).type),
+    ["Resume", "Wait"],
+  );
+});

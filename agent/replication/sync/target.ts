@@ -129,14 +129,6 @@ export class Target {
           "Locked",
           `${this.#parts.node} keeps the copy of "${name}" while it is on record as in sync`,
         );
-      const { state, synchronous } = found.guest?.status ?? {};
-      const successor = syncJobOf(name, this.#parts.caches.jobs());
-      // A policy replaces a job once another has a snapshot, which lacks the writes that were flushed since.
-      if (successor && state !== "Stopped" && synchronous?.state !== "InSync")
-        throw new QuorateError(
-          "Locked",
-          `${this.#parts.node} keeps the copy of "${name}" until ReplicationJob "${successor.metadata.name}" is in sync`,
-        );
       await (isStillOnSource(found) ? this.#discard(name) : this.#retire(found));
     });
   }
