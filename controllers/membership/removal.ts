@@ -46,8 +46,11 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   const ofPolicies = drains ? (policyJobsByCopy(jobs).get(name) ?? []) : [];
   const toHere = (jobsByTarget(jobs).get(name) ?? []).filter((job) => !ofPolicies.includes(job));
   // The job of a guest on this node runs in reverse, and its copy is the data that remain in the cluster.
-  const isUnused = ({ metadata, spec }: ReplicationJob) =>
-    metadata.deletionTimestamp === undefined && !guests.some((guest) => guest.metadata.name === spec.guestName);
+  const isUnused = ({ metadata, spec }: ReplicationJob) => {
+    const { nodeName, lastNodeName } = guestsByName(input.guests).get(spec.guestName)?.status ?? {};
+    const isFailingOver = lastNodeName === name && !alive && spec.mode === "Synchronous";
+    return metadata.deletionTimestamp === undefined && nodeName !== name && !isFailingOver;
+  };
   const jobsToRemove = drains && guests.length > 0 ? [] : toHere.filter(isUnused);
   const neededBy = drains ? neededFor(name, guests, toHere, ofPolicies) : undefined;
   const notOff = offProblem(node, alive, fenced);

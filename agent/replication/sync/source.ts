@@ -28,6 +28,7 @@ const LONG_PAUSE_MS = 30_000;
 const HOT_PLUG_MS = 15_000;
 const QUICK_JOINS = 6;
 const QUICK_LEAVES = 3;
+const SITE_CHANGES: readonly string[] = ["Handover", "Activation", "Standby"];
 const LOCK = { operation: "Synchronous" } as const;
 
 /** A guest's current connection to its synchronous target, with the times when it was first seen and when it failed. */
@@ -160,7 +161,7 @@ export class Source {
       job,
       session,
       isHeld,
-      isDemoted: locks.holders(this.#name).some((each) => each.operation === "Handover" && !each.keepsSession),
+      isDemoted: locks.holders(this.#name).some((each) => SITE_CHANGES.includes(each.operation) && !each.keepsSession),
       pauses: pauses(this.#parts, guest),
       disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
       sessionAgeMs: now - since,

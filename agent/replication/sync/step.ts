@@ -41,7 +41,7 @@ export interface SourceView {
   readonly pauses: boolean;
   /** The guest is paused until its target is in sync. */
   readonly isHeld: boolean;
-  /** The peer site has taken the guest over, and may already run it. */
+  /** The peer site may have taken the guest over, and may already run it. */
   readonly isDemoted: boolean;
   /** Describes an operation on the guest, such as a migration, for which synchronous replication must stop. */
   readonly conflict: string | undefined;
