@@ -10,6 +10,7 @@ import {
 } from "../../crds/index.ts";
 import { unattended } from "../ha/index.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
+import { hasJoined } from "./copies.ts";
 import { planHa } from "./ha.ts";
 import { planReplication } from "./replication.ts";
 import { statusWork } from "./status.ts";
@@ -32,7 +33,8 @@ export function policyController(): Controller<never, Record<never, never>> {
         fingerprintOf(resource, [resource?.spec, resource?.status?.state, findCondition(resource, "Ready")?.status]),
       jobs: (job) => {
         const { sourceNodeName, targetNodeName, copies = [] } = job?.status ?? {};
-        return fingerprintOf(job, [job?.spec, sourceNodeName, targetNodeName, copies.map(({ nodeName }) => nodeName)]);
+        const holders = copies.map(({ nodeName }) => nodeName);
+        return fingerprintOf(job, [job?.spec, sourceNodeName, targetNodeName, holders, hasJoined(job)]);
       },
     },
     gather: {},

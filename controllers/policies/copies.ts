@@ -2,6 +2,7 @@
 import {
   type ClusterNode,
   findCondition,
+  IN_SYNC,
   isInFuture,
   keepsCopy,
   type ReplicationJob,
@@ -52,4 +53,10 @@ export function isOlder(each: Copying, seconds: number, wallMs: number): boolean
 
 export function isOnline(node: ClusterNode | undefined): boolean {
   return findCondition(node, "AgentReady")?.status === "True";
+}
+
+/** Whether a synchronous job is in sync, or its guest can only be replicated asynchronously. */
+export function hasJoined(job: ReplicationJob | undefined): boolean {
+  const { status, reason } = findCondition(job, IN_SYNC) ?? {};
+  return status === "True" || reason === "NotSupported";
 }

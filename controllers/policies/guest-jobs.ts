@@ -15,7 +15,7 @@ import {
 import { patch, remove } from "../../lib/kube/index.ts";
 import { adoptedCopies, storageProblem } from "../replication/index.ts";
 import { inOrder, type Work } from "../runtime/index.ts";
-import { type Copying, copyingOf, copyTimeOf, isOlder, isOnline, isUpToDate } from "./copies.ts";
+import { type Copying, copyingOf, copyTimeOf, hasJoined, isOlder, isOnline, isUpToDate } from "./copies.ts";
 import { createManaged, follow, isManaged } from "./managed.ts";
 import { type Candidate, chooseTargets, type Load } from "./targets.ts";
 
@@ -71,16 +71,19 @@ export function planGuestJobs(
   const isChosen = ({ target }: Copying) => target !== undefined && chosen.includes(target);
   const wanted = [...byHand, ...made.filter(isChosen)];
   const surplus = made.filter((each) => !isChosen(each));
-  const upToDate = wanted.filter((each) => isUpToDate(each, nodes, wallMs)).length;
+  const upToDate = wanted.filter((each) => isUpToDate(each, nodes, wallMs));
   // Delete a ReplicationJob that the policy does not need only once enough other copies are up to date.
-  const replaced = surplus.filter(({ target }) => {
+  const replaceable = surplus.filter(({ target }) => {
     const enough = isLost(nodes, target) ? Math.min(targets.count, byHand.length + chosen.length) : targets.count;
-    return upToDate >= Math.max(1, enough);
+    return upToDate.length >= Math.max(1, enough);
   });
+  const handover = handOverSession(policy, surplus, replaceable, upToDate);
+  const replaced = handover === undefined ? replaceable : [];
   return {
     guest: name,
     work: [
       ...chosen.flatMap((node) => reconcileJob(guest, node, policy, made, jobs) ?? []),
+      ...(handover ?? []),
       // Delete each replaced job and its copy. Leave the copy if its node is removed and offline, so cannot delete it.
       ...replaced.map(({ job, target }) =>
         isLost(nodes, target) && !isOnline(nodes.get(target)) ? remove(REPLICATION_JOBS, job) : removeWithCopies(job),
@@ -92,6 +95,28 @@ export function planGuestJobs(
     isStale: wanted.some((each) => isOlder(each, maxDataAgeSeconds, wallMs)),
     isReplacing: replaced.length < surplus.length,
   };
+}
+
+/**
+ * A snapshot does not replace a synchronous copy. So a replaceable job first becomes asynchronous, which lets its
+ * successor join. @returns undefined if the policy is asynchronous, or a successor is in sync
+ */
+function handOverSession(
+  policy: ReplicationPolicy,
+  surplus: readonly Copying[],
+  replaceable: readonly Copying[],
+  upToDate: readonly Copying[],
+): Work[] | undefined {
+  const successors = upToDate.filter(isSynchronous);
+  if (policy.spec.mode !== "Synchronous" || successors.some(({ job }) => hasJoined(job))) return undefined;
+  return surplus.flatMap((each) => {
+    const mode = successors.length > 0 && replaceable.includes(each) ? "Asynchronous" : "Synchronous";
+    return follow(REPLICATION_JOBS, each.job, policy, { ...settingsOf(policy), mode }) ?? [];
+  });
+}
+
+function isSynchronous({ job: { spec } }: Copying): boolean {
+  return spec.mode === "Synchronous" && !spec.suspend;
 }
 
 interface Present {
@@ -118,7 +143,7 @@ function targetsFor(
     return [{ node: name, place: placeOf(name), isOnline: isOnline(node) }];
   });
   // An asynchronous job does not replace a synchronous one.
-  const needsOwn = spec.mode === "Synchronous" && !byHand.some(({ job }) => job.spec.mode === "Synchronous");
+  const needsOwn = spec.mode === "Synchronous" && !byHand.some(isSynchronous);
   const chosen = chooseTargets({
     count: Math.max(count - byHand.length, needsOwn ? 1 : 0),
     candidates,

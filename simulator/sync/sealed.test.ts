@@ -3,7 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NodeReplication } from "../../agent/replication/jobs/index.ts";
 import { PATHS } from "../../agent/runtime/index.ts";
-import { GUESTS, HA_RESOURCES, MIGRATIONS, REPLICATION_JOBS } from "../../crds/index.ts";
+import {
+  CLUSTER_NODES,
+  GUESTS,
+  HA_RESOURCES,
+  MIGRATIONS,
+  REPLICATION_JOBS,
+  REPLICATION_POLICIES,
+} from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { change } from "../administration.ts";
 import { MemoryStorage } from "../disks/memory-storage.ts";
@@ -372,17 +379,26 @@ if (LONG) {
     assert.deepEqual([start, state], [["node3", 0], "InSync"]);
   });
 
-  test("a deleted job's clones stay until the job that replaces it is in sync", async () => {
-    const guest = withThird("Continue", { schedule: "daily", synchronous: "Continue" });
-    const cut = { op: "transfer.link", node: "node3", up: false };
-    assertStartsFromClones(
-      await observe({ 25: [cut, kill("node3"), deleteJob], 45: [...destroy, revive("node3")] }, 90, { guest }),
-    );
-    const { world } = await observe({ 25: deleteJob }, 70, { guest });
+  test("a policy keeps a synchronous copy until its replacement is in sync", async () => {
+    const guest = { jobs: {}, policy: { count: 1, schedule: "daily", synchronous: "Pause" } };
+    const retarget = (world) => {
+      change(world, CLUSTER_NODES, "node3", { metadata: { labels: { disk: "big" } } });
+      change(world, REPLICATION_POLICIES, service, {
+        spec: { targets: { nodeSelector: { matchLabels: { disk: "big" } } } },
+      });
+    };
+    const options = { guest, acts: { 25: retarget } };
+    const { world, kept } = await observe({}, 70, options);
     assert.deepEqual(
-      [world.api.all(REPLICATION_JOBS).length, [...world.disks.sync.clones.keys()]],
-      [1, [`${service}@node3`]],
+      [world.api.all(REPLICATION_JOBS).length, [...world.disks.sync.clones.keys()], kept],
+      [1, [`${service}@node3`], []],
     );
+    const failed = await observe(
+      { 24: at("prepare", kill("node3")), 110: [...destroy, revive("node3")] },
+      150,
+      options,
+    );
+    assert.deepEqual(failed.start, ["node2", 0]);
   });
 
   test("a removed volume that stays attached is known to have no clone", async () => {

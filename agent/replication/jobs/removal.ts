@@ -1,13 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import {
-  type Cluster,
-  findCondition,
-  type Guest,
-  hadMoves,
-  IN_SYNC,
-  type ReplicationJob,
-  syncJobOf,
-} from "../../../crds/index.ts";
+import { type Cluster, findCondition, type Guest, hadMoves, type ReplicationJob } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
@@ -123,7 +115,6 @@ export class Removals {
       lock = await acquire("Removal");
     };
     try {
-      requireSuccessorInSync(job, this.#options.jobs(), node);
       const targets = [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])];
       // Fail on an unreachable node now: waiting for it under the guest's lock would block the guest's other jobs.
       for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
@@ -162,18 +153,6 @@ export class Removals {
       lock?.release();
     }
   }
-}
-
-/** A policy replaces a synchronous job once another has a snapshot, which lacks the writes that were flushed since. */
-function requireSuccessorInSync({ spec }: ReplicationJob, jobs: readonly ReplicationJob[], node: string): void {
-  const successor = spec.mode === "Synchronous" ? syncJobOf(spec.guestName, jobs) : undefined;
-  if (successor === undefined || targetOf(successor) === node) return;
-  const { status, reason } = findCondition(successor, IN_SYNC) ?? {};
-  if (status !== "True" && reason !== "NotSupported")
-    throw new QuorateError(
-      "Locked",
-      `the copies are needed until ReplicationJob "${successor.metadata.name}" is in sync`,
-    );
 }
 
 type Client = Pick<ReplicationTarget, "describe" | "remove" | "setAside">;
