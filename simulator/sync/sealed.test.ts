@@ -401,6 +401,12 @@ if (LONG) {
     assert.deepEqual(failed.start, ["node2", 0]);
   });
 
+  test("a restarted agent lets a hot-plug finish before it joins", async () => {
+    const steps = { 25: add, 30: kill("node1"), 32: revive("node1") };
+    const { reasons, state } = await play(steps, 55, { guest: { hot_plug: true } });
+    assert.deepEqual([reasons, state], [["OtherOperation"], "InSync"]);
+  });
+
   test("a removed volume that stays attached is known to have no clone", async () => {
     const { world } = await observe({ 15: remove, 20: link(false), 28: link(true) }, 50, {
       guest: { hot_plug: false },

@@ -57,10 +57,7 @@ export class Source {
   #failedJoins = 0;
   #joining: { readonly job: ReplicationJob; readonly outdated: AbortController } | undefined;
   /** How often other operations have interrupted synchronous replication since the Guest's spec last changed. */
-  #leaves: { readonly generation?: number | undefined; readonly count: number; readonly at: number } = {
-    count: 0,
-    at: -Infinity,
-  };
+  #leaves: { readonly generation?: number | undefined; readonly count: number; readonly at: number };
   /** Whether the disks' stamps may name a session as open. */
   mayBeStamped = true;
   #checkedRun: number | undefined;
@@ -72,6 +69,8 @@ export class Source {
     this.#parts = parts;
     this.#mechanics = mechanics;
     this.#name = name;
+    // The previous agent may just have left for a hot-plug, which would abort a join.
+    this.#leaves = { count: 0, at: parts.clock.elapsedMs() };
     this.#runs = new BackgroundRuns(parts, mechanics.source);
   }
 
