@@ -155,8 +155,7 @@ if (LONG) {
     const steps = { 60: { op: "promote", site: "b", service }, 130: { op: "promote", site: "a", service } };
     const { start, records, state, kept } = await play(steps, 220, { nodes, guest: { mirror: { interval: 10 } } });
     assert.ok(records.every(({ t, reason }) => t >= 60 || reason === undefined));
-    // The handover ends the final sync to node2 early, so no snapshot there includes the clones.
-    assert.deepEqual([start, state, kept.length], [["node1", 0], "InSync", 2]);
+    assert.deepEqual([start, state, kept], [["node1", 0], "InSync", []]);
   });
 
   test("a guest that is paused while it shuts down for a promotion joins again", async () => {
