@@ -74,6 +74,13 @@ if (LONG) {
     assert.ok(start[0] === "node3" && start[1] <= 2, `${start}`);
   });
 
+  test("a guest that is started on a target in maintenance takes its unconfirmed clones along", async () => {
+    const outage = { 30: [power("node1"), power("node2")], 31: want("stopped"), 35: power("node2", true) };
+    const guest = withThird("Continue", { schedule: "daily" });
+    const { start } = await play({ ...outage, 90: drain("node2"), 95: want("started") }, 120, { guest });
+    assert.deepEqual(start, ["node3", 0]);
+  });
+
   test("sealed clones are used together with a volume that was copied within their session", async () => {
     const steps = { 15: [{ ...link(true), seconds: 40, only_full: true }, add] };
     const plugged = await observe(steps, 75, { guest: { hot_plug: true } });

@@ -105,6 +105,17 @@ describe("a guest whose node is online", () => {
     assert.deepEqual([node, command.data], ["n3", { newest: true }]);
   });
 
+  it("may start from an older copy after a move only if no reachable node has a newer one", () => {
+    const result = { uid: "0.1", outcome: "Ok", nodeName: "n1" };
+    const record = { state: "Relocate", target: "n2", command: { uid: "0.1", action: "Relocate", target: "n2" } };
+    const allowed = (n1, n3, third = node()) =>
+      after({ dataTimes: { n1, n2: minute, n3 }, result, running: false }, { nodes: { n1: node(), n3: third }, record })
+        .command.data;
+    assert.deepEqual(allowed(hour, 0), { newest: true });
+    assert.deepEqual(allowed(minute, hour), { newest: true });
+    assert.deepEqual(allowed(minute, hour, lost), { sequence: minute });
+  });
+
   it("gets its newest data from a node in maintenance", () => {
     const nodes = { n1: node(), n3: node({ maintenance: true, agentMode: "Maintenance" }) };
     const record = { state: "Recovery", since: -60_000 };
