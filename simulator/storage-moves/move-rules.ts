@@ -7,6 +7,7 @@ import {
   pausesWithoutTarget,
   REPLICATION_JOBS,
   VOLUMES_MOVED,
+  type VolumeMove,
   volumeMoves,
   volumesOf,
 } from "../../crds/index.ts";
@@ -73,7 +74,7 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
     const isStale = volumeMoves(guest).length === 0 && (status === "False" || guest.status?.volumeMoves?.length);
     return [
       ...(isStale ? [{ node, what: `status of the storage move of ${name}` }] : []),
-      ...strays(world, writer, guest),
+      ...strays(world, writer, guest, waitsForStop ? volumeMoves(guest) : []),
     ];
   });
 }
@@ -81,9 +82,14 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
 /**
  * Finds disks that a storage move left behind: partly copied disks, and disks on a volume's former storage. A disk on
  * the former storage may stay if its host has no other disk for the volume, or only an older copy that no
- * ReplicationJob updates.
+ * ReplicationJob updates. A complete copy may stay at the destination of a move that is `waiting` for a stop.
  */
-function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
+function strays(
+  { api, disks, nodes }: Stage,
+  { volumes }: Writer,
+  guest: Guest,
+  waiting: readonly VolumeMove[],
+): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
   const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest.metadata.name);
   const updated = [guest.status?.nodeName, ...jobs.map(({ status }) => status?.targetNodeName)];
@@ -92,7 +98,10 @@ function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest)
       const [stray, valid] = [pool.find(id), disks.at(pool.node).find(id)];
       if (!nodes.has(pool.node) || stray === undefined) return [];
       const isNewest = !updated.includes(pool.node) && numberOf(stray.content) > numberOf(valid?.content);
-      if ((valid === undefined || stray === valid || isNewest) && !isTorn(stray.content)) return [];
+      const isAwaited =
+        stray.replicaOf !== undefined &&
+        waiting.some(({ name, targetStorageName }) => name === id.volume && targetStorageName === pool.storage);
+      if ((valid === undefined || stray === valid || isNewest || isAwaited) && !isTorn(stray.content)) return [];
       return { node: pool.node, what: `${volumeName(id)} on ${pool.storage}` };
     }),
   );

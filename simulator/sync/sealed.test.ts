@@ -15,6 +15,7 @@ import { LONG } from "../../lib/testing/long.ts";
 import { change } from "../administration.ts";
 import { MemoryStorage } from "../disks/memory-storage.ts";
 import { numberOf } from "../disks/records.ts";
+import { leftOfMoves } from "../storage-moves/move-rules.ts";
 import { World } from "../world.ts";
 import { api, deleteJob, drain, link, of, play, pool, power, service } from "./testing.ts";
 
@@ -316,6 +317,17 @@ if (LONG) {
       assert.deepEqual([start, state, holds], [[node, 0], "InSync", 0]);
       assert.ok(written(world) > newest + 10);
     });
+
+  test("with Pause, a storage move that a start interrupts keeps its copies, and ends at the next stop", async () => {
+    const seen = [];
+    const inspect = (world) =>
+      seen.push([world.disks.pool("node2", "fast").volumes.size > 0, leftOfMoves(world, () => false)]);
+    const slow = { ...link(true), seconds: 10, only_full: true };
+    const steps = { 15: want("stopped"), 20: [slow, moveDisks], 40: want("started"), 60: want("stopped") };
+    const { events } = await observe(steps, 120, { ...pause, acts: { 59: inspect, 119: inspect } });
+    assert.deepEqual(seen, Array(2).fill([true, []]));
+    assert.ok(of(events, "data.moved")[0].t > 60);
+  });
 
   test("with Pause, a live migration is refused, and a storage move waits for a stop", async () => {
     const refused = await observe({ 30: { ...move("node2", "live"), only_live: true }, 35: moveDisks }, 50, pause);
