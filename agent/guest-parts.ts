@@ -73,6 +73,7 @@ export interface GuestParts {
   readonly owner: GuestOwner;
   readonly moves: LiveMigrations;
   readonly sync?: Pick<NodeSync, "beforeMove" | "close" | "tick"> | undefined;
+  readonly syncCopies: Pick<SyncCopies, "shownInFound">;
   readonly volumeMoves: Pick<VolumeMoves, "begin" | "idle" | "tick">;
   readonly inventory: Pick<Inventory, "close" | "reconcile" | "storages">;
   readonly recoveryPoints: Pick<RecoveryPoints, "close" | "reconcile">;
@@ -165,6 +166,7 @@ export function guestParts(wiring: Wiring): GuestParts {
     replication,
     snapshots,
     sync,
+    syncCopies,
     leftovers: leftovers(wiring, driving, observers, transfers),
     shutdownLink: shutdownLink(replication),
     sleep: sleepWatch(wiring, drivers),

@@ -24,7 +24,7 @@ export function clusterParts(
   context: NodeContext,
   { mode, release }: NodeAgentOptions,
   { corosync, keeper, qdevice, reset }: HostParts,
-  { drivers, machines, load, guests, replication, inventory, trials }: GuestParts,
+  { drivers, machines, load, guests, replication, inventory, syncCopies, trials }: GuestParts,
 ) {
   const { host, caches, storages } = context;
   const membership = new Membership(context, { corosync, keeper, guests, key: new CorosyncKey(context) });
@@ -37,6 +37,7 @@ export function clusterParts(
     cluster: () => caches.claimant(),
     storage: (name) => storages.of(name, caches.claimant()),
     here: () => guests.here(),
+    withClones: (disks) => syncCopies.shownInFound(disks),
   });
   const report = new NodeReport(context, {
     mode,

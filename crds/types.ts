@@ -1859,6 +1859,15 @@ export interface FoundDisk {
    */
   replicaOf?: string;
   /**
+   * The synchronous session during which these data were current.
+   */
+  sessionId?: string;
+  /**
+   * The last synchronous sessions of which these data have every write. Data that include their own session are newer
+   * than its snapshots.
+   */
+  includedSessionIds?: string[];
+  /**
    * When the newest snapshot of a volume without a uid was taken.
    */
   snapshotTime?: string;

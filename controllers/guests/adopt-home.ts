@@ -1,5 +1,5 @@
 /** Chooses the node for a stopped guest that lost its binding, by comparing the stamps of its disks. Pure. */
-import { type FoundDisk, type FoundGuest, type Guest, rankOf, volumesOf } from "../../crds/index.ts";
+import { type FoundDisk, type FoundGuest, type Guest, precedesSealed, rankOf, volumesOf } from "../../crds/index.ts";
 
 /** A guest, disk or storage from an agent's status, with the node that reported it. */
 export interface FoundOnNode<T> {
@@ -87,7 +87,11 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
     const isUneven = hasAll && !isOneMoment && !isStandby;
     return { node, disks, isOwn, isStandby, isComplete: hasAll && isOneMoment, isUneven, newest };
   });
-  const rank = ({ newest }: Holding) => rankOf(newest ?? {});
+  // Synchronous clones rank just above the snapshots from within their session.
+  const rank = ({ newest }: Holding) => {
+    const earlier = holdings.filter((other) => !other.isOwn && precedesSealed(other.newest, newest));
+    return Math.max(rankOf(newest ?? {}), ...earlier.map((other) => rankOf(other.newest ?? {}) + 0.5));
+  };
   // Between nodes with equally new data, prefer the one with the later snapshot, from which replication continues.
   const sequence = ({ newest }: Holding) => newest?.sequence ?? 0;
   return holdings.sort((a, b) => rank(b) - rank(a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1));

@@ -4,6 +4,8 @@ import { test } from "node:test";
 import { NodeReplication } from "../../agent/replication/jobs/index.ts";
 import { PATHS } from "../../agent/runtime/index.ts";
 import {
+  ADOPT_ANNOTATION,
+  adoptOn,
   CLUSTER_NODES,
   GUESTS,
   HA_RESOURCES,
@@ -12,7 +14,7 @@ import {
   REPLICATION_POLICIES,
 } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
-import { change } from "../administration.ts";
+import { change, create, remove as deleteObject } from "../administration.ts";
 import { MemoryStorage } from "../disks/memory-storage.ts";
 import { numberOf } from "../disks/records.ts";
 import { leftOfMoves } from "../storage-moves/move-rules.ts";
@@ -435,6 +437,63 @@ if (LONG) {
       return state;
     });
   });
+
+  const recreate = { op: "objects.reapply", kind: "Guest", seconds: 10 };
+  const adopt = (node) => (world) => {
+    const [{ metadata }] = world.api.all(GUESTS);
+    change(world, GUESTS, metadata.name, {
+      metadata: { annotations: { [ADOPT_ANNOTATION]: adoptOn(metadata.uid, node) } },
+    });
+  };
+
+  for (const [outcome, steps, writes] of [
+    ["writes to both hosts", {}, true],
+    ["stays paused", { 15: at("prepare", link(false)), 16: grow, 45: link(true) }, false],
+    ["waits for a target that fails", { 27: link(false), 45: link(true) }, false],
+  ])
+    test(`with Pause, a deleted Guest ${outcome}, and joins after its adoption`, async () => {
+      const seen = [];
+      const note = (world) => {
+        seen.push([written(world), numberOf(world.disks.sync.clones.get(`${service}@node2`)?.disks[0].content)]);
+      };
+      const acts = { 32: note, 44: note, 50: adopt("node1") };
+      const { world, kept } = await observe({ 25: recreate, ...steps }, 75, { ...pause, acts });
+      const [[before], [after, cloned]] = seen;
+      const { state } = world.api.all(GUESTS)[0].status.synchronous;
+      assert.deepEqual([after > before, state, written(world) > after, kept], [writes, "InSync", true, []]);
+      if (writes) assert.equal(cloned, after);
+    });
+
+  for (const name of [service, "renamed"])
+    test(`an adoption as ${name} ranks the clones first, and starts from them`, async () => {
+      let [old, message] = [];
+      const acts = {
+        30: (world) => {
+          [old] = world.api.all(GUESTS);
+          deleteObject(world, HA_RESOURCES, service);
+          deleteObject(world, GUESTS, service);
+        },
+        40: (world) => {
+          const spec = { ...old.spec, vmid: old.status.vmid, runStrategy: "Always" };
+          create(world, GUESTS, { metadata: { namespace: old.metadata.namespace, name }, spec });
+        },
+        65: (world) => {
+          [{ message }] = world.api.all(GUESTS)[0].status.conditions;
+          adopt("node2")(world);
+        },
+      };
+      const emptied = [pool("mend", "node1", { empty: true }), power("node1", true)];
+      const steps = { 16: runThird, 20: runThird, 29: destroy, 35: emptied };
+      const guest = withThird("Continue", { schedule: "daily" });
+      const { world, cloned, kept } = await observe(steps, 85, { acts, guest });
+      assert.match(message, /node2 has a copy .*node3 has a copy/);
+      const disks = [...world.disks.pool("node2").volumes.values()];
+      assert.deepEqual(
+        [world.api.all(GUESTS)[0].status.state, world.disks.sync.clones.has(`${service}@node2`), kept],
+        ["Running", false, []],
+      );
+      assert.ok(cloned > 20 && disks.every(({ content }) => numberOf(content) >= cloned));
+    });
 
   test("with Pause, a guest on its job's target runs", async () => {
     assert.ok(written((await observe({}, 30, { ...pause, guest: { node: "node2" } })).world) > 5);

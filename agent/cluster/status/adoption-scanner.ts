@@ -24,6 +24,8 @@ export interface FoundOptions extends Pick<NodeContext, "namespace" | "host" | "
   readonly storage: (name: string) => StorageDriver | undefined;
   /** Guests of this cluster that have a process on this host. */
   readonly here: () => readonly string[];
+  /** Gives copies the stamps of their synchronous clones, where those are newer. */
+  readonly withClones?: (disks: readonly FoundDisk[]) => Promise<FoundDisk[]>;
 }
 
 interface Listing {
@@ -115,7 +117,8 @@ export class AdoptionScanner {
       for (const [index, disk] of storageDisks.entries())
         this.#lineages.set(disk, lineageOf(storageName, states[index]));
     }
-    return disks.map((disk) => ({ ...disk, ...this.#lineages.get(disk) }));
+    const stamped = disks.map((disk) => ({ ...disk, ...this.#lineages.get(disk) }));
+    return this.#options.withClones?.(stamped) ?? stamped;
   }
 
   /** Guests that run here or ran here before. */
@@ -175,8 +178,17 @@ export class AdoptionScanner {
 
 function lineageOf(storageName: string, state: VolumeState | undefined): Partial<FoundDisk> {
   if (state?.exists !== true) return {};
-  const { run, sequence, final, dataTime } = diskReports([{ storageName, state }], undefined)[0] ?? {};
-  const lineage = { run, sequence, final, dataTime, mirrorEpoch: epochOn([state]) || undefined };
+  const { run, sequence, final, dataTime, sessionId, includedSessionIds } =
+    diskReports([{ storageName, state }], undefined)[0] ?? {};
+  const lineage = {
+    run,
+    sequence,
+    final,
+    dataTime,
+    sessionId,
+    includedSessionIds,
+    mirrorEpoch: epochOn([state]) || undefined,
+  };
   return Object.fromEntries(Object.entries(lineage).filter(([, value]) => value !== undefined));
 }
 

@@ -1,5 +1,12 @@
 /** Stores the state of the disk clones that receive synchronous writes here, and adds it to the DiskInventory. */
-import { type DiskReport, type Guest, pendingVolumes, syncInForce, volumesOf } from "../../../crds/index.ts";
+import {
+  type DiskReport,
+  type FoundDisk,
+  type Guest,
+  pendingVolumes,
+  syncInForce,
+  volumesOf,
+} from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
 import { boolean, list, number, PATHS, record, StateFile, text } from "../../runtime/index.ts";
@@ -88,7 +95,7 @@ export function isIncludedIn({ id, run, isStamped }: SyncCopy, snapshot: Partial
 export function stampOfClones(
   copy: SyncCopy,
   snapshots: readonly Partial<DiskReport>[],
-  guest: Guest,
+  guest?: Guest,
 ): Stamp | undefined {
   const { id: sessionId, askedWallMs, doubt, isStamped } = copy;
   const snapshot = snapshots.find((each) => !isIncludedIn(copy, each));
@@ -159,7 +166,7 @@ export class SyncCopies {
 
   /** Amends a guest's DiskInventory entries to show its synchronous copy, which is newer than the last snapshot. */
   async shownIn(reports: readonly DiskReport[], guest: Guest): Promise<readonly DiskReport[]> {
-    const copy = (await this.all()).get(guest.metadata.name);
+    const copy = await this.ofVmid(guest.status?.vmid ?? 0);
     if (copy === undefined) return reports;
     const isCovered = ({ volume, storageName }: DiskReport) => covers(copy, volume, storageName);
     const isAdded = ({ volume }: DiskReport) => isAddedSince(copy, guest, volume);
@@ -176,6 +183,22 @@ export class SyncCopies {
       if (stamp === undefined) return report;
       const { final: _, ...rest } = report;
       return { ...rest, ...stamp, ...(copy.isConfirmed && isCovered(report) && { syncId: copy.id }) };
+    });
+  }
+
+  /** Amends the disks found for an adoption in the same way. They may have no Guest. */
+  async shownInFound(disks: readonly FoundDisk[]): Promise<FoundDisk[]> {
+    const stamps = new Map<FoundDisk, Stamp | undefined>();
+    for (const copy of (await this.all()).values()) {
+      const cloned = disks
+        .filter(({ vmid, replicaOf }) => vmid === copy.volumes[0]?.vmid && replicaOf !== undefined)
+        .filter(({ volume, storageName, sessionId }) => covers(copy, volume, storageName) || sessionId === copy.id);
+      const stamp = stampOfClones({ ...copy, isConfirmed: false }, cloned);
+      for (const disk of cloned) stamps.set(disk, stamp);
+    }
+    return disks.map((disk) => {
+      const { final: _, ...rest } = disk;
+      return stamps.get(disk) ? { ...rest, ...stamps.get(disk) } : disk;
     });
   }
 

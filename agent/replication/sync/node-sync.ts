@@ -38,6 +38,8 @@ export class NodeSync {
       if (parts.caches.guest(session.guest) === undefined)
         throw new QuorateError("GuestNotFound", `${parts.node} knows no such Guest`);
       if (completeId !== undefined) return this.#target.complete(from, { ...session, id: completeId });
+      const former = await this.#formerName(session.guest);
+      if (former !== undefined) await this.#target.save(former);
       return this.#target.prepare(from, session, attached).finally(() => this.#cloned.set(session.guest, undefined));
     });
     parts.replication.guardClones({
@@ -72,8 +74,15 @@ export class NodeSync {
   /** Before a guest starts here, turns its synchronous copy into its disks, if it is newer than the snapshots. */
   async applyClones(guest: string): Promise<void> {
     if (this.#parts.caches.guest(guest)?.status?.synchronous) await this.#findClones();
-    if (this.#cloned.has(guest) || (await this.#parts.syncCopies.all()).has(guest))
-      await this.#target.applyClones(guest);
+    const clonedAs = (await this.#formerName(guest)) ?? guest;
+    if (this.#cloned.has(clonedAs) || (await this.#parts.syncCopies.all()).has(clonedAs))
+      await this.#target.applyClones(guest, clonedAs);
+  }
+
+  /** The name under which the guest's clones were made, if its disks have since been adopted under another. */
+  async #formerName(guest: string): Promise<string | undefined> {
+    const copy = await this.#parts.syncCopies.ofVmid(this.#parts.caches.guest(guest)?.status?.vmid ?? 0);
+    return copy?.guest === guest ? undefined : copy?.guest;
   }
 
   /** Sends a snapshot to the synchronous target before the guest changes nodes, which ends synchronous replication. */

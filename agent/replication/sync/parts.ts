@@ -35,6 +35,11 @@ export interface SyncMechanics {
   serve(answer: (from: string, request: SyncRequest) => Promise<object>): void;
 }
 
+/** Whether the Guest is deleted or not yet adopted, and its job has `Pause`. Its session continues without a record. */
+export function pausesUnbound({ caches }: SyncParts, name: string, guest: Guest | undefined): boolean {
+  return guest?.status?.nodeName === undefined && syncJobOf(name, caches.jobs())?.spec.onTargetFailure === "Pause";
+}
+
 /** Whether the guest may run only while it is joined. */
 export function pauses({ caches, storages }: SyncParts, guest: Guest | undefined): boolean {
   if (guest === undefined || !pausesWithoutTarget(guest, caches.jobs())) return false;

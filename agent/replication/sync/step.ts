@@ -84,6 +84,9 @@ function nextAction(view: SourceView): Action {
   if (isHeld && !view.isDemoted && (isProtected || (session === undefined && !view.pauses))) return { type: "Resume" };
   if (session !== undefined) {
     if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
+    // Leaving would pause the guest until its Guest is adopted.
+    const canContinue = session.state !== "Broken" && view.running !== false && !view.conflict;
+    if (view.pauses && guest?.status?.nodeName === undefined && canContinue) return WAIT;
     const { reservedRun = 0, synchronous } = guest?.status ?? {};
     if (synchronous?.pausedAfterId === session.id) return leave("Interrupted", "leaving was interrupted", true);
     // Detect a live migration that has not locked the guest yet: it has already raised `Guest.status.reservedRun`.

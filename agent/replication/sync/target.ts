@@ -34,7 +34,7 @@ import {
   stampOfClones,
 } from "./copies.ts";
 import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
-import { type SyncParts, syncVolumes } from "./parts.ts";
+import { pausesUnbound, type SyncParts, syncVolumes } from "./parts.ts";
 import { sealApplied } from "./upgrade.ts";
 
 /** The retry delay if the pool fills up while synchronous writes are merged into a copy. A retry may fill it again. */
@@ -136,23 +136,24 @@ export class Target {
   /**
    * Turns the synchronous copy into the guest's disks, if it is newer than the snapshots here. The caller must ensure
    * that the guest runs nowhere, and that no replication run arrives meanwhile.
+   * @param clonedAs the Guest's name when the clones were made
    */
-  async applyClones(name: string): Promise<void> {
+  async applyClones(name: string, clonedAs = name): Promise<void> {
     const { node, namespace, caches, client, clock, log, syncCopies } = this.#parts;
     const cluster = await client.get(CLUSTERS, { namespace, name: caches.cluster()?.metadata.name ?? "" });
     const apply = async ({ guest, copy }: Found) => {
-      if (guest === undefined) return;
+      if (guest?.metadata.name !== name) return;
       if (guest.status?.nodeName !== node) throw new QuorateError("WrongNode", `Guest "${name}" has left ${node}`);
       const { stamp, added, snapshot } = await this.#startOf(guest, copy);
       if (stamp === undefined) return this.#retire({ guest, copy });
-      await syncCopies.set(name, { ...copy, use: "Start" });
-      await this.#rollBack(copy, [...((await this.#session(name))?.others ?? []), ...added], snapshot);
+      await syncCopies.set(clonedAs, { ...copy, use: "Start" });
+      await this.#rollBack(copy, [...((await this.#session(clonedAs))?.others ?? []), ...added], snapshot);
       // A confirmed copy has every write of the guest, so it ranks as new as the guest's own disks.
       const hasAll = copy.isConfirmed && added.length === 0 && syncInForce(guest)?.state === "InSync";
       await this.#apply(copy, added, { ...stamp, ...(hasAll && stampOfRun(stamp.run, clock.wallMs())) });
       log.info({ guest: name, hasAll, stamp }, "the synchronous copy has become the guest's disks");
     };
-    await this.#with(name, apply, cluster);
+    await this.#with(clonedAs, apply, cluster);
   }
 
   #with(name: string, work: (found: Found) => Promise<void>, cluster?: Cluster): Promise<void> {
@@ -167,7 +168,7 @@ export class Target {
    * @returns the copy and its Guest, or undefined if no copy remains
    */
   async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
-    const { node, clock, storages, syncCopies, report } = this.#parts;
+    const { node, caches, clock, storages, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
     // An interrupted start may have left a copy under a temporary name.
@@ -176,10 +177,10 @@ export class Target {
     // Report the copy as usable again after a lack of space, so that HA retries the start.
     const isRetryDue = clock.elapsedMs() - (syncCopies.noSpaceAt.get(name) ?? Infinity) >= AFTER_NO_SPACE_MS;
     if (isRetryDue) syncCopies.noSpaceAt.delete(name);
-    const { guest: named, reading } = await this.#read(name, cluster);
-    const [first] = before.volumes;
-    const guest =
-      named && named.status?.vmid === first?.vmid && uidsOf(named).includes(first?.guest) ? named : undefined;
+    // The disks may have been adopted under another name.
+    const owner = caches.guests().find((each) => owns(each, before))?.metadata.name ?? name;
+    const { guest: named, reading } = await this.#read(owner, cluster);
+    const guest = named && owns(named, before) ? named : undefined;
     const [record, read] = [syncInForce(guest), afterReading(before, reading, clock.elapsedMs())];
     const isOpen = record?.id === before.id && before.use !== "RecoveryPoint";
     const { id, state } = guest?.status?.synchronous ?? {};
@@ -195,7 +196,7 @@ export class Target {
       await report();
     const found = { guest, copy };
     if (isOpen && (guest?.status?.state !== "Stopped" || (await this.#needed(found)).length > 0)) return found;
-    await this.#clones.seal(copy);
+    if (copy.use || !pausesUnbound(this.#parts, name, named)) await this.#clones.seal(copy);
     if (guest === undefined && (await this.#isRemoved(copy))) return void (await this.#discard(name));
     // Without their copies, the clones cannot be ranked.
     if (wasInSync && placed(found).some(({ storage }) => storages.of(storage) === undefined)) return found;
@@ -357,6 +358,10 @@ export class Target {
     const states = await Promise.all(refs.map((ref) => this.#parts.storages.of(ref.storage)?.inspect([ref]) ?? []));
     return states.flat();
   }
+}
+
+function owns(guest: Guest, { volumes: [first] }: SyncCopy): boolean {
+  return first !== undefined && guest.status?.vmid === first.vmid && uidsOf(guest).includes(first.guest);
 }
 
 /** The cloned volumes, each on the storage that the guest uses for it. A storage move changes that. */

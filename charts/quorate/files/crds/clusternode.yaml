@@ -1010,6 +1010,21 @@ spec:
                             type: string
                             maxLength: 63
                             description: The job whose copy it is; absent for a disk of its own.
+                          sessionId:
+                            type: string
+                            maxLength: 64
+                            description: The synchronous session during which these data were current.
+                          includedSessionIds:
+                            type: array
+                            maxItems: 4
+                            x-kubernetes-list-type: atomic
+                            items:
+                              type: string
+                              maxLength: 64
+                              description: The id of a session.
+                            description: >-
+                              The last synchronous sessions of which these data have every write. Data that include their own session are newer than
+                              its snapshots.
                           snapshotTime:
                             type: string
                             format: date-time
@@ -1137,6 +1152,21 @@ spec:
                             type: string
                             maxLength: 63
                             description: The job whose copy it is; absent for a disk of its own.
+                          sessionId:
+                            type: string
+                            maxLength: 64
+                            description: The synchronous session during which these data were current.
+                          includedSessionIds:
+                            type: array
+                            maxItems: 4
+                            x-kubernetes-list-type: atomic
+                            items:
+                              type: string
+                              maxLength: 64
+                              description: The id of a session.
+                            description: >-
+                              The last synchronous sessions of which these data have every write. Data that include their own session are newer than
+                              its snapshots.
                           snapshotTime:
                             type: string
                             format: date-time
