@@ -89,7 +89,7 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
   });
   // Synchronous clones rank just above the snapshots from within their session.
   const rank = ({ newest }: Holding) => {
-    const earlier = holdings.filter((other) => !other.isOwn && precedesSealed(other.newest, newest));
+    const earlier = holdings.filter((other) => !hasRun(other) && precedesSealed(other.newest, newest));
     return Math.max(rankOf(newest ?? {}), ...earlier.map((other) => rankOf(other.newest ?? {}) + 0.5));
   };
   // Between nodes with equally new data, prefer the one with the later snapshot, from which replication continues.
@@ -109,10 +109,19 @@ function newestOf(holdings: readonly Holding[], lastRun: number, bound: string |
     : undefined;
   const [best] = owners.filter(isOfLastRun);
   if (best === undefined) return standby;
+  // A failed start leaves own disks that are no newer than the copy from which they were made.
+  const isNewer = (other: Holding) =>
+    other.isComplete &&
+    (precedesSealed(best.newest, other.newest) || rankOf(other.newest ?? {}) > rankOf(best.newest ?? {}));
+  if (!hasRun(best) && holdings.slice(0, holdings.indexOf(best)).some(isNewer)) return undefined;
   if (owners.length > 1 && owners.some(({ newest }) => newest === undefined)) return undefined;
   // After an etcd restore, the guest may have run on two nodes with one run number. Neither's disks are provably newer.
-  const writers = owners.filter((owner) => isOfLastRun(owner) && owner.newest?.sequence === undefined);
+  const writers = owners.filter((owner) => isOfLastRun(owner) && hasRun(owner));
   return writers.length > 1 ? undefined : best;
+}
+
+function hasRun({ isOwn, newest }: Holding): boolean {
+  return isOwn && newest?.sequence === undefined;
 }
 
 function describe({ node, isOwn, isComplete, isUneven, newest }: Holding): string {

@@ -223,7 +223,11 @@ async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
   await confirm();
   const disks: Disk[] = [];
   for (const ref of volumes) {
-    const active = await parts.storages.of(ref.storage)?.activate(ref, ref.guest);
+    const storage = parts.storages.of(ref.storage);
+    // Only a start may turn a copy into a disk, because it first applies any synchronous writes.
+    if ((await storage?.inspect([ref]))?.[0]?.replicaOf !== undefined)
+      throw new QuorateError("DataMissing", `the guest's own disk "${ref.volume}" is not on this node; start it once`);
+    const active = await storage?.activate(ref, ref.guest);
     if (active === undefined)
       throw new QuorateError("StorageMissing", `storage "${ref.storage}" is not on ${parts.node}`);
     disks.push({ name: ref.volume, path: active.path, changesSince: async () => undefined });

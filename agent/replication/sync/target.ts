@@ -185,7 +185,9 @@ export class Target {
     const isOpen = record?.id === before.id && before.use !== "RecoveryPoint";
     const { id, state } = guest?.status?.synchronous ?? {};
     const wasInSync = before.wasInSync || (id === before.id && state === "InSync");
-    const copy = { ...(isOpen ? read : { ...before, isConfirmed: false }), wasInSync };
+    // The clones follow each adoption, because the next Guest may know only the uid of this one.
+    const volumes = before.volumes.map((ref) => (guest?.metadata.uid ? { ...ref, guest: guest.metadata.uid } : ref));
+    const copy = { ...(isOpen ? read : { ...before, isConfirmed: false }), wasInSync, volumes };
     if (!isDeepStrictEqual(before, copy)) await syncCopies.set(name, copy);
     if (
       isRetryDue ||
