@@ -8,6 +8,7 @@ import {
   type Migration,
   type MigrationStatus,
   refusalOfLive,
+  WOULD_WRITE_ALONE,
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
@@ -205,9 +206,18 @@ function withDowntime(status: MigrationStatus, migration: Migration, facts: Forc
 /** A Migration's condition Live=False: why the machine is stopped and restarted instead of migrating live. */
 function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { view, wallMs }: ForceFacts): Condition[] {
   if (!isMoving || status?.mode === "Relocate") return status?.conditions?.filter(({ type }) => type === "Live") ?? [];
-  const { canMoveLive, migrationPolicy, running, owner = "", result } = named(view.guests, spec.guestName) ?? {};
+  const {
+    canMoveLive,
+    isLimitedByPause,
+    migrationPolicy,
+    running,
+    owner = "",
+    result,
+  } = named(view.guests, spec.guestName) ?? {};
   if (spec.mode === "Relocate" || !canMoveLive || migrationPolicy === "Restart" || !running) return [];
-  const message = tooOldForLive([owner, spec.targetNodeName], view) ?? refusalOfLive(result);
+  const message = isLimitedByPause
+    ? WOULD_WRITE_ALONE
+    : (tooOldForLive([owner, spec.targetNodeName], view) ?? refusalOfLive(result));
   if (message === undefined) return [];
   const finding = { type: "Live", status: "False", reason: "LiveUnavailable", message } as const;
   return conditionsOf([finding], status?.conditions, metadata.generation, rfc3339(wallMs));

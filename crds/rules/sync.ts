@@ -81,7 +81,7 @@ export function pausesWithoutTarget(guest: Guest, jobs: readonly ReplicationJob[
 
 /** Why such a guest cannot change its node or storage while it runs. */
 export const WOULD_WRITE_ALONE =
-  "the guest would write without its synchronous copy; to allow that, set onTargetFailure: Continue on its ReplicationJob";
+  "the guest would write without its synchronous copy; to allow that, set onTargetFailure: Continue on its ReplicationJob or policy";
 
 /** A ReplicationJob's condition InSync. Undefined if it is suspended, or the guest has an older synchronous job. */
 export function syncCondition({ spec, status }: ReplicationJob): Condition | undefined {

@@ -336,6 +336,8 @@ if (LONG) {
     assert.deepEqual([refused.reasons, refused.state], [[], "InSync"]);
     for (const kind of [MIGRATIONS, GUESTS])
       assert.match(JSON.stringify(refused.world.api.all(kind)), /set onTargetFailure: Continue/);
+    const [relocated] = (await observe({ 20: move("node2", "live") }, 30, pause)).world.api.all(MIGRATIONS);
+    assert.match(relocated.status.conditions.find(({ type }) => type === "Live").message, /set onTargetFailure/);
     const { world, state } = await observe({ 20: moveDisks, 30: want("stopped"), 55: want("started") }, 80, pause);
     assert.deepEqual([world.api.all(GUESTS)[0].status.volumes[0].storageName, state], ["fast", "InSync"]);
   });
