@@ -964,7 +964,7 @@ spec:
                       maxItems: 1024
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys: [name]
-                      description: Guests of these names that run here, or ran here before.
+                      description: Guests of these names that run or ran here, and others that run with their vmids.
                       items: *foundGuest
                     disks:
                       type: array

@@ -1906,7 +1906,7 @@ export interface SoughtOnHost {
    */
   guestUids: string[];
   /**
-   * Guests of these names that run here, or ran here before.
+   * Guests of these names that run or ran here, and others that run with their vmids.
    */
   guests?: FoundGuest[];
   /**

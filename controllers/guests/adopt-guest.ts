@@ -88,6 +88,10 @@ export function adoptGuest(
   const left = allDisks.find((disk) => isForeign(disk) && disk.what.vmid === vmid && isNamed(disk) && !isOwn(disk));
   if (left !== undefined && isStopped)
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/how-to/back-to-proxmox.md)`;
+  // Deleting a Guest does not stop its process.
+  const user = known.find(({ what }) => what.running && what.name !== name && what.vmid === vmid);
+  if (user !== undefined && own.length > 0)
+    return `the disks of vmid ${vmid} are in use by guest "${user.what.name}" on ${user.node}; stop it first. If its Guest is deleted, apply and adopt that again`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
   // Find a recreated Guest's former UIDs on its disks. If no disk was found, use the UIDs that the agents recorded.
   const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;

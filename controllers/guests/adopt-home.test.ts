@@ -14,3 +14,9 @@ test("the disks of a failed start do not outrank a newer copy", () => {
   }
   assert.equal(homeOf(guest, [], [failed, copy({ sequence: 20 })], undefined).node, "n3");
 });
+
+test("promoted clones do not outrank the first snapshot after their session", () => {
+  const later = { sequence: 11, includedSessionIds: ["a"] };
+  const disks = [disk("n2", { ...later, sessionId: "a" }), disk("n3", { ...later, replicaOf: "100-3" })];
+  assert.match(homeOf(guest, [], disks, undefined).problem, /n3 has a copy.*n2 has its own disks/);
+});

@@ -1,5 +1,13 @@
 /** Chooses the node for a stopped guest that lost its binding, by comparing the stamps of its disks. Pure. */
-import { type FoundDisk, type FoundGuest, type Guest, precedesSealed, rankOf, volumesOf } from "../../crds/index.ts";
+import {
+  type FoundDisk,
+  type FoundGuest,
+  type Guest,
+  isSealed,
+  precedesSealed,
+  rankOf,
+  volumesOf,
+} from "../../crds/index.ts";
 
 /** A guest, disk or storage from an agent's status, with the node that reported it. */
 export interface FoundOnNode<T> {
@@ -87,14 +95,19 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
     const isUneven = hasAll && !isOneMoment && !isStandby;
     return { node, disks, isOwn, isStandby, isComplete: hasAll && isOneMoment, isUneven, newest };
   });
-  // Synchronous clones rank just above the snapshots from within their session.
-  const rank = ({ newest }: Holding) => {
-    const earlier = holdings.filter((other) => !hasRun(other) && precedesSealed(other.newest, newest));
-    return Math.max(rankOf(newest ?? {}), ...earlier.map((other) => rankOf(other.newest ?? {}) + 0.5));
-  };
   // Between nodes with equally new data, prefer the one with the later snapshot, from which replication continues.
   const sequence = ({ newest }: Holding) => newest?.sequence ?? 0;
-  return holdings.sort((a, b) => rank(b) - rank(a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1));
+  return holdings.toSorted(
+    (a, b) =>
+      rankAmong(holdings, b) - rankAmong(holdings, a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1),
+  );
+}
+
+/** Synchronous clones rank just above the snapshots from within their session, and below later ones. */
+function rankAmong(holdings: readonly Holding[], { newest }: Holding): number {
+  if (newest === undefined || !isSealed(newest) || newest.final) return rankOf(newest ?? {});
+  const earlier = holdings.filter((other) => !hasRun(other) && precedesSealed(other.newest, newest));
+  return Math.max(rankOf(newest) - 1, ...earlier.map((other) => rankOf(other.newest ?? {}))) + 0.5;
 }
 
 /** The node that provably has the guest's newest disks, or undefined. A standby site prefers the bound node. */
@@ -110,10 +123,8 @@ function newestOf(holdings: readonly Holding[], lastRun: number, bound: string |
   const [best] = owners.filter(isOfLastRun);
   if (best === undefined) return standby;
   // A failed start leaves own disks that are no newer than the copy from which they were made.
-  const isNewer = (other: Holding) =>
-    other.isComplete &&
-    (precedesSealed(best.newest, other.newest) || rankOf(other.newest ?? {}) > rankOf(best.newest ?? {}));
-  if (!hasRun(best) && holdings.slice(0, holdings.indexOf(best)).some(isNewer)) return undefined;
+  const isNewer = (other: Holding) => other.isComplete && rankAmong(holdings, other) > rankAmong(holdings, best);
+  if (!hasRun(best) && holdings.some(isNewer)) return undefined;
   if (owners.length > 1 && owners.some(({ newest }) => newest === undefined)) return undefined;
   // After an etcd restore, the guest may have run on two nodes with one run number. Neither's disks are provably newer.
   const writers = owners.filter((owner) => isOfLastRun(owner) && hasRun(owner));

@@ -82,3 +82,8 @@ test("the first copy on the new storage does not make the valid copies uneven", 
   assert.deepEqual(adopted("old", disks, { ...EXPORTED, ...CHOSEN }), ["n1", undefined]);
   assert.match(adopted("new", disks), /from an unfinished move/);
 });
+
+test("the copy of a waiting move does not replace one of a later run", () => {
+  const stale = disk("new", { run: 2, sequence: 9, replicaOf: "100-0" });
+  assert.deepEqual(adopted("new", [stale, copy("old", 5)], CHOSEN), ["n1", "old"]);
+});

@@ -25,8 +25,8 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
   const lastRun = Math.max(...disks.map(({ what }) => what.run ?? 0));
   const isWritten = ({ run, sequence, replicaOf }: FoundDisk) =>
     run === lastRun && (sequence ?? replicaOf) === undefined;
-  const hasRun = ({ run }: FoundDisk) => run !== undefined;
-  const best = [isWritten, hasRun].find((test) => disks.some(({ what }) => test(what)));
+  const isOfLastRun = ({ run }: FoundDisk) => run === lastRun;
+  const best = [isWritten, isOfLastRun].find((test) => disks.some(({ what }) => test(what)));
   return disks.filter(({ what }) => what.shared === true || best === undefined || best(what));
 }
 

@@ -83,7 +83,8 @@ export class AdoptionScanner {
     ]);
     const owners = new Set([...uids, ...asked.flatMap((guest) => exportedUidOf(guest) ?? [])]);
     const theirs = listing.disks.filter(({ vmid, uid = "" }) => vmids.has(vmid) || owners.has(uid));
-    return { guestUids: uids, guests: known, ...listing, disks: await this.#withLineage(theirs) };
+    const users = guests.filter(({ name, vmid, running }) => names.has(name) || (running && vmid && vmids.has(vmid)));
+    return { guestUids: uids, guests: users, ...listing, disks: await this.#withLineage(theirs) };
   }
 
   /**

@@ -1082,7 +1082,7 @@ spec:
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
                         - name
-                      description: Guests of these names that run here, or ran here before.
+                      description: Guests of these names that run or ran here, and others that run with their vmids.
                       items:
                         title: FoundGuest
                         type: object
