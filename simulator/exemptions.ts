@@ -247,9 +247,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "guest-fails": {
     rules: /^data\.unused/,
-    because: "the guest itself has failed to start or stop, and has not started since",
+    because:
+      "the guest itself has failed to start or stop and has not started since, or panics have used up its retries",
     see: "how-to/ha.md#start-failures",
-    applies: ({ subject, world }) => world.guests.failing.has(subject),
+    applies: ({ subject, details, world, ops }) =>
+      world.guests.failing.has(subject) ||
+      (details.state === "Error" && ops.some(({ op, service }) => op === "guest.panic" && service === subject)),
   },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
