@@ -87,3 +87,8 @@ test("the copy of a waiting move does not replace one of a later run", () => {
   const stale = disk("new", { run: 2, sequence: 9, replicaOf: "100-0" });
   assert.deepEqual(adopted("new", [stale, copy("old", 5)], CHOSEN), ["n1", "old"]);
 });
+
+test("the copy of a waiting move does not replace later synchronous clones", () => {
+  const clones = disk("old", { ...copy("old", 5).what, sessionId: "a", includedSessionIds: ["a"] });
+  assert.deepEqual(adopted("new", [copy("new", 9), clones], CHOSEN), ["n1", "old"]);
+});

@@ -1,5 +1,5 @@
 /** Chooses among a volume's disks when a storage move has left it on several storages. Pure. */
-import { type FoundDisk, type Guest, hadDisks, isNewVolume, volumesOf } from "../../crds/index.ts";
+import { type FoundDisk, type Guest, hadDisks, isNewVolume, isSealed, volumesOf } from "../../crds/index.ts";
 import type { FoundOnNode } from "./adopt-home.ts";
 
 export interface UsedDisk extends FoundOnNode<FoundDisk> {
@@ -26,7 +26,10 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
   const isWritten = ({ run, sequence, replicaOf }: FoundDisk) =>
     run === lastRun && (sequence ?? replicaOf) === undefined;
   const isOfLastRun = ({ run }: FoundDisk) => run === lastRun;
-  const best = [isWritten, isOfLastRun].find((test) => disks.some(({ what }) => test(what)));
+  // A copy that lacks the session of synchronous clones is older than they are.
+  const sealed = disks.find(({ what }) => isOfLastRun(what) && isSealed(what))?.what.sessionId ?? "";
+  const hasSealed = (disk: FoundDisk) => isOfLastRun(disk) && disk.includedSessionIds?.includes(sealed) === true;
+  const best = [isWritten, hasSealed, isOfLastRun].find((test) => disks.some(({ what }) => test(what)));
   return disks.filter(({ what }) => what.shared === true || best === undefined || best(what));
 }
 

@@ -10,6 +10,7 @@ import {
   type FoundGuest,
   GUESTS_ANNOTATION,
   type Guest,
+  guestsByName,
   type HAResource,
   nodeOfLease,
   PROVISIONED_ANNOTATION,
@@ -26,6 +27,7 @@ export interface Witnesses {
   readonly nodes: readonly ClusterNode[];
   /** Nodes whose agents renew their Leases. */
   readonly alive: ReadonlySet<string>;
+  readonly guests: readonly Guest[];
   readonly resources: readonly HAResource[];
   readonly jobs: readonly ReplicationJob[];
   readonly leases: readonly Lease[];
@@ -53,7 +55,12 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
     return { is: "HostsAsked", message };
   }
   const hosts = witnesses.nodes.filter(hasAnswered);
-  const known = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.guests));
+  // The caller refuses a vmid that another Guest has, with a better remedy.
+  const isOfOther = ({ name, vmid }: FoundGuest) =>
+    name !== guest.metadata.name && guestsByName(witnesses.guests).get(name)?.status?.vmid === vmid;
+  const known = hosts
+    .flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.guests))
+    .filter(({ what }) => !isOfOther(what));
   const disks = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.disks));
   const places = placesOf(guest, witnesses);
   // A Guest that has had disks must not get empty ones because of a leftover `adopt --as-new` annotation.
@@ -68,7 +75,8 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
       ? unclear(found)
       : found === undefined
         ? notOnHosts(guest, places, silent, hadDisks || hasCopies(guest, witnesses))
-        : onHost(guest, found, places, silent, mayBeNew && isOfOthers(found, known, disks));
+        : (ifRenamed(found, known, silent, witnesses) ??
+          onHost(guest, found, places, silent, mayBeNew && isOfOthers(found, known, disks)));
   const hasChoice = mayBeNew && guest.spec.source?.importedFrom === undefined;
   return "message" in answer && hasChoice
     ? { ...answer, message: `${answer.message}. ${orStartAsNew(guest)}` }
@@ -95,6 +103,26 @@ function placesOf({ metadata: { name }, status }: Guest, { nodes, leases, resour
   ];
   for (const node of running) if (node !== undefined) places.set(node, `it has a process on ${node}`);
   return places;
+}
+
+/** Disks of unknown origin may belong to a deleted guest that still runs on a silent host, under its former name. */
+function ifRenamed(
+  { guest, uids }: GuestAdoption,
+  known: readonly FoundOnNode<FoundGuest>[],
+  silent: readonly string[],
+  { guests, leases }: Witnesses,
+): Whereabouts | undefined {
+  const isOwn = known.some(({ what }) => what.name === guest && what.uids?.some((uid) => uids.includes(uid)));
+  for (const { metadata } of uids.length === 0 || isOwn ? [] : leases) {
+    const node = nodeOfLease(metadata.name) ?? "";
+    const running = [...(parseRunningGuests(metadata.annotations?.[GUESTS_ANNOTATION])?.keys() ?? [])];
+    const deleted = silent.includes(node) && running.find((name) => name !== guest && !guestsByName(guests).has(name));
+    if (deleted)
+      return unclear(
+        `its disks may be those of the deleted guest "${deleted}", which has a process on ${node}; bring that host back, or confirm that it is off`,
+      );
+  }
+  return undefined;
 }
 
 function isNamedIn({ metadata }: Lease, guest: string): boolean {

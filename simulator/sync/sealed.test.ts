@@ -497,20 +497,33 @@ if (LONG) {
       assert.ok(cloned > 20 && disks.every(({ content }) => numberOf(content) >= cloned));
     });
 
-  test("the disks of a running guest are not adopted under another name", async () => {
-    const rename = (world) => {
-      const [{ metadata, spec, status }] = world.api.all(GUESTS);
-      for (const kind of [HA_RESOURCES, GUESTS]) deleteObject(world, kind, service);
-      create(world, GUESTS, {
-        metadata: { namespace: metadata.namespace, name: "renamed" },
-        spec: { ...spec, vmid: status.vmid },
-      });
-    };
-    const { world } = await observe({}, 40, { acts: { 15: rename, 25: adopt("node1") } });
-    const [{ status }] = world.api.all(GUESTS);
-    assert.equal(status.nodeName, undefined);
-    assert.match(status.conditions[0].message, /in use by guest "m100" on node1/);
-  });
+  for (const [how, isExported, steps, node, refusal] of [
+    ["by vmid", false, {}, "node1", /in use by guest "m100" on node1/],
+    ["from an export", true, {}, "node1", /in use by guest "m100" on node1/],
+    ["while its agent is silent", false, { 14: kill("node1") }, "node2", /"m100", which has a process on node1/],
+  ])
+    test(`the disks of a running guest are not adopted under another name ${how}`, async () => {
+      const rename = (world) => {
+        const [
+          {
+            metadata: { namespace, uid },
+            spec,
+            status,
+          },
+        ] = world.api.all(GUESTS);
+        for (const kind of [HA_RESOURCES, GUESTS]) deleteObject(world, kind, service);
+        const metadata = {
+          namespace,
+          name: "renamed",
+          annotations: isExported ? { "quorate.dev/exported-uid": uid } : {},
+        };
+        create(world, GUESTS, { metadata, spec: { ...spec, vmid: isExported ? undefined : status.vmid } });
+      };
+      const { world } = await observe(steps, 60, { acts: { 15: rename, 25: adopt(node) } });
+      const [{ status }] = world.api.all(GUESTS);
+      assert.equal(status.nodeName, undefined);
+      assert.match(status.conditions[0].message, refusal);
+    });
 
   test("with Pause, a guest on its job's target runs", async () => {
     assert.ok(written((await observe({}, 30, { ...pause, guest: { node: "node2" } })).world) > 5);

@@ -83,6 +83,7 @@ export class AdoptionScanner {
     ]);
     const owners = new Set([...uids, ...asked.flatMap((guest) => exportedUidOf(guest) ?? [])]);
     const theirs = listing.disks.filter(({ vmid, uid = "" }) => vmids.has(vmid) || owners.has(uid));
+    for (const { vmid } of theirs) vmids.add(vmid);
     const users = guests.filter(({ name, vmid, running }) => names.has(name) || (running && vmid && vmids.has(vmid)));
     return { guestUids: uids, guests: users, ...listing, disks: await this.#withLineage(theirs) };
   }
