@@ -250,9 +250,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because:
       "the guest itself has failed to start or stop and has not started since, or panics have used up its retries",
     see: "how-to/ha.md#start-failures",
-    applies: ({ subject, details, world, ops }) =>
-      world.guests.failing.has(subject) ||
-      (details.state === "Error" && ops.some(({ op, service }) => op === "guest.panic" && service === subject)),
+    applies: ({ subject: name, world: { api, guests } }) => {
+      const { spec, status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name }) ?? {};
+      const tried = status?.attempts?.triedNodeNames ?? [];
+      const isSpent = status?.state === "Error" && tried.length > (spec?.maxRelocations ?? 0);
+      return guests.failing.has(name) || (isSpent && tried.some((node) => guests.hasPanicked(name, node)));
+    },
   },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
