@@ -88,7 +88,9 @@ test("the copy of a waiting move does not replace one of a later run", () => {
   assert.deepEqual(adopted("new", [stale, copy("old", 5)], CHOSEN), ["n1", "old"]);
 });
 
-test("the copy of a waiting move does not replace later synchronous clones", () => {
+test("the copy of a waiting move does not replace later synchronous writes", () => {
   const clones = disk("old", { ...copy("old", 5).what, sessionId: "a", includedSessionIds: ["a"] });
-  assert.deepEqual(adopted("new", [copy("new", 9), clones], CHOSEN), ["n1", "old"]);
+  const snapshot = disk("old", { ...copy("old", 50).what, includedSessionIds: ["a"] });
+  for (const later of [clones, snapshot])
+    assert.deepEqual(adopted("new", [copy("new", 9), later], CHOSEN), ["n1", "old"]);
 });

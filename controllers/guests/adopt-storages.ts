@@ -1,5 +1,5 @@
 /** Chooses among a volume's disks when a storage move has left it on several storages. Pure. */
-import { type FoundDisk, type Guest, hadDisks, isNewVolume, isSealed, volumesOf } from "../../crds/index.ts";
+import { type FoundDisk, type Guest, hadDisks, isNewVolume, isSealed, rankOf, volumesOf } from "../../crds/index.ts";
 import type { FoundOnNode } from "./adopt-home.ts";
 
 export interface UsedDisk extends FoundOnNode<FoundDisk> {
@@ -26,10 +26,14 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
   const isWritten = ({ run, sequence, replicaOf }: FoundDisk) =>
     run === lastRun && (sequence ?? replicaOf) === undefined;
   const isOfLastRun = ({ run }: FoundDisk) => run === lastRun;
-  // A copy that lacks the session of synchronous clones is older than they are.
-  const sealed = disks.find(({ what }) => isOfLastRun(what) && isSealed(what))?.what.sessionId ?? "";
-  const hasSealed = (disk: FoundDisk) => isOfLastRun(disk) && disk.includedSessionIds?.includes(sealed) === true;
-  const best = [isWritten, hasSealed, isOfLastRun].find((test) => disks.some(({ what }) => test(what)));
+  // A copy is outdated if it lacks the last synchronous session that another one includes.
+  const ranked = disks
+    .map(({ what }) => what)
+    .filter(isOfLastRun)
+    .sort((a, b) => rankOf(b) - rankOf(a));
+  const session = (ranked.find(isSealed) ?? ranked[0])?.includedSessionIds?.at(-1) ?? "";
+  const hasSession = (disk: FoundDisk) => isOfLastRun(disk) && disk.includedSessionIds?.includes(session) === true;
+  const best = [isWritten, hasSession, isOfLastRun].find((test) => disks.some(({ what }) => test(what)));
   return disks.filter(({ what }) => what.shared === true || best === undefined || best(what));
 }
 

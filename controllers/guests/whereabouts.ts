@@ -116,7 +116,9 @@ function ifRenamed(
   for (const { metadata } of uids.length === 0 || isOwn ? [] : leases) {
     const node = nodeOfLease(metadata.name) ?? "";
     const running = [...(parseRunningGuests(metadata.annotations?.[GUESTS_ANNOTATION])?.keys() ?? [])];
-    const deleted = silent.includes(node) && running.find((name) => name !== guest && !guestsByName(guests).has(name));
+    const deleted =
+      silent.includes(node) &&
+      running.find((name) => name !== guest && !guestsByName(guests).get(name)?.status?.nodeName);
     if (deleted)
       return unclear(
         `its disks may be those of the deleted guest "${deleted}", which has a process on ${node}; bring that host back, or confirm that it is off`,

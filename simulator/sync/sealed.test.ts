@@ -442,7 +442,7 @@ if (LONG) {
 
   const recreate = { op: "objects.reapply", kind: "Guest", seconds: 10 };
   const adopt = (node) => (world) => {
-    const [{ metadata }] = world.api.all(GUESTS);
+    const { metadata } = world.api.all(GUESTS).at(-1);
     change(world, GUESTS, metadata.name, {
       metadata: { annotations: { [ADOPT_ANNOTATION]: adoptOn(metadata.uid, node) } },
     });
@@ -518,9 +518,11 @@ if (LONG) {
           annotations: isExported ? { "quorate.dev/exported-uid": uid } : {},
         };
         create(world, GUESTS, { metadata, spec: { ...spec, vmid: isExported ? undefined : status.vmid } });
+        // The former name may be applied again, as by GitOps.
+        create(world, GUESTS, { metadata: { namespace, name: service }, spec });
       };
       const { world } = await observe(steps, 60, { acts: { 15: rename, 25: adopt(node) } });
-      const [{ status }] = world.api.all(GUESTS);
+      const { status } = world.api.all(GUESTS).find(({ metadata }) => metadata.name === "renamed");
       assert.equal(status.nodeName, undefined);
       assert.match(status.conditions[0].message, refusal);
     });
