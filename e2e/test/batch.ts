@@ -55,8 +55,6 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
     process.execPath,
     [
       "--test",
-      // A test process ends before V8's last compiler tier has repaid its cost.
-      "--max-opt=2",
       "--disable-warning=ExperimentalWarning",
       `--import=${join(import.meta.dirname, "cpu-meter.ts")}`,
       `--test-concurrency=${concurrency}`,
