@@ -226,6 +226,7 @@ export {
   isChosenData,
   NEWEST,
   type NodeData,
+  rankAmong,
   rankOf,
   UNKNOWN_TIME,
   type UsableData,

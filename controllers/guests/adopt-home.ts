@@ -1,13 +1,5 @@
 /** Chooses the node for a stopped guest that lost its binding, by comparing the stamps of its disks. Pure. */
-import {
-  type FoundDisk,
-  type FoundGuest,
-  type Guest,
-  isSealed,
-  precedesSealed,
-  rankOf,
-  volumesOf,
-} from "../../crds/index.ts";
+import { type FoundDisk, type FoundGuest, type Guest, rankAmong, rankOf, volumesOf } from "../../crds/index.ts";
 
 /** A guest, disk or storage from an agent's status, with the node that reported it. */
 export interface FoundOnNode<T> {
@@ -98,16 +90,13 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
   // Between nodes with equally new data, prefer the one with the later snapshot, from which replication continues.
   const sequence = ({ newest }: Holding) => newest?.sequence ?? 0;
   return holdings.toSorted(
-    (a, b) =>
-      rankAmong(holdings, b) - rankAmong(holdings, a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1),
+    (a, b) => rankIn(holdings, b) - rankIn(holdings, a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1),
   );
 }
 
-/** Synchronous clones rank just above the snapshots from within their session, and below later ones. */
-function rankAmong(holdings: readonly Holding[], { newest }: Holding): number {
-  if (newest === undefined || !isSealed(newest) || newest.final) return rankOf(newest ?? {});
-  const earlier = holdings.filter((other) => !hasRun(other) && precedesSealed(other.newest, newest));
-  return Math.max(rankOf(newest) - 1, ...earlier.map((other) => rankOf(other.newest ?? {}))) + 0.5;
+function rankIn(holdings: readonly Holding[], { newest }: Holding): number {
+  const snapshots = holdings.flatMap((other) => (hasRun(other) ? [] : (other.newest ?? [])));
+  return rankAmong(newest ?? {}, snapshots);
 }
 
 /** The node that provably has the guest's newest disks, or undefined. A standby site prefers the bound node. */
@@ -123,7 +112,7 @@ function newestOf(holdings: readonly Holding[], lastRun: number, bound: string |
   const [best] = owners.filter(isOfLastRun);
   if (best === undefined) return standby;
   // A failed start leaves own disks that are no newer than the copy from which they were made.
-  const isNewer = (other: Holding) => other.isComplete && rankAmong(holdings, other) > rankAmong(holdings, best);
+  const isNewer = (other: Holding) => other.isComplete && rankIn(holdings, other) > rankIn(holdings, best);
   if (!hasRun(best) && holdings.some(isNewer)) return undefined;
   if (owners.length > 1 && owners.some(({ newest }) => newest === undefined)) return undefined;
   // After an etcd restore, the guest may have run on two nodes with one run number. Neither's disks are provably newer.

@@ -83,9 +83,9 @@ test("the first copy on the new storage does not make the valid copies uneven", 
   assert.match(adopted("new", disks), /from an unfinished move/);
 });
 
-test("the copy of a waiting move does not replace one of a later run", () => {
-  const stale = disk("new", { run: 2, sequence: 9, replicaOf: "100-0" });
-  assert.deepEqual(adopted("new", [stale, copy("old", 5)], CHOSEN), ["n1", "old"]);
+test("the copy of a waiting move does not replace a later one", () => {
+  for (const stale of [disk("new", { run: 2, sequence: 9, replicaOf: "100-0" }), copy("new", 4)])
+    assert.deepEqual(adopted("new", [stale, copy("old", 5)], CHOSEN), ["n1", "old"]);
 });
 
 test("the copy of a waiting move does not replace later synchronous writes", () => {

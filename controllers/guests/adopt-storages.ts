@@ -1,5 +1,14 @@
 /** Chooses among a volume's disks when a storage move has left it on several storages. Pure. */
-import { type FoundDisk, type Guest, hadDisks, isNewVolume, isSealed, rankOf, volumesOf } from "../../crds/index.ts";
+import {
+  type FoundDisk,
+  type Guest,
+  hadDisks,
+  isNewVolume,
+  isSealed,
+  rankAmong,
+  rankOf,
+  volumesOf,
+} from "../../crds/index.ts";
 import type { FoundOnNode } from "./adopt-home.ts";
 
 export interface UsedDisk extends FoundOnNode<FoundDisk> {
@@ -12,7 +21,8 @@ export function usedDisks(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]
   const named = new Map(volumesOf(guest).map(({ name, storageName }) => [name, storageName]));
   return [...Map.groupBy(disks, ({ node, what }) => `${node}/${what.volume}`).values()].flatMap((found) => {
     const isNamed = ({ what }: FoundOnNode<FoundDisk>) => Number(what.storageName === named.get(what.volume));
-    const [used, other] = plausible(found).sort((a, b) => isNamed(b) - isNamed(a));
+    const local = disks.flatMap(({ node, what }) => (node === found[0]?.node && named.has(what.volume) ? what : []));
+    const [used, other] = withoutStaleCopies(plausible(found), local).sort((a, b) => isNamed(b) - isNamed(a));
     return used === undefined ? [] : { ...used, ...(other && { rival: other.what.storageName }) };
   });
 }
@@ -35,6 +45,16 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
   const hasSession = (disk: FoundDisk) => isOfLastRun(disk) && disk.includedSessionIds?.includes(session) === true;
   const best = [isWritten, hasSession, isOfLastRun].find((test) => disks.some(({ what }) => test(what)));
   return disks.filter(({ what }) => what.shared === true || best === undefined || best(what));
+}
+
+/** Drops a volume's copy if the node has a later one, with the copies of the guest's other volumes to match. */
+function withoutStaleCopies(found: FoundOnNode<FoundDisk>[], onNode: readonly FoundDisk[]): FoundOnNode<FoundDisk>[] {
+  const copies = onNode.filter(({ replicaOf }) => replicaOf !== undefined);
+  const rank = (disk: FoundDisk) => rankAmong(disk, copies);
+  const isComplete = (disk: FoundDisk) =>
+    copies.every(({ volume }) => copies.some((other) => other.volume === volume && rank(other) === rank(disk)));
+  const newest = Math.max(...found.map(({ what }) => (copies.includes(what) && isComplete(what) ? rank(what) : 0)));
+  return found.filter(({ what }) => !copies.includes(what) || rank(what) >= newest);
 }
 
 /**

@@ -76,6 +76,12 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
   return found;
 }
 
+/** Ranks a disk among others of its guest as `dataByNode` does, for a Guest that has no status. Higher is newer. */
+export function rankAmong(disk: Partial<DiskReport>, others: readonly Partial<DiskReport>[]): number {
+  const asData = (each: Partial<DiskReport>) => usable(each, undefined, Infinity);
+  return isSealed(disk) && !disk.final ? aboveItsSnapshots(asData(disk), others.map(asData), false).rank : rankOf(disk);
+}
+
 /** Ranks a synchronous copy above all snapshots from within its session, and below all later ones. */
 function aboveItsSnapshots(sealed: UsableData, all: readonly NodeData[], isLast: boolean): UsableData {
   const snapshots = all.flatMap((data) =>
@@ -146,7 +152,7 @@ function areInSync(disks: readonly DiskReport[], guest: Guest): boolean {
 }
 
 function usable(
-  { run, sequence, final, dataTime, sessionId, includedSessionIds }: DiskReport,
+  { run, sequence, final, dataTime, sessionId, includedSessionIds }: Partial<DiskReport>,
   lastRun: number | undefined,
   wallMs: number,
 ): UsableData {
