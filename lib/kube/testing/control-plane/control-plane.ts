@@ -87,7 +87,13 @@ export class LocalControlPlane implements ControlPlane {
       commandPrefix: network.commandPrefix,
       cacheFolder: layout(this.folder).kubectlCache,
     };
-    return runKubectl(target, args, options);
+    // The API server resets the stream when a handler aborts, and kubectl does not repeat that read.
+    return runKubectl(target, args, options).catch((error: Error) => {
+      if (args[0] !== "get" || !error.message.includes("INTERNAL_ERROR; received from peer")) throw error;
+      const panic = /.*panic(.*\n){1,40}/.exec(readFileSync(layout(this.folder).log("kube-apiserver"), "utf8"));
+      process.emitWarning(`${error.message}; repeating it once\n${panic?.[0] ?? ""}`);
+      return runKubectl(target, args, options);
+    });
   }
 
   async kubeconfigFor(user: User): Promise<string> {
