@@ -286,6 +286,10 @@ const CLASS_OF: ReadonlyMap<string, ErrorClass> = new Map(
   (Object.keys(REASONS) as ErrorClass[]).flatMap((each) => REASONS[each].map((reason) => [reason, each] as const)),
 );
 
+export function classOf(reason: string): ErrorClass {
+  return CLASS_OF.get(reason) ?? "bug";
+}
+
 /** The one error type of the project. */
 export class QuorateError extends Error {
   readonly class: ErrorClass;
@@ -295,7 +299,7 @@ export class QuorateError extends Error {
   constructor(reason: Reason | ExternalReason, message: string, options?: { cause?: unknown }) {
     super(message, options);
     this.name = "QuorateError";
-    this.class = typeof reason === "string" ? (CLASS_OF.get(reason) ?? "bug") : reason.class;
+    this.class = typeof reason === "string" ? classOf(reason) : reason.class;
     this.reason = typeof reason === "string" ? reason : reason.reason;
   }
 }

@@ -383,7 +383,8 @@ describe("a job avoids needless delays", () => {
   });
 
   test("a transient refusal by the target is retried within seconds at first", () => {
-    assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner"), "2026-11-21T00:05:05Z");
+    for (const reason of ["NotOwner", "NotAllowed", "TooManyConnections", "ApiServerTimeout"])
+      assert.equal(failed("2026-11-21T00:05:00Z", reason), "2026-11-21T00:05:05Z");
     assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner", 7), "2026-11-21T00:10:00Z");
     assert.equal(failed("2026-11-21T01:00:00Z", "NotOwner", 10, later), "2026-11-21T01:30:00Z");
     assert.equal(failed("2026-11-21T00:05:00Z", "NoSpace"), "2026-11-21T00:10:00Z");

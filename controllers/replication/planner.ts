@@ -4,6 +4,7 @@
  */
 import { SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { backoffMs } from "../../lib/backoff.ts";
+import { classOf } from "../../lib/errors.ts";
 import type { Schedule } from "../../lib/schedule/index.ts";
 import { nextRun } from "../../lib/schedule/index.ts";
 
@@ -66,6 +67,7 @@ const TRANSIENT = new Set([
   "GuestNotFound",
   "NotOwner",
   "NotAMember",
+  "NotAllowed",
   "RanHereLast",
   "GuestRuns",
   "OutOfTouch",
@@ -73,8 +75,8 @@ const TRANSIENT = new Set([
   "Locked",
   "Aborted",
 ]);
-/** Replication failures caused by an outage. They are retried early, because only a retry shows that it has ended. */
-const ABSENT = new Set(["NetworkUnreachable", "ConnectionLost", "StorageMissing"]);
+/** Transient failures that are not retried early, because each attempt can stall the guest or its pool. */
+const COSTLY = new Set(["CommandTimeout", "NotResumed", "SnapshotsTooSlow"]);
 /** The longest retry delay of a synchronous job. Short, because its guest may be paused until replication succeeds. */
 const SYNCHRONOUS_SECONDS = 15;
 const QUICK_TRIES = 6;
@@ -90,7 +92,9 @@ function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infi
   if (lastAttemptTime < targetSince) return Math.min(targetSince, lastAttemptTime + retryDelaySeconds(failCount));
   const isPassing = TRANSIENT.has(failure);
   const longest = isSynchronous ? SYNCHRONOUS_SECONDS : retryDelaySeconds(failCount);
-  if (!isPassing && !ABSENT.has(failure) && !isSynchronous) return lastAttemptTime + longest;
+  // Only a retry shows that an outage has ended.
+  const isOutage = failure === "StorageMissing" || (classOf(failure) === "transient" && !COSTLY.has(failure));
+  if (!isPassing && !isOutage && !isSynchronous) return lastAttemptTime + longest;
   const doubled = backoffMs(failCount, { baseMs: QUICK_SECONDS * 1000, maxMs: Infinity }) / 1000;
   const grown = isPassing && failCount <= QUICK_TRIES ? QUICK_SECONDS * failCount : doubled;
   // An outage of the target node inflates the retry backoff, so cap it at how long that node has been back online.
