@@ -13,7 +13,7 @@ import { DIFFERENCES } from "./conformance-differences.ts";
 import type { SimEvent } from "./recorder.ts";
 import { simulateReference } from "./reference-world.ts";
 import { readScenario } from "./scenario.ts";
-import { simulate } from "./testing/thread.ts";
+import { simulate } from "./world.ts";
 
 const files = (noConformanceData ? [] : ["ha", "ha-more"]).flatMap((part) =>
   readdirSync(conformancePath(part)).flatMap((file) => (file.endsWith(".json") ? [join(part, file)] : [])),

@@ -11,7 +11,7 @@ import { STATUS_DEFECTS } from "./protection/defects.ts";
 import { type Op, parseScenario } from "./scenario.ts";
 import { SITE_DEFECTS } from "./sites/defects.ts";
 import { SYNC_DEFECTS } from "./sync/defects.ts";
-import { simulate } from "./testing/thread.ts";
+import { simulate } from "./world.ts";
 
 interface Shown {
   readonly steps: readonly (readonly [at: number, ...ops: readonly Op[]])[];

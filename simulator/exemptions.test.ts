@@ -3,8 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { EXEMPTIONS } from "./exemptions.ts";
 import { parseScenario } from "./scenario.ts";
-import { simulate } from "./testing/thread.ts";
-import { World } from "./world.ts";
+import { simulate, World } from "./world.ts";
 
 const nodes = Object.fromEntries(["n1", "n2", "n3"].map((name) => [name, { power: true, network: true }]));
 

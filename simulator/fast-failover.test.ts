@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { FAST_FAILOVER } from "../crds/index.ts";
 import { LONG } from "../lib/testing/long.ts";
 import { type Op, parseScenario } from "./scenario.ts";
-import { simulate } from "./testing/thread.ts";
+import { simulate } from "./world.ts";
 
 interface Setup {
   readonly nodes: readonly string[];

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { LONG } from "../lib/testing/long.ts";
 import type { SimEvent } from "./recorder.ts";
 import { type Check, readScenario } from "./scenario.ts";
-import { simulateWithBound } from "./testing/thread.ts";
+import { simulateWithBound } from "./testing/runs.ts";
 
 /** The maximum age of the corosync state in a host's last report, which the published bound excludes. */
 const ANSWER_AGE_MS = 500;

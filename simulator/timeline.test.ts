@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { SimEvent } from "./recorder.ts";
 import { readScenario } from "./scenario.ts";
-import { simulate } from "./testing/thread.ts";
 import { timeline } from "./timeline.ts";
+import { simulate } from "./world.ts";
 
 test("the timeline of a cut shows the node fenced, its guest recovered and what was injected", async () => {
   const scenario = readScenario(fileURLToPath(new URL("./scenarios/cut-node.json", import.meta.url)));

@@ -6,6 +6,7 @@ import { setPriority } from "node:os";
 import { join, relative } from "node:path";
 import { ROOT } from "./files.ts";
 import { RUN_MARK, unlessInterrupted } from "./interrupt.ts";
+import { groupOf } from "./tiers.ts";
 
 export interface Batch {
   readonly name: string;
@@ -41,6 +42,7 @@ const RESULTS = join(ROOT, "build/tests");
 const FILE_TIMEOUT_MS = 90 * 60_000;
 /** At this nice value, a batch gets about a tenth of a contended CPU. */
 const BACKGROUND_NICE = 10;
+const FOR_SIMULATIONS = [`--import=${join(import.meta.dirname, "untracked-promises.ts")}`, "--max-semi-space-size=64"];
 
 export async function runBatch(batch: Batch): Promise<BatchResult> {
   const { name, files, concurrency, env, isQuiet = false, isBackground = false } = batch;
@@ -57,6 +59,7 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
       "--test",
       "--disable-warning=ExperimentalWarning",
       `--import=${join(import.meta.dirname, "cpu-meter.ts")}`,
+      ...(files.some((file) => file.startsWith("simulator/") && groupOf(file) === "pure") ? FOR_SIMULATIONS : []),
       `--test-concurrency=${concurrency}`,
       `--test-timeout=${FILE_TIMEOUT_MS}`,
       "--test-reporter=spec",

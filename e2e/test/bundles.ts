@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./files.ts";
 
-const FOLDERS = ["agent", "controllers"];
+const FOLDERS = ["agent", "controllers", "simulator"];
 const SEPARATE_PROGRAMS = /^(agent\/keeper|controllers\/relay)\//;
 const BUNDLES = "build/tests/bundles";
 /** Hooks outside a suite would apply to every file of a bundle. The rest is state of the process. */

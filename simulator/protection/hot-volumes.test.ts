@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseScenario } from "../scenario.ts";
-import { simulate } from "../testing/thread.ts";
+import { simulate } from "../world.ts";
 
 const service = "m101";
 const op = (name, fields = {}) => ({ op: name, service, ...fields });

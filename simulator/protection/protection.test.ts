@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { parseScenario } from "../scenario.ts";
-import { simulate, untilViolation } from "../testing/thread.ts";
+import { untilViolation } from "../testing/runs.ts";
+import { simulate } from "../world.ts";
 import { STATUS_DEFECTS } from "./defects.ts";
 
 const service = "m101";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DATA_DEFECTS } from "../disks/data-defects.ts";
 import { LEDGER_DEFECTS } from "../ledger-defects.ts";
-import { play } from "../testing/thread.ts";
+import { play } from "./play.ts";
 import { kindFor } from "./search.ts";
 import { randomPlan } from "./swarm.ts";
 

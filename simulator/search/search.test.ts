@@ -11,11 +11,11 @@ import { test } from "node:test";
 import { GuestLocks, OPERATIONS } from "../../agent/runtime/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { readScenario } from "../scenario.ts";
-import { play, search, simulate } from "../testing/thread.ts";
+import { simulate } from "../world.ts";
 import { crashPlans } from "./crashes.ts";
 import { scenarioOf } from "./plan.ts";
-import { play as playHere } from "./play.ts";
-import { search as searchHere } from "./search.ts";
+import { play, play as playHere } from "./play.ts";
+import { search, search as searchHere } from "./search.ts";
 import { KINDS, randomPlan } from "./swarm.ts";
 
 /** `make search` runs for 20 minutes, with a new seed. */

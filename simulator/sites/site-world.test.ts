@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { parseScenario, readScenario, type Scenario } from "../scenario.ts";
-import { untilViolation } from "../testing/thread.ts";
+import { untilViolation } from "../testing/runs.ts";
 import { overlapTable, PAIRS } from "./overlaps.ts";
 
 const FOLDER = join(import.meta.dirname, "scenarios");

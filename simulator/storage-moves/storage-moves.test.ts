@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG, share } from "../../lib/testing/long.ts";
 import { parseScenario } from "../scenario.ts";
-import { simulate } from "../testing/thread.ts";
+import { simulate } from "../world.ts";
 import { moveFaults } from "./faults.ts";
 import { MOVE_STEPS } from "./steps.ts";
 

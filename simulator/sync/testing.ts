@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { SimEvent } from "../recorder.ts";
 import { type Op, parseScenario } from "../scenario.ts";
-import { untilViolation } from "../testing/thread.ts";
+import { untilViolation } from "../testing/runs.ts";
 
 export const service = "m100";
 export const power = (node: string, on = false): Op => ({ op: "node.power", node, on });

@@ -189,19 +189,20 @@ describe("a refusal", { skip }, () => {
     assert.equal(await shell(lab.n2, `cat /run/pool/guests/vm-${vmid}-root/file`), "precious");
   });
 
-  test("a missing volume fails the run and is named; once it exists, it is sent in full and the other incrementally", async () => {
-    succeeded(await run({}, request({ volumes: [root] })));
-    const extra = volumeRef("extra", vmid);
-    const result = failed(await run({}, request({ volumes: [root, extra] })), "DataMissing");
-    assert.match(result.message, new RegExp(`vm-${vmid}-extra: the volume is not on the source`));
-    assert.equal((await snapshots(lab.n1, root)).length, 1);
-    await lab.n1.storage.ensureVolume(extra, { sizeBytes: MIB });
-    const whole = succeeded(await run({}, request({ volumes: [root, extra] })));
-    assert.deepEqual(
-      whole.volumes.map(({ kind }) => kind),
-      ["incremental", "full"],
-    );
-  });
+  if (LONG)
+    test("a missing volume fails the run and is named; once it exists, it is sent in full and the other incrementally", async () => {
+      succeeded(await run({}, request({ volumes: [root] })));
+      const extra = volumeRef("extra", vmid);
+      const result = failed(await run({}, request({ volumes: [root, extra] })), "DataMissing");
+      assert.match(result.message, new RegExp(`vm-${vmid}-extra: the volume is not on the source`));
+      assert.equal((await snapshots(lab.n1, root)).length, 1);
+      await lab.n1.storage.ensureVolume(extra, { sizeBytes: MIB });
+      const whole = succeeded(await run({}, request({ volumes: [root, extra] })));
+      assert.deepEqual(
+        whole.volumes.map(({ kind }) => kind),
+        ["incremental", "full"],
+      );
+    });
 
   test("a node that owns the guest accepts no streams for it", async () => {
     lab.n2.verdict = () => ({ allowed: false, reason: "GuestIsHere", message: "the guest is bound to n2" });
@@ -236,16 +237,17 @@ describe("a broken run", { skip }, () => {
     await same(root);
   });
 
-  test("it is aborted mid-stream: no process remains, and the next run succeeds", async () => {
-    const abort = new AbortController();
-    const result = run({}, request({ volumes: [root], bytesPerSecond: 2_000_000 }), abort.signal);
-    await until("the receive", async () => (await receivers()).length > 0);
-    abort.abort();
-    failed(await result, "Aborted");
-    await until("the end of the receive", async () => (await receivers()).length === 0);
-    succeeded(await run());
-    await same(root);
-  });
+  if (LONG)
+    test("it is aborted mid-stream: no process remains, and the next run succeeds", async () => {
+      const abort = new AbortController();
+      const result = run({}, request({ volumes: [root], bytesPerSecond: 2_000_000 }), abort.signal);
+      await until("the receive", async () => (await receivers()).length > 0);
+      abort.abort();
+      failed(await result, "Aborted");
+      await until("the end of the receive", async () => (await receivers()).length === 0);
+      succeeded(await run());
+      await same(root);
+    });
 
   if (LONG)
     test("the target's storage fails mid-stream: the first run after its return succeeds", async () => {

@@ -1,16 +1,13 @@
-/** The entry point of the worker thread that thread.ts starts. */
-import { parentPort } from "node:worker_threads";
+/** Simulations that end early, to save the tests' time. */
 import { makeWorld } from "../make-world.ts";
 import type { Scenario } from "../scenario.ts";
-import { play } from "../search/play.ts";
-import { search } from "../search/search.ts";
-import { simulate, World } from "../world.ts";
+import { World } from "../world.ts";
 
 /** A simulation may end after this long without events, which is longer than fencing takes. */
 const QUIET_SECONDS = 35;
 
 /** @param mayEndAfter seconds after which it ends early, as soon as nothing happens any more */
-async function simulateWithBound({ scenario, mayEndAfter }: { scenario: Scenario; mayEndAfter: number }) {
+export async function simulateWithBound({ scenario, mayEndAfter }: { scenario: Scenario; mayEndAfter: number }) {
   const world = await World.make(scenario);
   const { time, recorder } = world;
   const endIfQuiet = () => {
@@ -22,13 +19,6 @@ async function simulateWithBound({ scenario, mayEndAfter }: { scenario: Scenario
   return { events: await world.run(), recoveryBound: world.recoveryBound };
 }
 
-async function untilViolation(scenario: Scenario) {
+export async function untilViolation(scenario: Scenario) {
   return (await makeWorld(scenario)).run({ untilViolation: true });
 }
-
-const jobs = { simulate, simulateWithBound, untilViolation, play, search };
-export type Jobs = typeof jobs;
-
-parentPort?.on("message", async ({ name, argument }: { name: keyof Jobs; argument: never }) => {
-  parentPort?.postMessage(await jobs[name](argument));
-});
