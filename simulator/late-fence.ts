@@ -64,14 +64,15 @@ interface Wait {
   /** When fencing the host became possible, in virtual milliseconds. */
   readonly since: number;
   readonly bound: number;
-  /** The host's boot count at `since`. A boot can interrupt its silence, and leaves the slower proof by membership. */
-  readonly boots: number;
+  /** Boots of the host, and starts of its witnesses' keepers. Each resets the silence, but not the membership proof. */
+  readonly restarts: number;
 }
 
 interface Majority {
   readonly members: ReadonlySet<string>;
   /** Whether a majority of the hosts have working keepers, which measure the time since each host's last ping. */
   readonly hears: boolean;
+  readonly keeperStarts: number;
   readonly ground: string;
 }
 
@@ -130,8 +131,9 @@ export class LateFence {
       const ground =
         majority === undefined || majority.members.has(host.name) ? undefined : this.#ground(host, majority);
       const wait = this.#waits.get(host.name);
-      const hasBooted = wait !== undefined && wait.ground === ground && wait.boots !== host.boots;
-      if (wait?.ground === ground && !hasBooted) continue;
+      const restarts = host.boots + (majority?.keeperStarts ?? 0);
+      const hasRestarted = wait !== undefined && wait.ground === ground && wait.restarts !== restarts;
+      if (wait?.ground === ground && !hasRestarted) continue;
       if (ground === undefined) {
         if (!this.#holdsLease(host)) this.#world.judge.check("late-fence", host.name);
         this.#waits.delete(host.name);
@@ -139,9 +141,9 @@ export class LateFence {
       }
       const isSilence = majority?.hears === true && this.#reportsContact(host);
       const bound = untimed + (isSilence ? bySilence : Math.max(bySilence, byMembership));
-      const next = hasBooted
-        ? { ...wait, boots: host.boots, bound: Math.max(wait.bound, UNTIMED_MS + byMembership) }
-        : { ground, since: time.now, boots: host.boots, bound };
+      const next = hasRestarted
+        ? { ...wait, restarts, bound: Math.max(wait.bound, UNTIMED_MS + byMembership) }
+        : { ground, since: time.now, restarts, bound };
       this.#waits.set(host.name, next);
       time.after(Math.max(0, next.since + next.bound - time.now) + RESOLUTION, () => this.#judge(host.name, next));
     }
@@ -190,6 +192,7 @@ export class LateFence {
       return {
         members: new Set(ring.members),
         hears: corosync.isMajority(listening, ring.members),
+        keeperStarts: witnesses.reduce((sum, host) => sum + host.keeper.starts, 0),
         ground: `${leader.name}/${leader.life} ${ring.members} ${witnessIds} ${listening}`,
       };
     }

@@ -74,12 +74,14 @@ export class KeeperUnit {
 
   /** While set, every start of the keeper fails. */
   isBroken = false;
+  starts = 0;
 
   /** Starts the keeper if it is configured and not running. */
   start(): void {
     const { disk, device, log, boot, ask, traffic, maps, time, register } = this.#parts;
     const text = disk.read(CONFIG_PATH);
     if (text === undefined || this.#process !== undefined || this.isBroken) return;
+    this.starts += 1;
     const process = new Process(time, boot().at);
     const config = parseConfig(text.toString());
     const nowMs = () => process.elapsedMs();
