@@ -39,13 +39,13 @@ export const BACKED_UP = 12;
 export const FIRST_FAULT = 20;
 /**
  * Seconds after the last fault at which all faults are repaired. This is repeated, because a pending watchdog reset or
- * a slow shutdown can take a host down after the first repair.
+ * a slow shutdown can take a host down after the first repair. A lost mirror takes three more: apply, promote, start.
  */
-const REPAIRS = [90, 130, 210];
+const REPAIRS = [90, 130, 210, 230];
 /**
  * Seconds after the last repair by which guests must run. It allows for boots, failing or hanging starts, and moves.
  */
-const SETTLES = 150;
+const SETTLES = 130;
 
 /** Builds a scenario from a cluster and timed faults, adding the initial starts, snapshots and backups they need. */
 export function withHistory(setup: Omit<Plan, "history">, steps: readonly Step[]): Plan {
