@@ -257,6 +257,17 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       return guests.failing.has(name) || (isSpent && tried.some((node) => guests.hasPanicked(name, node)));
     },
   },
+  "copies-not-eligible": {
+    rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
+    because: "the disks of its last run are unavailable, and its rules exclude each node that has a copy",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
+    applies: (failure) => {
+      const { subject: name, world, health } = failure;
+      const { volumes = [] } = world.disks.writers.get(name) ?? {};
+      const holders = world.names.filter((node) => health.isKnown(node, 0) && world.disks.at(node).startable(volumes));
+      return holders.length > 0 && lacksLastRun(failure) && !hasEligibleNode(name, world, holders);
+    },
+  },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
     because: "its rules leave it no node as the others are placed",
@@ -288,14 +299,20 @@ function hasOtherProof({ details: { unfenced }, world: { api, fenceDevices } }: 
   return hasDevice || metadata?.annotations?.[HOST_OFF_ANNOTATION] !== undefined;
 }
 
-function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {
+/** Whether no healthy host has the disks of the guest's last run. */
+function lacksLastRun({ subject: name, world: { disks, names }, health }: Case): boolean {
   const { volumes = [], newest } = disks.writers.get(name) ?? {};
   const hasLastRun = (node: string) => {
     const data = disks.at(node).startable(volumes);
     return data !== undefined && data.name === undefined && data.content === newest && health.isKnown(node, KNOWN_MS);
   };
-  const isUnbound = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName === undefined;
-  return volumes.length > 0 && isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !names.some(hasLastRun);
+  return volumes.length > 0 && !names.some(hasLastRun);
+}
+
+function isAmbiguous(failure: Case): boolean {
+  const { subject: name, world, ops } = failure;
+  const isUnbound = world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName === undefined;
+  return isUnbound && ops.some((op) => deletes(op, "Guest", name)) && lacksLastRun(failure);
 }
 
 /**
@@ -325,7 +342,7 @@ function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: readonly Op[
 }
 
 /** Whether HARules and HAGroups allow the guest on any powered host, with every other guest left where it is. */
-function hasEligibleNode(guest: string, { scenario, api, nodes }: Stage): boolean {
+function hasEligibleNode(guest: string, { scenario, api, nodes }: Stage, among = [...nodes.keys()]): boolean {
   const resources = new Map(api.all(HA_RESOURCES).map((resource) => [resource.metadata.name, resource]));
   const groupOf = new Map(
     [...resources].flatMap(([each, { spec }]) => (spec.groupName ? [[each, spec.groupName]] : [])),
@@ -336,6 +353,7 @@ function hasEligibleNode(guest: string, { scenario, api, nodes }: Stage): boolea
   return [...nodes.values()].some(
     ({ name, power }) =>
       power &&
+      among.includes(name) &&
       (preference?.strict !== true || name in preference.nodes) &&
       !partners.some((status) => status?.nodeName === name || status?.targetNodeName === name),
   );
