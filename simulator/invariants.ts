@@ -122,11 +122,12 @@ export class Invariants {
     );
   }
 
-  /** Checks that a host that was fenced with running guests does not regain its Lease without a reboot. */
+  /** Checks that a host that was fenced with running guests under HA does not regain its Lease without a reboot. */
   #leaseWritten(before: string, after: string): void {
     const [node = ""] = before.split("/");
-    const { guests, bootOf } = this.#parts;
-    if (after === CRM_HOLDER && before === `${node}/${bootOf(node)}` && guests.runningOn(node).size > 0)
+    const { api, guests, bootOf } = this.#parts;
+    const isUnderHa = (name: string) => api.peek(HA_RESOURCES, { namespace: NAMESPACE, name }) !== undefined;
+    if (after === CRM_HOLDER && before === `${node}/${bootOf(node)}` && [...guests.runningOn(node)].some(isUnderHa))
       this.#fenced.add(before);
     if (after !== before) this.#judge.check("lease.held-again", after, this.#fenced.has(after) && {});
   }
