@@ -74,7 +74,7 @@ export function dataOf(
     maxDataAgeSeconds === undefined
       ? undefined
       : Math.min(sources.ranUntil(node, metadata.name), wroteUntil ?? Infinity) - maxDataAgeSeconds * 1000;
-  if (pausesWithoutTarget(guest, jobs))
+  if (pausesWithoutTarget(guest, jobs, sources.cluster))
     return { ...known, ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
   return { ...known, ...(byAge === undefined ? limitByPeer(mirror, guest, jobs) : { oldestData: byAge }) };
 }

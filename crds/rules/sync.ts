@@ -1,6 +1,7 @@
 /** What agents, controllers and the plugin share about synchronous replication (docs/internals/sync-protocol.md). */
-import type { Condition, DiskReport, Guest, ReplicationJob, SyncRecord } from "../types.ts";
+import type { Cluster, Condition, DiskReport, Guest, ReplicationJob, SyncRecord } from "../types.ts";
 import { isActiveJob } from "./active-job.ts";
+import { isOnSharedStorage, volumesOf } from "./guest-disks.ts";
 import { byAge } from "./the-cluster.ts";
 
 export const IN_SYNC = "InSync";
@@ -69,13 +70,26 @@ function idleOn({ status }: ReplicationJob): string | undefined {
   return status?.sourceNodeName === status?.targetNodeName ? status?.sourceNodeName : undefined;
 }
 
-/** Whether the guest may run only while its synchronous target receives its writes (`onTargetFailure: Pause`). */
-export function pausesWithoutTarget(guest: Guest, jobs: readonly ReplicationJob[]): boolean {
-  const { spec } = syncJobOf(guest.metadata.name, jobs) ?? {};
-  if (spec?.onTargetFailure !== "Pause" || whyNotSynchronous(guest) !== undefined) return false;
-  const { lastNodeName = "", run, synchronous: record } = guest.status ?? {};
+/**
+ * Whether the guest may run only while its synchronous target receives its writes (`onTargetFailure: Pause`).
+ * @param guest only its name if the Guest is deleted
+ * @param inRun `Next` ignores what made `Pause` lapse in the current run
+ */
+export function pausesWithoutTarget(
+  guest: Guest | string,
+  jobs: readonly ReplicationJob[],
+  cluster: Pick<Cluster, "spec"> | undefined,
+  inRun: "Current" | "Next" = "Current",
+): boolean {
+  const name = typeof guest === "string" ? guest : guest.metadata.name;
+  if (syncJobOf(name, jobs)?.spec.onTargetFailure !== "Pause") return false;
+  // A process outlives its Guest, and the spec of one that is not yet adopted may not describe it.
+  if (typeof guest === "string" || guest.status?.nodeName === undefined) return true;
+  if (!canBeSynchronous(guest, cluster)) return false;
+  if (inRun === "Next") return true;
+  const { lastNodeName = "", run, synchronous: record } = guest.status;
   // The jobs' statuses follow a move one by one.
-  if (syncJobsOf(guest.metadata.name, jobs).every((job) => idleOn(job) === lastNodeName)) return false;
+  if (syncJobsOf(name, jobs).every((job) => idleOn(job) === lastNodeName)) return false;
   return !(record?.reason === "NotSupported" && record.sourceNodeName === lastNodeName && record.run === run?.number);
 }
 
@@ -87,6 +101,11 @@ export const WOULD_WRITE_ALONE =
 export function syncCondition({ spec, status }: ReplicationJob): Condition | undefined {
   const found = status?.conditions?.find(({ type }) => type === IN_SYNC);
   return spec.suspend || found?.reason === SYNC_REASONS.secondary ? undefined : found;
+}
+
+export function canBeSynchronous(guest: Guest, cluster: Pick<Cluster, "spec"> | undefined): boolean {
+  if (whyNotSynchronous(guest) !== undefined) return false;
+  return volumesOf(guest).some((volume) => volume.replicate && !(cluster && isOnSharedStorage(cluster, volume)));
 }
 
 /** Why this kind of guest is only replicated asynchronously. */

@@ -68,7 +68,8 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
     if (guest === undefined || node === undefined || !world.isPrimary(name)) return [];
     if (disks.at(node).startable(writer.volumes) === undefined || lacksData(name)) return [];
     const { status, reason } = findCondition(guest, VOLUMES_MOVED) ?? {};
-    const needsStop = guest.spec.machine === undefined || pausesWithoutTarget(guest, api.all(REPLICATION_JOBS));
+    const needsStop =
+      guest.spec.machine === undefined || pausesWithoutTarget(guest, api.all(REPLICATION_JOBS), undefined);
     const waitsForStop = reason === "WaitingForStop" && needsStop && guests.runsOn(name, node);
     if (isMoving(guest) && !waitsForStop) return [{ node, what: `storage move of ${name}: ${reason}` }];
     const isStale = volumeMoves(guest).length === 0 && (status === "False" || guest.status?.volumeMoves?.length);

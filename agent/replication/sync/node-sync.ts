@@ -1,11 +1,11 @@
-import { type Guest, syncInForce, WOULD_WRITE_ALONE } from "../../../crds/index.ts";
+import { type Guest, pausesWithoutTarget, syncInForce, WOULD_WRITE_ALONE } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { ConflictError } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
 import type { VolumeRef } from "../../storage/drivers/index.ts";
 import { covers, READ_EVERY_MS } from "./copies.ts";
 import { hostMechanics } from "./host-mechanics.ts";
-import { pauses, type SyncMechanics, type SyncParts } from "./parts.ts";
+import type { SyncMechanics, SyncParts } from "./parts.ts";
 import { runBeforeMove } from "./runs.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
@@ -87,15 +87,14 @@ export class NodeSync {
 
   /** Sends a snapshot to the synchronous target before the guest changes nodes, which ends synchronous replication. */
   async beforeMove(guest: string, isLive: boolean, signal: AbortSignal): Promise<void> {
-    if (isLive && pauses(this.#parts, this.#parts.caches.guest(guest)))
+    const { caches } = this.#parts;
+    if (isLive && pausesWithoutTarget(caches.guest(guest) ?? guest, caches.jobs(), caches.cluster()))
       throw new QuorateError("LiveUnavailable", WOULD_WRITE_ALONE);
     await runBeforeMove(this.#parts, guest, signal);
   }
 
-  /** Whether `Pause` applies to the guest's next run, whatever made it lapse in the last one. */
   pauses(guest: Guest): boolean {
-    const { synchronous: _, lastNodeName: _last, ...status } = guest.status ?? {};
-    return pauses(this.#parts, { ...guest, status });
+    return pausesWithoutTarget(guest, this.#parts.caches.jobs(), this.#parts.caches.cluster(), "Next");
   }
 
   /** Reconciles synchronous replication. Call it several times a second; it is cheap if no guest uses the feature. */

@@ -1,11 +1,4 @@
-import {
-  type Guest,
-  pausesWithoutTarget,
-  pendingVolumes,
-  stateVolumes,
-  syncJobOf,
-  volumesOf,
-} from "../../../crds/index.ts";
+import { type Guest, pendingVolumes, stateVolumes, syncJobOf } from "../../../crds/index.ts";
 import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Guests, GuestWatch } from "../../guests/drivers/index.ts";
@@ -33,17 +26,6 @@ export interface SyncMechanics {
   readonly target: SyncTarget;
   ask(guest: Guest, target: string, request: SyncRequest, signal: AbortSignal): Promise<unknown>;
   serve(answer: (from: string, request: SyncRequest) => Promise<object>): void;
-}
-
-/** Whether the Guest is deleted or not yet adopted, and its job has `Pause`. Its session continues without a record. */
-export function pausesUnbound({ caches }: SyncParts, name: string, guest: Guest | undefined): boolean {
-  return guest?.status?.nodeName === undefined && syncJobOf(name, caches.jobs())?.spec.onTargetFailure === "Pause";
-}
-
-/** Whether the guest may run only while it is joined. */
-export function pauses({ caches, storages }: SyncParts, guest: Guest | undefined): boolean {
-  if (guest === undefined || !pausesWithoutTarget(guest, caches.jobs())) return false;
-  return volumesOf(guest).some(({ replicate, storageName }) => replicate && !storages.of(storageName)?.shared);
 }
 
 /**

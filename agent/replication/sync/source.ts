@@ -3,6 +3,7 @@ import {
   currentRun,
   findCondition,
   type Guest,
+  pausesWithoutTarget,
   type ReplicationJob,
   syncInForce,
   syncJobOf,
@@ -14,7 +15,7 @@ import type { GuestLock } from "../../runtime/index.ts";
 import { targetOf } from "../jobs/index.ts";
 import { BackgroundRuns } from "./background-runs.ts";
 import type { SourceStatus } from "./mechanics/index.ts";
-import { pauses, pausesUnbound, type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
+import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
 import { readGuest, writeRecord } from "./record.ts";
 import { hasOwnDisks, lockForRun, sendRun, stampSession } from "./runs.ts";
 import { type Action, awaitsVolume, hasMajorityContact, type Leave, type SourceView, sourceStep } from "./step.ts";
@@ -161,7 +162,7 @@ export class Source {
       session,
       isHeld,
       isDemoted: locks.holders(this.#name).some((each) => SITE_CHANGES.includes(each.operation) && !each.keepsSession),
-      pauses: pauses(this.#parts, guest) || pausesUnbound(this.#parts, this.#name, guest),
+      pauses: pausesWithoutTarget(guest ?? this.#name, caches.jobs(), caches.cluster()),
       disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
       sessionAgeMs: now - since,
       isOvergrown: this.#seen?.storages.isOvergrown === true,

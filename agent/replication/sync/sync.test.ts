@@ -5,6 +5,8 @@ import { nextStamp } from "../../storage/drivers/index.ts";
 import { afterReading, stampOfClones } from "./copies.ts";
 import { hasMajorityContact, sourceStep } from "./step.ts";
 
+const machine = { machine: {}, volumes: [{ name: "root", storageName: "tank", replicate: true }] };
+
 test("a target stops confirming after a gap, a reboot or a restore, and never starts again", () => {
   const first = { bootId: "a", restores: "", askedAt: 0, askedWallMs: 0 };
   const copy = { ...first, guest: "db1", id: "1", volumes: [], isConfirmed: true };
@@ -35,11 +37,23 @@ test("Pause lapses only for the run that cannot join, or a job that has no other
   const pauses = (synchronous, sourceNodeName = "n1") => {
     const status = { nodeName: "n2", lastNodeName: "n2", run: { number: 2 }, synchronous };
     const job = { metadata: {}, spec, status: { sourceNodeName, targetNodeName: "n2" } };
-    return pausesWithoutTarget({ metadata: { name: "db1" }, spec: { machine: {} }, status }, [job]);
+    return pausesWithoutTarget({ metadata: { name: "db1" }, spec: machine, status }, [job]);
   };
   const record = { reason: "NotSupported", sourceNodeName: "n2", run: 2 };
   assert.deepEqual([pauses(record), pauses(undefined, "n2")], [false, false]);
   assert.ok(pauses(undefined) && pauses({ ...record, run: 1 }) && pauses({ ...record, sourceNodeName: "n1" }));
+});
+
+test("Pause applies to a deleted or unbound Guest, but not to one without local disks", () => {
+  const jobs = [{ metadata: {}, spec: { guestName: "db1", mode: "Synchronous", onTargetFailure: "Pause" } }];
+  const pauses = (guest) => pausesWithoutTarget(guest, jobs, { spec: { storages: [{ name: "tank", shared: true }] } });
+  const unbound = { metadata: { name: "db1" }, spec: machine };
+  assert.deepEqual(["db1", unbound, "db2", { ...unbound, status: { nodeName: "n1" } }].map(pauses), [
+    true,
+    true,
+    false,
+    false,
+  ]);
 });
 
 test("a majority counts only the members that have reported since the failure", () => {
@@ -89,9 +103,10 @@ test("Pause holds while the statuses of two jobs follow a failover", () => {
     status: { sourceNodeName: node, targetNodeName: node },
   });
   for (const lastNodeName of ["n1", "n2"]) {
-    const guest = { metadata: { name: "db1" }, spec: { machine: {} }, status: { lastNodeName } };
+    const guest = { metadata: { name: "db1" }, spec: machine, status: { nodeName: lastNodeName, lastNodeName } };
     assert.ok(pausesWithoutTarget(guest, [job("n1"), job("n2")]));
     assert.ok(!pausesWithoutTarget(guest, [job(lastNodeName)]));
+    assert.ok(pausesWithoutTarget(guest, [job(lastNodeName)], undefined, "Next"));
   }
 });
 

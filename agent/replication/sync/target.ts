@@ -7,6 +7,7 @@ import {
   findCondition,
   GUESTS,
   type Guest,
+  pausesWithoutTarget,
   STORE_WENT_BACK,
   syncInForce,
   syncJobOf,
@@ -34,7 +35,7 @@ import {
   stampOfClones,
 } from "./copies.ts";
 import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
-import { pausesUnbound, type SyncParts, syncVolumes } from "./parts.ts";
+import { type SyncParts, syncVolumes } from "./parts.ts";
 import { sealApplied } from "./upgrade.ts";
 
 /** The retry delay if the pool fills up while synchronous writes are merged into a copy. A retry may fill it again. */
@@ -198,7 +199,9 @@ export class Target {
       await report();
     const found = { guest, copy };
     if (isOpen && (guest?.status?.state !== "Stopped" || (await this.#needed(found)).length > 0)) return found;
-    if (copy.use || !pausesUnbound(this.#parts, name, named)) await this.#clones.seal(copy);
+    // With `Pause`, the session of a deleted Guest continues without a record until its adoption.
+    const continues = named?.status?.nodeName === undefined && pausesWithoutTarget(name, caches.jobs(), cluster);
+    if (copy.use || !continues) await this.#clones.seal(copy);
     if (guest === undefined && (await this.#isRemoved(copy))) return void (await this.#discard(name));
     // Without their copies, the clones cannot be ranked.
     if (wasInSync && placed(found).some(({ storage }) => storages.of(storage) === undefined)) return found;

@@ -52,7 +52,7 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
   if (findCondition(view.cluster, STORE_WENT_BACK)?.status === "True")
     return waiting(`etcd was restored; see the Cluster's condition ${STORE_WENT_BACK}`);
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
-  if (view.isRunning && pausesWithoutTarget(guest, view.jobs))
+  if (view.isRunning && pausesWithoutTarget(guest, view.jobs, view.cluster))
     return { reason: "WaitingForStop", message: `the move waits for a stop, because ${WOULD_WRITE_ALONE}` };
   const elsewhere = moves.find(({ name }) => nodeOfDisk(guest, name) !== node || guest.status?.lastNodeName !== node);
   if (elsewhere === undefined) return undefined;
