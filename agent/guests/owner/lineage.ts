@@ -21,17 +21,17 @@ interface Parts extends Pick<NodeContext, "node" | "clock"> {
 
 /**
  * Stamps the disks with the run number. Call it once Guest.status has that number, before their data change.
- * @param keepsSessions the run continues from the disks' data, which may include synchronous sessions
+ * @param inheritsSessions the run continues from the disks' data, which may include synchronous sessions
  */
 export async function stampRun(
   volumes: readonly GuestVolume[],
   run: number | undefined,
   { clock, storages }: Parts,
-  keepsSessions = false,
+  inheritsSessions = false,
 ): Promise<void> {
   if (run === undefined) return;
   const stamp = stampOfRun(run, clock.wallMs());
-  if (keepsSessions) return restamp(storages, volumes, (before) => ({ ...stamp, ...inheritedSessions(before) }));
+  if (inheritsSessions) return restamp(storages, volumes, (before) => ({ ...stamp, ...inheritedSessions(before) }));
   await mapSettled(volumes, async (volume) => {
     await storages.of(volume.storage)?.replication?.stamp(volume, stamp);
   });

@@ -297,11 +297,9 @@ export class NodeMirrors {
     const { role, phase } = mirror.status ?? {};
     if (isReleased(mirror)) return { operation: "Standby", name: `of ${peer}` } as const;
     if (phase === "Promoting") return { operation: "Activation", name: `from ${peer}` } as const;
+    if (phase === "Demoting") return { operation: "Demotion", name: `to ${peer}` } as const;
     const isActive = role !== "Standby" && (phase ?? "Active") === "Active";
-    // A demoted guest may already run at the peer, so a paused one must not resume here.
-    return isActive
-      ? undefined
-      : ({ operation: "Handover", name: `to ${peer}`, keepsSession: phase !== "Demoting" } as const);
+    return isActive ? undefined : ({ operation: "Handover", name: `to ${peer}` } as const);
   }
 
   #mayForward(vmid: number, from: string): Verdict | undefined {

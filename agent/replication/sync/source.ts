@@ -29,7 +29,6 @@ const LONG_PAUSE_MS = 30_000;
 const HOT_PLUG_MS = 15_000;
 const QUICK_JOINS = 6;
 const QUICK_LEAVES = 3;
-const SITE_CHANGES: readonly string[] = ["Handover", "Activation", "Standby"];
 const LOCK = { operation: "Synchronous" } as const;
 
 /** A guest's current connection to its synchronous target, with the times when it was first seen and when it failed. */
@@ -161,7 +160,7 @@ export class Source {
       job,
       session,
       isHeld,
-      isDemoted: locks.holders(this.#name).some((each) => SITE_CHANGES.includes(each.operation) && !each.keepsSession),
+      isDemoted: locks.isHeld(this.#name, "Demotion", "Activation", "Standby"),
       pauses: pausesWithoutTarget(guest ?? this.#name, caches.jobs(), caches.cluster()),
       disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
       sessionAgeMs: now - since,

@@ -32,6 +32,7 @@ export const STATES = {
   Arrival: "live migration",
   Departure: "migration",
   Handover: "handover",
+  Demotion: "handover",
   Standby: "standby copy",
   Activation: "promotion",
   UnfinishedSwitch: "storage move",
@@ -136,6 +137,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
   Arrival: { Waits: [...READERS, ...MIGRATION, "Removal", "VolumeChange"], Refused: ["Start", ...RESTORES] },
   Departure: { Waits: ["Mirror", "Backup", "VolumeChange"], Refused: ["Snapshot", ...RESTORES, "Removal"] },
   Handover: { Waits: ["VolumeChange"], Refused: RESTORES },
+  Demotion: { Waits: ["VolumeChange"], Refused: RESTORES },
   Standby: { Refused: [...READERS, ...RESTORES, "VolumeChange"] },
   Activation: { Waits: [...READERS, ...RESTORES, "VolumeChange"] },
 };
@@ -151,14 +153,14 @@ export interface Holder {
    * for that repair, and so must not block it.
    */
   readonly isRepair?: boolean | undefined;
-  /** Whether the guest stays in sync until it has shut down for a relocation or handover. */
+  /** Whether the guest stays in sync until it has shut down for this relocation. */
   readonly keepsSession?: boolean;
 }
 
 export function conflictOf(holder: Holder, request: Holder & { readonly operation: Operation }): Conflict {
+  if (request.isRepair && (holder.operation === "Handover" || holder.operation === "Demotion")) return "Runs";
   // A guest that shuts down for a promotion stays in sync. If it is paused for its target, it must be able to rejoin.
-  const rejoins = request.operation === "Synchronous" && holder.keepsSession !== false;
-  if (holder.operation === "Handover" && (request.isRepair || rejoins)) return "Runs";
+  if (holder.operation === "Handover" && request.operation === "Synchronous") return "Runs";
   if (holder.operation === "Synchronous" && request.keepsSession) return "Runs";
   if (request.operation === "Synchronous" && holder.keepsSession) return "Runs";
   if (holder.operation === "Synchronous") return OUT_OF_SYNC.includes(request.operation) ? "Aborts" : "Runs";

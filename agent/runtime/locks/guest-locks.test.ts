@@ -33,6 +33,7 @@ const EXPECTED = {
   Arrival: "R.WWWW.RRWWWW.W.WW.WW.R",
   Departure: "...WRW.RR.....R.WW.WW..",
   Handover: ".......RR.......WW.W..R",
+  Demotion: ".......RR.......WW.WW.R",
   Standby: "..RRRR.RR.......RW.WW.R",
   Activation: "..WWWW.WW.......WW.WW.R",
   UnfinishedSwitch: "RRWWWW.RWWWWWWW.WW.WWWR",

@@ -216,7 +216,7 @@ function abortConflicting(guest: string, entries: readonly Entry[], request: Loc
 
 function refusal(guest: string, holder: Holder): QuorateError {
   const message = `${guest} is busy: ${describeHolder(holder)}`;
-  if (holder.operation !== "Standby" && holder.operation !== "Handover") return new QuorateError("Locked", message);
+  if (!["Standby", "Handover", "Demotion"].includes(holder.operation)) return new QuorateError("Locked", message);
   return new QuorateError(
     "NotPrimary",
     `${message}. This site is not its active primary; do this at the primary site, or promote the guest here first`,
