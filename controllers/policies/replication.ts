@@ -44,7 +44,7 @@ export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallM
     .filter(
       (job) => isManaged(job) && !policyOf.has(job.spec.guestName) && job.metadata.deletionTimestamp === undefined,
     )
-    .map((job) => planUnselected(job, guests, policies, context));
+    .map((job) => planUnselected(job, snapshot, context));
   const statusWrites = policies.flatMap((policy) => {
     const progress = {
       guests: plans.flatMap((each) => (each.policy === policy ? [each.plan] : [])),

@@ -1,16 +1,18 @@
 /** What happens to the jobs of a guest that no ReplicationPolicy selects any more. Pure. */
 import {
   dataByNode,
-  type Guest,
+  GUESTS_ANNOTATION,
   MANAGERS,
+  parseRunningGuests,
+  pausesWithoutTarget,
   REPLICATION_JOBS,
   type ReplicationJob,
   type ReplicationPolicy,
   UNSELECTED_ANNOTATION,
 } from "../../crds/index.ts";
-import { patch, remove, rfc3339 } from "../../lib/kube/index.ts";
+import { type Lease, patch, remove, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
-import { NOTHING, recordEvent, type Work } from "../runtime/index.ts";
+import { type CacheSnapshot, NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { isOnline } from "./copies.ts";
 import { isLost, type JobContext, removeWithCopies } from "./guest-jobs.ts";
 import { ownerOf } from "./managed.ts";
@@ -36,13 +38,16 @@ const SOURCE_LACKS_DATA = new Set(["StorageMissing", "DataMissing", "NoCommonBas
  */
 export function planUnselected(
   job: ReplicationJob,
-  guests: readonly Guest[],
-  policies: readonly ReplicationPolicy[],
+  { guests, leases, replicationPolicies: policies }: CacheSnapshot,
   { cluster, nodes, inventories, wallMs }: Omit<JobContext, "load">,
 ): Unselected {
   const { metadata, spec, status } = job;
   const found = guests.find((each) => each.metadata.name === spec.guestName);
   const of = { guest: spec.guestName };
+  // A process outlives its Guest, and would write alone without the job.
+  const isPausing = found === undefined && pausesWithoutTarget(spec.guestName, [job], cluster);
+  const runsOn = (lease: Lease) => parseRunningGuests(lease.metadata.annotations?.[GUESTS_ANNOTATION])?.has(of.guest);
+  if (isPausing && leases.some(runsOn)) return { ...of, work: NOTHING };
   // The Guest or the target node is gone. Delete the job at once, but keep its copies.
   if (found === undefined || isLost(nodes, status?.targetNodeName ?? spec.targetNodeName))
     return { ...of, work: remove(REPLICATION_JOBS, job) };

@@ -466,6 +466,22 @@ if (LONG) {
       if (writes) assert.equal(cloned, after);
     });
 
+  const byPolicy = { jobs: {}, policy: { count: 1, schedule: "daily", synchronous: "Pause" } };
+
+  test("with Pause, a policy keeps the job of a deleted Guest until its process ends", async () => {
+    const acts = {
+      25: (world) => {
+        for (const type of [HA_RESOURCES, GUESTS]) deleteObject(world, type, service);
+      },
+      100: (world) => {
+        const cloned = numberOf(world.disks.sync.clones.get(`${service}@node2`)?.disks[0].content);
+        assert.deepEqual([world.api.all(REPLICATION_JOBS).length, cloned], [1, written(world)]);
+      },
+    };
+    const { world } = await observe({ 101: power("node1"), 105: power("node1", true) }, 190, { guest: byPolicy, acts });
+    assert.deepEqual(world.api.all(REPLICATION_JOBS), []);
+  });
+
   for (const name of [service, "renamed"])
     test(`an adoption as ${name} ranks the clones first, and starts from them`, async () => {
       let [old, message] = [];
