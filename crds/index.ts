@@ -293,6 +293,7 @@ export {
   withoutReferences,
 } from "./rules/snapshots.ts";
 export {
+  canBeSynchronous,
   DISCARD_SYNC_COPY_ANNOTATION,
   IN_SYNC,
   isSealed,

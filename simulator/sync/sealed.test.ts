@@ -468,6 +468,20 @@ if (LONG) {
 
   const byPolicy = { jobs: {}, policy: { count: 1, schedule: "daily", synchronous: "Pause" } };
 
+  test("with Pause, a new guest does not start until its policy has found a target", async () => {
+    const targets = { nodeSelector: { matchLabels: { disk: "big" } } };
+    const acts = {
+      0: (world) => {
+        change(world, REPLICATION_POLICIES, service, { spec: { targets } });
+        for (const { metadata } of world.api.all(REPLICATION_JOBS))
+          deleteObject(world, REPLICATION_JOBS, metadata.name);
+      },
+      25: (world) => change(world, CLUSTER_NODES, "node3", { metadata: { labels: { disk: "big" } } }),
+    };
+    const { events, state } = await observe({}, 60, { guest: byPolicy, acts });
+    assert.deepEqual([of(events, "data.start")[0].t > 25, state], [true, "InSync"]);
+  });
+
   test("with Pause, a policy keeps the job of a deleted Guest until its process ends", async () => {
     const acts = {
       25: (world) => {

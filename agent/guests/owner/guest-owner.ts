@@ -43,6 +43,8 @@ export interface GuestOwnerOptions extends StartDisksOptions, Omit<StoppedGuests
   readonly health: Pick<GuestHealth, "startEnded">;
   readonly replication: Pick<NodeReplication, "abortReceives" | "finalSync" | "forwardCopy" | "sendVolumes">;
   readonly sync: {
+    /** @throws StartRefused while the guest lacks a job that must protect its first write */
+    beforeStart(guest: Guest): Promise<void>;
     /** Turns a synchronous copy on this host, if there is one, into the guest's disks. */
     applyClones(name: string): Promise<void>;
     /** Whether the guest may run only while it is joined to its synchronous copy. */
@@ -113,6 +115,7 @@ export class GuestOwner {
     checks.beforeRecords(name);
     const known = await guestRecords.complete(guest, false);
     await checks.beforeDisks(known);
+    await this.#options.sync.beforeStart(known);
     const media = await this.#options.media.of(known, signal);
     const storage = (of: string) => storages.of(of);
     await this.#options.replication.abortReceives(vmidOf(guest));

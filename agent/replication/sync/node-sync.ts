@@ -4,6 +4,7 @@ import { ConflictError } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
 import type { VolumeRef } from "../../storage/drivers/index.ts";
 import { covers, READ_EVERY_MS } from "./copies.ts";
+import { requirePolicyJob } from "./first-start.ts";
 import { hostMechanics } from "./host-mechanics.ts";
 import type { SyncMechanics, SyncParts } from "./parts.ts";
 import { runBeforeMove } from "./runs.ts";
@@ -91,6 +92,10 @@ export class NodeSync {
     if (isLive && pausesWithoutTarget(caches.guest(guest) ?? guest, caches.jobs(), caches.cluster()))
       throw new QuorateError("LiveUnavailable", WOULD_WRITE_ALONE);
     await runBeforeMove(this.#parts, guest, signal);
+  }
+
+  beforeStart(guest: Guest): Promise<void> {
+    return requirePolicyJob(this.#parts, guest);
   }
 
   pauses(guest: Guest): boolean {

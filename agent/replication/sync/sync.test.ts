@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { pausesWithoutTarget } from "../../../crds/index.ts";
 import { nextStamp } from "../../storage/drivers/index.ts";
 import { afterReading, stampOfClones } from "./copies.ts";
+import { requirePolicyJob } from "./first-start.ts";
 import { hasMajorityContact, sourceStep } from "./step.ts";
 
 const machine = { machine: {}, volumes: [{ name: "root", storageName: "tank", replicate: true }] };
@@ -54,6 +55,24 @@ test("Pause applies to a deleted or unbound Guest, but not to one without local 
     false,
     false,
   ]);
+});
+
+test("a first start waits for the job of a policy with Pause", async () => {
+  const spec = { guestName: "db1", guestSelector: {}, mode: "Synchronous", onTargetFailure: "Pause" };
+  const start = (policy, jobs = [], status = {}) => {
+    const client = { list: async () => ({ items: [{ metadata: { name: "all" }, spec: { ...spec, ...policy } }] }) };
+    const caches = { jobs: () => jobs, cluster() {} };
+    return requirePolicyJob({ client, caches }, { metadata: { name: "db1" }, spec: machine, status });
+  };
+  await assert.rejects(start({}), { name: "StartRefused", reason: "TargetNotReady" });
+  await start({}, [{ metadata: {}, spec }]);
+  await start({}, [], { startTime: "2026-01-01T00:00:00Z" });
+  for (const policy of [
+    { onTargetFailure: "Continue" },
+    { suspend: true },
+    { guestSelector: { matchLabels: { a: "b" } } },
+  ])
+    await start(policy);
 });
 
 test("a majority counts only the members that have reported since the failure", () => {

@@ -56,7 +56,7 @@ export class OwnerWithFakeDisks extends GuestOwner {
       health: { startEnded: () => {} },
       media: { of: async () => ({}) },
       replication: options,
-      sync: { applyClones: nothing, pauses: () => false },
+      sync: { beforeStart: nothing, applyClones: nothing, pauses: () => false },
     });
     this.storages = storages;
     this.locks = locks;

@@ -38,7 +38,7 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [backupstores/status, backups/status, restores/status]
     verbs: [patch]
-  # For the export that goes with scheduled backups.
+  # For the export that goes with scheduled backups. A guest's first start also reads the replication policies.
   - apiGroups: [quorate.dev]
     resources: [guesttemplates, hagroups, harules, hapolicies, replicationpolicies, snapshotpolicies, failovertests, mirrors]
     verbs: [list]
