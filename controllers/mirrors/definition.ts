@@ -51,7 +51,8 @@ const PORTABLE = {
     "failback",
     "stopTimeoutSeconds",
   ],
-  job: ["schedule", "timeZone", "intervalSeconds", "bandwidth", "retention"],
+  // Not `onTargetFailure`: a firewall admits sessions only after the first such job, so `Pause` could block a recovery.
+  job: ["schedule", "timeZone", "intervalSeconds", "bandwidth", "retention", "mode"],
 } as const;
 
 const PRIVILEGED: Readonly<Record<PeerPrivilege, (spec: GuestSpec) => Record<string, unknown>>> = {
@@ -92,9 +93,11 @@ export function describe(
   const isWanted = isAsked || status.state === "Running";
   const kept = { Always: true, Halted: false, Manual: isWanted }[spec.runStrategy ?? "Manual"];
   const { generationId: _, ...hardware } = status.hardware ?? {};
+  // The peer uses the first job for a node that already has a copy, and may lack nodes for the last ones.
+  const isSync = (job: ReplicationJob) => Number(job.spec.mode === "Synchronous");
   const jobs = allJobs
     .filter((job) => job.spec.guestName === name && isActiveJob(job))
-    .sort((a, b) => a.metadata.name.localeCompare(b.metadata.name));
+    .sort((a, b) => isSync(b) - isSync(a) || a.metadata.name.localeCompare(b.metadata.name));
   // Omit unused volumes with a `source`, and volumes detached on another node: a promotion would create them empty.
   const volumes =
     spec.volumes &&

@@ -10,6 +10,7 @@ import {
   HOST_OFF_ANNOTATION,
   nodeLeaseName,
   type Promotion,
+  type ReplicationJob,
 } from "../../crds/index.ts";
 import { accepted, describe as definitionOf, merged } from "./definition.ts";
 import { advance, begin } from "./promotions.ts";
@@ -83,6 +84,14 @@ const promotion = (spec: object = {}, status?: object) =>
     spec: { mirrorName: "all", type: "Planned", ...spec },
     status,
   }) as Promotion;
+
+it("a promoted guest's first job is synchronous if one was, but does not pause it", () => {
+  const job = (name: string, spec: object) =>
+    ({ metadata: { name }, spec: { guestName: guest().metadata.name, ...spec } }) as ReplicationJob;
+  const jobs = [job("a", { schedule: "daily" }), job("b", { mode: "Synchronous", onTargetFailure: "Pause" })];
+  const definition = accepted(definitionOf(guest(), undefined, jobs), peer(), undefined);
+  assert.deepEqual(definition.jobs, [{ mode: "Synchronous" }, { schedule: "daily" }]);
+});
 
 it("a deleted Promotion that a finalizer retains does not keep the peer from starting the guest", () => {
   const open = promotion({ type: "Unplanned" });

@@ -54,7 +54,7 @@ export function macAddressFor(guest: string, vmid: number, network: string, sha2
 export type Statement = Omit<PeerStatement, "answers" | "heardTime">;
 
 export type MirroredJob = Partial<
-  Pick<ReplicationJob["spec"], "schedule" | "timeZone" | "intervalSeconds" | "bandwidth" | "retention">
+  Pick<ReplicationJob["spec"], "schedule" | "timeZone" | "intervalSeconds" | "bandwidth" | "retention" | "mode">
 >;
 
 /** What a standby site needs to create the guest: `GuestMirror.status.definition`, untrusted until validated. */
