@@ -54,12 +54,18 @@ export function releasesOf({ metadata: { annotations = {} } }: Guest): string[] 
 }
 
 /**
- * The latest guest run in the hosts' local records, if an etcd restore erased it from the Guest's status. Entries of
- * earlier Guest UIDs are ignored, because a recreated Guest gets its run number from the disks.
+ * The latest guest run in the hosts' local records, if an etcd restore erased it, or a storage move within it, from the
+ * Guest's status. Entries of earlier Guest UIDs are ignored, because a recreated Guest gets its run number from the disks.
  */
 export function missingRun({ metadata, status }: Guest, entries: readonly LedgerEntry[]): LedgerEntry["run"] {
+  const known = status?.run?.number ?? 0;
+  const isErased = ({ name, moveCount, movedInRun }: MovedVolume) =>
+    movedInRun === known && status?.volumes?.some((it) => it.name === name && (it.moveCount ?? 0) < moveCount);
   return entries
-    .flatMap(({ uid, run }) => (uid === metadata.uid && run && run.number > (status?.run?.number ?? 0) ? run : []))
+    .flatMap(({ uid, run }) => (uid === metadata.uid && run ? run : []))
+    .filter(
+      ({ number, nodeName, moved }) => number > known || (nodeName === status?.lastNodeName && moved?.some(isErased)),
+    )
     .sort((a, b) => b.number - a.number)[0];
 }
 

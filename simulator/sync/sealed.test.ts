@@ -92,6 +92,11 @@ if (LONG) {
   });
 
   const restored = { 75: [{ op: "store.restore" }, api(true)], 110: { op: "node.confirm-off", node: "node1" } };
+  test("a failover finds the copies of a storage move that an etcd restore has erased", async () => {
+    const steps = { 15: { op: "store.backup" }, 16: moveDisks, 70: [power("node1"), api(false)], ...restored };
+    assert.deepEqual((await play(steps, 150)).start, ["node2", 0]);
+  });
+
   for (const [name, steps, until = 100] of [
     ["a growth", { 40: grow, 44: destroy }],
     ["a hot-plug", { 39: at("left", ...destroy), 40: add }],

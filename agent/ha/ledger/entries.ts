@@ -4,6 +4,7 @@ import {
   type GuestMirror,
   type LedgerEntry,
   MIRROR_ANNOTATION,
+  missingRun,
   RELEASE_ANNOTATIONS,
   releaseName,
   releasesOf,
@@ -12,9 +13,9 @@ import {
 
 const LONGEST_MIRROR_ID = 64;
 
-export function withRun(entry: LedgerEntry, { status }: Guest): LedgerEntry {
-  const { run, lastNodeName: nodeName, volumes = [] } = status ?? {};
-  if (run === undefined || nodeName === undefined || run.number < (entry.run?.number ?? 0)) return entry;
+export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
+  const { run, lastNodeName: nodeName, volumes = [] } = guest.status ?? {};
+  if (run === undefined || nodeName === undefined || missingRun(guest, [entry])) return entry;
   const moved = volumes.flatMap(({ name, storageName, moveCount, movedInRun = 0 }) =>
     storageName && moveCount ? { name, storageName, moveCount, movedInRun } : [],
   );
