@@ -84,10 +84,14 @@ export function planCleanup(
   const inGrid = keptByGrids(job, source, target, retention);
   // On source and target, keep the bases for replicating to other nodes. Only the source knows the current ones.
   const bases = new Set(neededBy(source, others).map(({ id }) => id));
+  // The removal of a copy clears its node's mark only on the source, so a target's mark may be obsolete.
+  const mayHaveCopy = (node: string) =>
+    others.mayHave?.includes(node) !== false || source.versions.some(({ newestOn }) => newestOn?.includes(node));
+  const holders = jobs ? { ...others, counts: (node: string) => others.counts(node) && mayHaveCopy(node) } : others;
   const removed = (volume: VolumeState, ...old: readonly Snapshot[][]) =>
     old
       .flat()
-      .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
+      .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, holders))
       .map(ref);
   const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
   // After a failover reverses the job's direction, the target has fewer snapshots than `retention.target`. To make up

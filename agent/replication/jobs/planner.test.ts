@@ -255,6 +255,16 @@ describe("what is removed", () => {
     assert.deepEqual(cleanup(side("2"), replica("2")), [[], []]);
   });
 
+  test("the base of a third node on the target, once that node has neither a job nor a copy", () => {
+    const marked = (state: VolumeState) => ({
+      ...state,
+      versions: state.versions.map((each, i) => (i === 0 ? { ...each, newestOn: ["n3"] } : each)),
+    });
+    const pruned = (source: VolumeState, ...mayHave: string[]) =>
+      names(planCleanup(job, source, marked(replica("1", "2")), ONE, { counts: () => true, mayHave }, [job]).target);
+    assert.deepEqual([pruned(side("2")), pruned(side("2"), "n3"), pruned(marked(side("2")))], [["1"], [], []]);
+  });
+
   test("nothing before the new base is on both sides", () => {
     assert.deepEqual(cleanup(side("1", "2"), replica("1")), [[], []]);
     assert.deepEqual(cleanup(side("1", "2"), absent), [[], []]);
