@@ -27,6 +27,9 @@ const DEFECTS = {
     "the target starts without reading the record": "TRUSTS_COMMAND",
     "the target confirms a clone after a power loss": "TRUSTS_REBOOTED",
     "the target confirms a clone after a gap in its reads": "TRUSTS_AFTER_GAP",
+    "with Pause, a guest starts unpaused": "PAUSE=2",
+    "with Pause, a guest leaves a session unpaused": "PAUSE=3",
+    "with Pause, a guest resumes before InSync is on record": "PAUSE=4",
   }),
 };
 
@@ -35,6 +38,10 @@ describe("synchronous replication, model-checked", () => {
     const verdict = await search(model, `-DSESSIONS=${LONG ? 4 : 2}`);
     assert.match(verdict, /errors: 0\n/);
     assert.ok(Number(/(\d+) states, stored/.exec(verdict)?.[1]) > 1000, verdict);
+  });
+
+  it("with Pause, completes no write without the target", async () => {
+    assert.match(await search(model, "-DPAUSE=1"), /errors: 0\n/);
   });
 
   for (const [defect, flag] of Object.entries(DEFECTS))

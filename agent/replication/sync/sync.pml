@@ -7,6 +7,7 @@
  * Checked: while the record and the target both say "in sync", the clone has every completed write. A start that claims no loss has them all.
  * No guest starts from a clone that was never complete. Unless etcd was restored, a clone on record has every flushed write, also after a
  * power loss. T never drops its last holder of a write that was made in sync, and a start on T uses the newer of its clone and its snapshot.
+ * With -DPAUSE: no write completes without the clone, and the guest resumes only on clones that T knows to be complete.
  *
  * Differences from the code: a restore ends T's confirmation at once. The code ends it when the restore is detected, or after 30 s without a
  * read; that one of these happens is the protocol's assumption. The waits for a majority and for a run only delay a step that is free here.
@@ -34,6 +35,15 @@ bool mayPrepare = false;
 bool agentS = true, mayLeave = false;
 bool isJoining = false;                  /* InSync was never sent for this session */
 bool connected = false;
+
+#ifndef PAUSE
+#define PAUSE 0
+#endif
+/* Values of PAUSE that plant a defect. */
+#define STARTS_RUNNING (PAUSE == 2)
+#define LEAVES_RUNNING (PAUSE == 3)
+#define RESUMES_EARLY (PAUSE == 4)
+bool held = PAUSE > 0;                   /* QEMU is paused for the target; this outlasts the agent */
 
 /* T */
 byte clone = 0;
@@ -97,8 +107,9 @@ end:
   :: d_step { onRecord -> assert(whole && (hasAll || !witness) && (hasFlushed || restored)) }
 
   /* The guest writes, or flushes. Coupled without a connection, it waits. */
-  :: d_step { path == alone || path == copying -> hasAll = false; hasFlushed = false; diskAhead = whole && disk == included }
-  :: d_step { path == coupled && connected -> promised = promised || onRecord }
+  :: d_step { !held && (path == alone || path == copying) -> assert(!PAUSE);
+       hasAll = false; hasFlushed = false; diskAhead = whole && disk == included }
+  :: d_step { !held && path == coupled && connected -> assert(!PAUSE || knownWhole); promised = promised || onRecord || PAUSE }
 #ifdef SKIPS_FLUSH
   :: d_step { path == coupled && connected -> hasFlushed = false }
 #else
@@ -124,6 +135,7 @@ end:
   :: d_step { writes && path == coupled && acknowledged && rec == joining && recId == id && !mayLeave ->
        sent = insync; sentId = id; isJoining = false }
   :: d_step { sent != none -> rec = sent; recId = sentId; sent = none; sentId = 0 }
+  :: d_step { agentS && held && path == coupled && ((rec == insync && recId == id && sameRun) || RESUMES_EARLY) -> held = false }
 
   /* Leaving, for any reason. The write is answered, or unanswered and found by a later read. */
   :: d_step { agentS && !boundT && rec != out -> rec = out; changed() }
@@ -135,7 +147,8 @@ end:
 #else
   :: d_step { agentS && (rec == out || recId != id || !sameRun) -> mayLeave = true }
 #endif
-  :: d_step { agentS && mayLeave && (path == copying || path == coupled) -> path = alone; connected = false; isJoining = false }
+  :: d_step { agentS && mayLeave && (path == copying || path == coupled) -> path = alone; connected = false; isJoining = false;
+       held = held || (PAUSE && !LEAVES_RUNNING) }
   /* A join that fails needs no record, even if it has coupled the disks. */
   :: d_step { agentS && isJoining -> disk = none; path = alone; connected = false; isJoining = false }
 
@@ -146,8 +159,8 @@ end:
 #endif
 
   /* A start counts a new run. It uses S's disk, or older data, which stands for a failover to a third node or a restore. */
-  :: d_step { agentS && !boundT && path == none -> sameRun = false; changed(); path = alone; closeSession() }
-  :: d_step { agentS && !boundT && path == none -> sameRun = false; changed(); path = alone;
+  :: d_step { agentS && !boundT && path == none -> sameRun = false; changed(); path = alone; held = PAUSE && !STARTS_RUNNING; closeSession() }
+  :: d_step { agentS && !boundT && path == none -> sameRun = false; changed(); path = alone; held = PAUSE > 0;
        disk = none; diskLacks = clone != 0 }
 
   /* Ordinary runs change T's copy, and never the clone. T seals a clone whose session has ended, and keeps it while it is newer. */
