@@ -1,7 +1,7 @@
 /** What agents, controllers and the plugin share about synchronous replication (docs/internals/sync-protocol.md). */
 import type { Cluster, Condition, DiskReport, Guest, ReplicationJob, SyncRecord } from "../types.ts";
 import { isActiveJob } from "./active-job.ts";
-import { isOnSharedStorage, volumesOf } from "./guest-disks.ts";
+import { volumesOf } from "./guest-disks.ts";
 import { byAge } from "./the-cluster.ts";
 
 export const IN_SYNC = "InSync";
@@ -105,7 +105,8 @@ export function syncCondition({ spec, status }: ReplicationJob): Condition | und
 
 export function canBeSynchronous(guest: Guest, cluster: Pick<Cluster, "spec"> | undefined): boolean {
   if (whyNotSynchronous(guest) !== undefined) return false;
-  return volumesOf(guest).some((volume) => volume.replicate && !(cluster && isOnSharedStorage(cluster, volume)));
+  const typeOf = (storage: string) => cluster?.spec.storages?.find(({ name }) => name === storage)?.type;
+  return volumesOf(guest).some(({ replicate, storageName }) => replicate && typeOf(storageName) !== "Directory");
 }
 
 /** Why this kind of guest is only replicated asynchronously. */

@@ -45,9 +45,10 @@ test("Pause lapses only for the run that cannot join, or a job that has no other
   assert.ok(pauses(undefined) && pauses({ ...record, run: 1 }) && pauses({ ...record, sourceNodeName: "n1" }));
 });
 
-test("Pause applies to a deleted or unbound Guest, but not to one without local disks", () => {
+test("Pause applies to a deleted or unbound Guest, but not to one without replicable disks", () => {
   const jobs = [{ metadata: {}, spec: { guestName: "db1", mode: "Synchronous", onTargetFailure: "Pause" } }];
-  const pauses = (guest) => pausesWithoutTarget(guest, jobs, { spec: { storages: [{ name: "tank", shared: true }] } });
+  const pauses = (guest) =>
+    pausesWithoutTarget(guest, jobs, { spec: { storages: [{ name: "tank", type: "Directory" }] } });
   const unbound = { metadata: { name: "db1" }, spec: machine };
   assert.deepEqual(["db1", unbound, "db2", { ...unbound, status: { nodeName: "n1" } }].map(pauses), [
     true,
