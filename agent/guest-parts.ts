@@ -266,7 +266,7 @@ type TransferParts = ReturnType<typeof transferParts>;
 /** Builds the parts that send disks to other nodes and sites. */
 function transferParts(
   wiring: Wiring,
-  { drivers, guestRecords, stops }: DriverParts,
+  { drivers, guestRecords, stops, syncCopies }: DriverParts,
   { guests, inventory }: ObserverParts,
 ) {
   const { context, substitutes } = wiring;
@@ -291,7 +291,19 @@ function transferParts(
   const mirrors = hasPeers
     ? new NodeMirrors(
         context,
-        { ledger, drivers, replication, shutdown, slots, stops, isAtRest, report, inventory, mayBeRestored },
+        {
+          ledger,
+          drivers,
+          replication,
+          shutdown,
+          slots,
+          stops,
+          isAtRest,
+          report,
+          inventory,
+          mayBeRestored,
+          syncCopies,
+        },
         peers,
       )
     : undefined;

@@ -148,8 +148,9 @@ export class Holder {
 
   /** Ends synchronous replication to this node, unless its copies show that the role is from an etcd backup. */
   async #endClones(mirror: GuestMirror): Promise<void> {
-    const { replication, storages } = this.#parts;
+    const { replication, storages, syncCopies } = this.#parts;
     const { epoch = 0, vmid = 0 } = mirror.status ?? {};
+    if ((await syncCopies.ofVmid(vmid)) === undefined) return;
     const volumes = this.#volumesOf(mirror).filter(({ storage }) => storages.of(storage) !== undefined);
     const held = await heldOf(volumes, this.#parts);
     if (epochOn(held.map(({ state }) => state)) <= epoch) await replication.saveClones(vmid);

@@ -29,6 +29,7 @@ export interface MirrorOptions
   readonly stops: { stop(guest: Guest, signal: AbortSignal): Promise<void>; force(guest: string): void };
   readonly drivers: Pick<Guests, "kill">;
   readonly replication: NodeReplication;
+  readonly syncCopies: { ofVmid(vmid: number): Promise<object | undefined> };
   readonly shutdown: { readonly requested: boolean };
   readonly slots: TransferSlots;
   /** Whether the guest has no process here, and is not being started. */
