@@ -12,7 +12,7 @@ import type {
   ReplicationJob,
   Severity,
 } from "../types.ts";
-import { isStandby } from "./mirror-holds.ts";
+import { withoutStandbys } from "./mirror-holds.ts";
 import { ADVICE, type Advice } from "./problem-advice.ts";
 import { IN_SYNC, SYNC_REASONS } from "./sync.ts";
 
@@ -257,9 +257,9 @@ function failedManualBackups(backups: readonly Backup[]): ReadonlySet<Subject> {
 /** The guests whose primary is the peer. Their ReplicationJobs do not run, so they cannot recover from a failure. */
 function standbysAmong(objects: readonly Subject[]): ReadonlySet<string> {
   const mirrors = objects.filter(({ kind }) => kind === "GuestMirror") as GuestMirror[];
-  const byName = new Map(mirrors.map((mirror) => [mirror.metadata.name, mirror]));
   const guests = objects.filter(({ kind }) => kind === "Guest") as Guest[];
-  return new Set(guests.flatMap((one) => (isStandby(byName.get(one.metadata.name), one) ? one.metadata.name : [])));
+  const active = new Set(withoutStandbys(guests, mirrors));
+  return new Set(guests.flatMap((one) => (active.has(one) ? [] : one.metadata.name)));
 }
 
 /** Whether one of the Mirror's GuestMirrors is not Ready, in which case the Mirror's problem is a duplicate. */
