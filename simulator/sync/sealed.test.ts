@@ -13,8 +13,10 @@ import {
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
 } from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { change, create, remove as deleteObject } from "../administration.ts";
+import { MemoryReplication } from "../disks/memory-replication.ts";
 import { MemoryStorage } from "../disks/memory-storage.ts";
 import { numberOf } from "../disks/records.ts";
 import { leftOfMoves } from "../storage-moves/move-rules.ts";
@@ -63,6 +65,26 @@ test("sealed clones outrank another node's snapshot from within their session", 
 });
 
 if (LONG) {
+  for (const isSealed of [false, true])
+    test(`a snapshot that arrived without its stamp does not hide ${isSealed ? "sealed" : "open"} clones`, async (t) => {
+      const { receive } = MemoryReplication.prototype;
+      let unstamped = 0;
+      // ZFS keeps the snapshot if the transfer ends before its metadata are stored.
+      async function interrupted(...args) {
+        const receiving = await receive.apply(this, args);
+        const commit = async ({ job, guest }) => {
+          await receiving.commit({ job, guest });
+          unstamped++;
+          throw new QuorateError("StreamBroken", "the source is gone");
+        };
+        return { ...receiving, commit };
+      }
+      const acts = { 20: () => t.mock.method(MemoryReplication.prototype, "receive", interrupted) };
+      const steps = { 22: { ...runThird, target: "node2" }, ...(isSealed && { 28: link(false) }), 33: destroy };
+      assertStartsFromClones(await observe(steps, 60, { acts, guest: { volumes: 1 } }));
+      assert.ok(unstamped > 0);
+    });
+
   test("a snapshot from after the session outranks sealed clones, and replaces them", async () => {
     const guest = withThird("Continue", { schedule: "daily" });
     const steps = { 28: link(false), 36: runThird, 40: destroy, 70: link(true) };

@@ -387,6 +387,18 @@ describe("what is removed", () => {
 describe("what a guest is recovered to", () => {
   const set = (...volumes: VolumeState[]) => newestCompleteSet(volumes);
 
+  test("in a synchronous session, a snapshot counts once its metadata are stored on all copies", () => {
+    const copy = (...metadata: object[]) => {
+      const state = replica("1", "2");
+      return { ...state, versions: state.versions.map((each, i) => ({ ...each, ...metadata[i] })) };
+    };
+    const within = { stamp: { sessionId: "a" } };
+    const [first, second] = copy().versions.map(({ name }) => name);
+    assert.equal(set(copy(within, within), copy(within))?.name, first);
+    for (const state of [copy(within, within), copy(within, { newestOn: ["n1"] }), copy({ stamp: {} })])
+      assert.equal(set(state)?.name, second);
+  });
+
   test("the newest snapshot all volumes have; the volumes that are ahead are named", () => {
     assert.equal(set(replica("1", "2"), replica(`11:${own(1)}`, `12:${own(2)}`))?.name, own(2));
     const along = set(replica("1", `5:${others(3)}`, "2"), replica(`11:${own(1)}`, `15:${others(3)}`));

@@ -278,13 +278,24 @@ export function newestCompleteSet(
   volumes: readonly VolumeState[],
 ): { name: string; createdAt: number; ahead: VolumeState[] } | undefined {
   const [first, ...others] = volumes;
-  const complete = first?.versions.findLast(
-    (snapshot) =>
-      snapshot.job !== undefined && others.every((other) => other.versions.some(({ name }) => name === snapshot.name)),
-  );
+  const isCommon = ({ job, name }: Snapshot) =>
+    job !== undefined && others.every((other) => other.versions.some((each) => each.name === name));
+  const uncommitted = volumes.flatMap(uncommittedNames);
+  const complete =
+    first?.versions.findLast((each) => isCommon(each) && !uncommitted.includes(each.name)) ??
+    first?.versions.findLast(isCommon);
   if (complete === undefined) return undefined;
   const ahead = volumes.filter((volume) => volume.versions.at(-1)?.name !== complete.name || isWritten(volume));
   return { name: complete.name, createdAt: complete.createdAt, ahead };
+}
+
+/**
+ * ZFS shows a received snapshot before its stamp and marks are stored, and an interrupted transfer leaves it so. Such a
+ * snapshot cannot be ranked against synchronous clones, so it must not hide the last snapshot of their session.
+ */
+function uncommittedNames({ versions, replicaOf }: VolumeState): string[] {
+  const last = versions.findLastIndex(({ stamp, newestOn }) => stamp ?? newestOn?.length);
+  return replicaOf && versions[last]?.stamp?.sessionId ? versions.slice(last + 1).map(({ name }) => name) : [];
 }
 
 /** The highest mirror epoch in the stamps of these volumes' snapshots, or 0. */

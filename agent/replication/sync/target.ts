@@ -243,7 +243,8 @@ export class Target {
     for (const ref of refs) {
       const [{ replicaOf = undefined, versions = [] } = {}] = await this.#inspect([ref]);
       const [to, last] = [versions.find(({ name }) => name === snapshot), versions.at(-1)];
-      if (!replicaOf || !to || to === last || !isIncludedIn(copy, last?.stamp)) continue;
+      if (!replicaOf || !to || to === last || !(isIncludedIn(copy, last?.stamp) || (copy.isStamped && !last?.stamp)))
+        continue;
       await storages.of(ref.storage)?.replication?.rollBackWithRecoveryPoint(ref, replicaOf, to, clock.wallMs());
       replication.onRecoveryPoint();
     }
