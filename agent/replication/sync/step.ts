@@ -134,6 +134,9 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   if (conflict !== undefined && !view.isHeld) return leave("OtherOperation", conflict);
   if (view.disks.some((disk) => !Object.hasOwn(session.sizes, disk)))
     return leave("OtherOperation", "a volume was added");
+  // Runs prune the snapshots that the disk has in common with the others, so its clone is useless if it returns.
+  if (Object.keys(session.sizes).some((disk) => !view.disks.includes(disk)))
+    return leave("OtherOperation", "a volume was removed, or is not replicated");
   if (record.state === "Joining") return { type: "RecordInSync" };
   const grown = volumesOf(guest).find(({ name, size }) => bytesOf(size) > (session.sizes[name] ?? Infinity));
   if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))

@@ -112,6 +112,8 @@ test("an overgrown session is renewed, after a run, and a growth that keeps fail
   view.isOvergrown = false;
   view.guest.spec = { volumes: [{ name: "root", size: "2Mi" }] };
   view.session.sizes = { root: 2 ** 20 };
+  assert.match(sourceStep(view).message, /a volume was removed, or is not replicated/);
+  view.disks = ["root"];
   const growth = (keepsLeaving, sessionAgeMs) => sourceStep({ ...view, keepsLeaving, sessionAgeMs }).type;
   assert.deepEqual([growth(false, 0), growth(true, 0), growth(true, 700_000)], ["Leave", "Wait", "Leave"]);
 });
