@@ -784,6 +784,20 @@ describe("a node that leaves", () => {
       ["web2.n3"],
     );
   });
+  test("keeps the synchronous job of a guest that is failing over", () => {
+    const [web2, plain] = [guest("web2", "n1"), job("web2", "n3")];
+    const jobs = [{ ...plain, spec: { ...plain.spec, mode: "Synchronous" as const } }];
+    const plan = (lastNodeName: string, state: string) => {
+      const resources = [{ metadata: { name: "web2" }, status: { state } }] as HAResource[];
+      const guests = [{ ...web2, status: { ...web2.status, lastNodeName } }];
+      return without({ guests, jobs, resources }, node(3, {}, runs(1), leaving));
+    };
+    assert.equal(plan("n1", "Started").jobsToRemove.length, 1);
+    for (const waits of [plan("silent", "Started"), plan("n1", "Recovery")]) {
+      assert.deepEqual(waits.jobsToRemove, []);
+      assert.match(found(waits, "Removable", "n3") ?? "", /^False Needed: synchronous job web2.n3 to n3: a failover/);
+    }
+  });
   test("waits until policies have copies made elsewhere, unless it is forced", () => {
     const owned = job("web2", "n3");
     const ownerReferences = [{ apiVersion: API_VERSION, kind: "ReplicationPolicy", name: "gold", uid: "p" }];

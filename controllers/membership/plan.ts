@@ -301,7 +301,7 @@ function removalsOf({ nodes, guests, resources, jobs, agents }: View): Map<strin
         guests,
         resources,
         jobs,
-        alive: agent?.liveness.state === "Alive",
+        isAlive: (name) => isAlive({ agents }, name),
         fenced: agent?.fenced ?? false,
         nobodyStays: nobodyStays(nodes),
       });

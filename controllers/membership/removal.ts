@@ -16,8 +16,8 @@ export interface RemovalInput {
   readonly guests: readonly Guest[];
   readonly resources: readonly HAResource[];
   readonly jobs: readonly ReplicationJob[];
-  /** The node's agent renews its Lease. */
-  readonly alive: boolean;
+  /** Whether a node's agent renews its Lease. */
+  readonly isAlive: (node: string) => boolean;
   /** The CRM holds the node's Lease, which it takes only from a node that is proven off. */
   readonly fenced: boolean;
   /** All ClusterNodes are being deleted. */
@@ -37,7 +37,7 @@ const NOBODY_STAYS =
   "all ClusterNodes are being deleted, so none leaves and every host stays as it is; delete the Cluster to let these objects go";
 
 export function removalFacts(input: RemovalInput): RemovalFacts {
-  const { node, jobs, alive, fenced, nobodyStays } = input;
+  const { node, jobs, isAlive, fenced, nobodyStays } = input;
   const { name } = node.metadata;
   if (nobodyStays) return { jobsToRemove: [], neededBy: NOBODY_STAYS };
   const guests = guestsOf(name, input);
@@ -45,15 +45,20 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   // Do not delete a ReplicationPolicy's jobs to the leaving node. The policy does, once it has made copies elsewhere.
   const ofPolicies = drains ? (policyJobsByCopy(jobs).get(name) ?? []) : [];
   const toHere = (jobsByTarget(jobs).get(name) ?? []).filter((job) => !ofPolicies.includes(job));
+  const statusOf = ({ spec }: ReplicationJob) => guestsByName(input.guests).get(spec.guestName)?.status ?? {};
+  // Without its synchronous job, a guest would start from an older copy, and need no consent.
+  const failingOver = toHere.filter((job) => {
+    const { lastNodeName } = statusOf(job);
+    if (job.spec.mode !== "Synchronous" || lastNodeName === undefined) return false;
+    const state = input.resources.find(({ metadata }) => metadata.name === job.spec.guestName)?.status?.state;
+    return !isAlive(lastNodeName) || state === "Fence" || state === "Recovery";
+  });
   // The job of a guest on this node runs in reverse, and its copy is the data that remain in the cluster.
-  const isUnused = ({ metadata, spec }: ReplicationJob) => {
-    const { nodeName, lastNodeName } = guestsByName(input.guests).get(spec.guestName)?.status ?? {};
-    const isFailingOver = lastNodeName === name && !alive && spec.mode === "Synchronous";
-    return metadata.deletionTimestamp === undefined && nodeName !== name && !isFailingOver;
-  };
+  const isUnused = (job: ReplicationJob) =>
+    job.metadata.deletionTimestamp === undefined && statusOf(job).nodeName !== name && !failingOver.includes(job);
   const jobsToRemove = drains && guests.length > 0 ? [] : toHere.filter(isUnused);
-  const neededBy = drains ? neededFor(name, guests, toHere, ofPolicies) : undefined;
-  const notOff = offProblem(node, alive, fenced);
+  const neededBy = drains ? neededFor(name, guests, toHere, ofPolicies, failingOver) : undefined;
+  const notOff = offProblem(node, isAlive(name), fenced);
   return { jobsToRemove, ...(neededBy === undefined ? {} : { neededBy }), ...(notOff === undefined ? {} : { notOff }) };
 }
 
@@ -86,10 +91,13 @@ function neededFor(
   guests: readonly KubeObject[],
   jobs: readonly KubeObject[],
   ofPolicies: readonly KubeObject[],
+  failingOver: readonly KubeObject[],
 ): string | undefined {
   if (guests.length > 0) {
     return `${naming("guest", guests)} on ${node}: when the node is deleted, guests under HA or with a run strategy leave it by themselves; migrate or delete the others, or set spec.removalPolicy: Force`;
   }
+  if (failingOver.length > 0)
+    return `${naming("synchronous job", failingOver)} to ${node}: a failover may need the copy; recover the guest, or delete the job`;
   if (jobs.length > 0) return `${naming("replication job", jobs)} to ${node}: being removed`;
   if (ofPolicies.length > 0)
     return `${naming("replication job", ofPolicies)} to ${node}: other nodes get copies first (see kubectl get replicationpolicies); if there is no other node, set spec.removalPolicy: Force`;
