@@ -50,6 +50,10 @@ export async function atRest({ nodes, guests, seconds }: AtRestOptions): Promise
     const [requests, span] = [audit.since(place), (performance.now() - from) / 1000];
     watched.abort();
     print({ nodes, guests, seconds: span }, { empty, uses, requests, bytes: await bytes });
+    const { services, afterFence } = await cluster.loseNode();
+    console.log(
+      `a lost node's ${services} guests had their start commands ${number(afterFence / 1000)} s after its fence`,
+    );
   });
 }
 

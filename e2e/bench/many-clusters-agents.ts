@@ -6,6 +6,7 @@
 import {
   CLUSTER_NODES,
   CLUSTERS,
+  CRM_HOLDER,
   GUESTS,
   HA_RESOURCES,
   type HAResource,
@@ -63,6 +64,8 @@ export interface Losses {
   readonly lastRecovery: number[];
   /** From the first end of a fence delay in all clusters to the last recovery of all. */
   readonly all: number;
+  /** The longest time in any cluster from the fence to its last start command. */
+  readonly afterFence: number;
   readonly services: number;
 }
 
@@ -81,6 +84,7 @@ interface Ring {
   members: number[];
   lostAt?: number;
   provenFrom?: number;
+  fencedAt?: number;
   recoveries: number[];
   expected: number;
 }
@@ -315,7 +319,13 @@ function progress(): AgentsProgress {
 async function lose({ clusters, proofMs }: { clusters: number; proofMs: number }): Promise<Losses> {
   const lost = namespaces(size).slice(0, clusters);
   const majority = Math.floor(size.nodes / 2) + 1;
-  const node = names.at(-1);
+  const node = names.at(-1) ?? "";
+  const leases = new WatchCache({ client, type: LEASES, fieldSelector: `metadata.name=${nodeLeaseName(node)}` });
+  leases.subscribe((key) => {
+    const ring = rings.get(parseKey(key).namespace ?? "");
+    if (ring && leases.get(key)?.spec?.holderIdentity === CRM_HOLDER) ring.fencedAt ??= performance.now();
+  });
+  await leases.start();
   for (const namespace of lost) {
     const ring = rings.get(namespace);
     if (ring === undefined) continue;
@@ -343,6 +353,7 @@ async function lose({ clusters, proofMs }: { clusters: number; proofMs: number }
     firstRecovery: own.map((ring) => Math.min(...ring.recoveries) - (ring.provenFrom ?? Number.NaN)),
     lastRecovery: own.map((ring) => Math.max(...ring.recoveries) - (ring.provenFrom ?? Number.NaN)),
     all: Math.max(...last) - Math.min(...proven),
+    afterFence: Math.max(...own.map((ring) => Math.max(...ring.recoveries) - (ring.fencedAt ?? Number.NaN))),
     services: own.reduce((total, ring) => total + ring.recoveries.length, 0),
   };
 }

@@ -9,6 +9,7 @@ import { type LocalControlPlane, startLocalControlPlane } from "../../lib/kube/t
 import { AuditLog } from "./audit-log.ts";
 import { BenchChild } from "./child.ts";
 import { installApi, untilSettled } from "./many-clusters.ts";
+import type { Losses } from "./many-clusters-agents.ts";
 import { namespaces, nodeNames, type WorldSize } from "./many-clusters-objects.ts";
 import type { ProcessUse } from "./processes.ts";
 import { ShippedControllers } from "./shipped-controllers.ts";
@@ -23,6 +24,8 @@ export interface PlayedCluster {
   readonly controllers: ShippedControllers;
   /** The controllers' resource use before any cluster existed. */
   readonly empty: ProcessUse;
+  /** Silences the last node, and waits until its guests are recovered. */
+  loseNode(): Promise<Losses>;
 }
 
 /** Figures of a cluster whose runs fail are worthless. Never resolves. @throws QuorateError NotSteady */
@@ -61,7 +64,9 @@ export async function withPlayedCluster(
     const hosts = child("played-hosts", [namespace, kubeconfig, ...nodeNames(world)]);
     await hosts.ask("begin");
     const audit = new AuditLog(controlPlane.auditLog ?? "");
-    await Promise.race([work({ namespace, controlPlane, client, audit, controllers, empty }), rejectFailedJobs(hosts)]);
+    const loseNode = () => agents.ask<Losses>("lose", { clusters: 1, proofMs: 0 });
+    const cluster = { namespace, controlPlane, client, audit, controllers, empty, loseNode };
+    await Promise.race([work(cluster), rejectFailedJobs(hosts)]);
   } finally {
     for (const each of running) await each.stop();
   }

@@ -75,8 +75,9 @@ const USAGE = `usage: node e2e/bench/run.ts [BENCH ...]     (default: all)
       --running        the services run already when the controllers begin, as an earlier leader left them
       --lost N         in how many clusters a node is lost at the end [all]
       --profile DIR    writes a CPU profile of the controllers there
-  at-rest          one cluster of 16 nodes and twice as many replication jobs as guests, on a real kube-apiserver, with agents that are
-                   played: memory of the controllers, writes, and what watchers are sent
+  at-rest          one cluster with twice as many replication jobs as guests, on a real kube-apiserver, with agents that are
+                   played: memory of the controllers, writes, what watchers are sent, and the recovery of a lost node
+      --nodes N        how many [16]
       --guests N       under HA [300]
       --seconds N      measured for so long [60 here]
   many-guests      guests by the policies of examples/many-guests, likewise: they are applied, a node is removed, policies are edited; requests
