@@ -808,6 +808,9 @@ describe("a node that leaves", () => {
       /^False Needed: replication job web2.n3 to n3: other nodes get/,
     );
     assert.deepEqual(waits.jobsToRemove, []);
+    const reversed = jobs.map((each) => ({ ...each, status: { targetNodeName: "n1" } }));
+    const lagging = without({ jobs: reversed }, node(3, {}, runs(1), leaving));
+    assert.deepEqual([lagging.jobsToRemove, found(lagging, "Removable", "n3")], [[], found(waits, "Removable", "n3")]);
     const forced = without({ jobs }, node(3, { removalPolicy: "Force" }, runs(1), leaving));
     assert.equal(forced.jobsToRemove.length, 1);
   });

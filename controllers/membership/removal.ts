@@ -43,11 +43,14 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   const guests = guestsOf(name, input);
   const drains = node.spec.removalPolicy === "Drain";
   // Do not delete a ReplicationPolicy's jobs to the leaving node. The policy does, once it has made copies elsewhere.
-  const ofPolicies = drains ? (policyJobsByCopy(jobs).get(name) ?? []) : [];
-  const toHere = (jobsByTarget(jobs).get(name) ?? []).filter((job) => !ofPolicies.includes(job));
+  // The status of a reversed job follows its guest with a delay, so either target counts.
+  const bySpec = jobsByTarget(jobs).get(name) ?? [];
+  const byStatus = policyJobsByCopy(jobs).get(name) ?? [];
+  const ofPolicies = drains ? [...new Set([...bySpec.filter(isOfPolicy), ...byStatus])] : [];
+  const toHere = bySpec.filter((job) => !ofPolicies.includes(job));
   const statusOf = ({ spec }: ReplicationJob) => guestsByName(input.guests).get(spec.guestName)?.status ?? {};
-  // Without its synchronous job, a guest would start from an older copy, and need no consent.
-  const failingOver = toHere.filter((job) => {
+  // The copy of a synchronous job may be the only one with the guest's last writes.
+  const failingOver = [...toHere, ...ofPolicies].filter((job) => {
     const { lastNodeName } = statusOf(job);
     if (job.spec.mode !== "Synchronous" || lastNodeName === undefined) return false;
     const state = input.resources.find(({ metadata }) => metadata.name === job.spec.guestName)?.status?.state;

@@ -157,6 +157,19 @@ describe("when nodes change, a ReplicationPolicy", () => {
     assert.deepEqual(world.names("ReplicationJob"), jobs);
   });
 
+  it("keeps an unselected synchronous job to a leaving node while the guest's host is down", () => {
+    const world = started({ mode: "Synchronous" }, ["n1", "n2"]);
+    world.guest("web1", "n1", { tier: "none" });
+    world.status("Guest", "web1", { lastNodeName: "n1" });
+    world.lose("n1");
+    world.apply("ClusterNode", "n2", { detach: { confirm: "n2" } });
+    world.settle();
+    assert.ok(world.names("ReplicationJob").includes("web1.n2"));
+    world.node("n1");
+    world.settle();
+    assert.ok(!world.names("ReplicationJob").includes("web1.n2"));
+  });
+
   it("drops a copy on a node that leaves only when another node has one", () => {
     const world = started({}, ["n1", "n2"]);
     assert.deepEqual(world.names("ReplicationJob"), ["web1.n2", "web2.n1"]);

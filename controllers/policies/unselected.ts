@@ -48,8 +48,12 @@ export function planUnselected(
   const isPausing = found === undefined && pausesWithoutTarget(spec.guestName, [job], cluster);
   const runsOn = (lease: Lease) => parseRunningGuests(lease.metadata.annotations?.[GUESTS_ANNOTATION])?.has(of.guest);
   if (isPausing && leases.some(runsOn)) return { ...of, work: NOTHING };
+  const target = status?.targetNodeName ?? spec.targetNodeName;
+  // The job keeps a draining node in the cluster, and a failover may need its synchronous copy.
+  const ranOn = found?.status?.lastNodeName;
+  const isNeeded = spec.mode === "Synchronous" && nodes.has(target) && ranOn && !isOnline(nodes.get(ranOn));
   // The Guest or the target node is gone. Delete the job at once, but keep its copies.
-  if (found === undefined || isLost(nodes, status?.targetNodeName ?? spec.targetNodeName))
+  if (found === undefined || (isLost(nodes, target) && !isNeeded))
     return { ...of, work: remove(REPLICATION_JOBS, job) };
   const owner = ownerOf(job, policies);
   if (owner === undefined) return { ...of, work: NOTHING };
