@@ -387,15 +387,20 @@ describe("what is removed", () => {
 describe("what a guest is recovered to", () => {
   const set = (...volumes: VolumeState[]) => newestCompleteSet(volumes);
 
-  test("in a synchronous session, a snapshot counts once its metadata are stored on all copies", () => {
+  test("in a synchronous session, a snapshot counts once its stamp is stored on all copies", () => {
     const copy = (...metadata: object[]) => {
-      const state = replica("1", "2");
+      const state = replica(...["1", "2", "3"].slice(0, Math.max(2, metadata.length)));
       return { ...state, versions: state.versions.map((each, i) => ({ ...each, ...metadata[i] })) };
     };
     const within = { stamp: { sessionId: "a" } };
     const [first, second] = copy().versions.map(({ name }) => name);
     assert.equal(set(copy(within, within), copy(within))?.name, first);
-    for (const state of [copy(within, within), copy(within, { newestOn: ["n1"] }), copy({ stamp: {} })])
+    // A retry sends a later snapshot, and may mark the unstamped one as another node's base.
+    for (const unstamped of [{}, { newestOn: ["n3"] }]) {
+      const copies = [copy(within, unstamped, within), copy(within, within)];
+      assert.deepEqual([set(...copies)?.name, set(...copies.toReversed())?.name], [first, first]);
+    }
+    for (const state of [copy(within, within), copy(within, { stamp: {} }), copy({ stamp: {} })])
       assert.equal(set(state)?.name, second);
   });
 

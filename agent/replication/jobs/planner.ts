@@ -280,22 +280,16 @@ export function newestCompleteSet(
   const [first, ...others] = volumes;
   const isCommon = ({ job, name }: Snapshot) =>
     job !== undefined && others.every((other) => other.versions.some((each) => each.name === name));
-  const uncommitted = volumes.flatMap(uncommittedNames);
-  const complete =
-    first?.versions.findLast((each) => isCommon(each) && !uncommitted.includes(each.name)) ??
-    first?.versions.findLast(isCommon);
+  const isStamped = ({ name }: Snapshot) =>
+    volumes.every(({ versions }) => versions.some((each) => each.name === name && each.stamp));
+  // An interrupted transfer can leave a ZFS snapshot without its stamp. It cannot be ranked against synchronous clones,
+  // so only a set with all its stamps supersedes a set from within their session.
+  const stamped = first?.versions.findLast((each) => each.stamp && isCommon(each) && isStamped(each));
+  const mayHaveClones = stamped?.stamp?.sessionId && volumes.some(({ replicaOf }) => replicaOf);
+  const complete = mayHaveClones ? stamped : first?.versions.findLast(isCommon);
   if (complete === undefined) return undefined;
   const ahead = volumes.filter((volume) => volume.versions.at(-1)?.name !== complete.name || isWritten(volume));
   return { name: complete.name, createdAt: complete.createdAt, ahead };
-}
-
-/**
- * ZFS shows a received snapshot before its stamp and marks are stored, and an interrupted transfer leaves it so. Such a
- * snapshot cannot be ranked against synchronous clones, so it must not hide the last snapshot of their session.
- */
-function uncommittedNames({ versions, replicaOf }: VolumeState): string[] {
-  const last = versions.findLastIndex(({ stamp, newestOn }) => stamp ?? newestOn?.length);
-  return replicaOf && versions[last]?.stamp?.sessionId ? versions.slice(last + 1).map(({ name }) => name) : [];
 }
 
 /** The highest mirror epoch in the stamps of these volumes' snapshots, or 0. */
