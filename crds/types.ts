@@ -3832,6 +3832,11 @@ export interface GuestStatus {
    */
   volumeSources?: VolumeSourceStatus[];
   /**
+   * The guest's node applies onTargetFailure: Pause. A failover that would lose writes needs consent, even if the
+   * ReplicationJob has been changed or deleted since.
+   */
+  pausesWithoutTarget?: boolean;
+  /**
    * The record of synchronous replication, written by the source's agent. The job's condition InSync says what it means
    * for a failover.
    */

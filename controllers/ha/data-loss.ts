@@ -74,7 +74,8 @@ export function dataOf(
     maxDataAgeSeconds === undefined
       ? undefined
       : Math.min(sources.ranUntil(node, metadata.name), wroteUntil ?? Infinity) - maxDataAgeSeconds * 1000;
-  if (pausesWithoutTarget(guest, jobs, sources.cluster))
+  // A job can be deleted or edited after its source has failed. Sources of 0.2.0 do not write the status field.
+  if (guest.status?.pausesWithoutTarget || pausesWithoutTarget(guest, jobs, sources.cluster))
     return { ...known, ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
   return { ...known, ...(byAge === undefined ? limitByPeer(mirror, guest, jobs) : { oldestData: byAge }) };
 }

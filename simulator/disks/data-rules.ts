@@ -303,8 +303,9 @@ export class DataRules implements DiskObserver {
     return !this.#world.isFarBehindPeer(guest.name, at);
   }
 
-  #pauses({ name }: Writer): boolean {
-    return syncJobOf(name, this.#world.api.all(REPLICATION_JOBS))?.spec.onTargetFailure === "Pause";
+  #pauses(guest: Writer): boolean {
+    if (this.#guestStatus(guest)?.pausesWithoutTarget) return true;
+    return syncJobOf(guest.name, this.#world.api.all(REPLICATION_JOBS))?.spec.onTargetFailure === "Pause";
   }
 
   #requireRunning(guest: Writer): void {

@@ -383,6 +383,19 @@ if (LONG) {
 
   const editJob = (spec) => (world) => change(world, REPLICATION_JOBS, `${service}.node2`, { spec });
 
+  for (const [source, steps, starts] of [
+    ["is dead", { 25: power("node1"), 26: deleteJob }, 1],
+    ["has lost its disks", { 25: pool("lose", "node1"), 26: deleteJob }, 1],
+    ["works", { 25: deleteJob, 35: power("node1") }, 2],
+  ])
+    test(`deleting a job with Pause ${starts > 1 ? "lifts" : "keeps"} the need for consent if the source ${source}`, async () => {
+      const nodes = { node4: { power: true, network: true }, node5: { power: true, network: true } };
+      const guest = withThird("Pause", { schedule: "daily" });
+      const { events, world } = await observe({ 20: power("node2"), ...steps }, 100, { guest, nodes });
+      assert.equal(of(events, "data.start").length, starts);
+      assert.equal(/Pause allows.*consent/.test(JSON.stringify(world.api.all(HA_RESOURCES))), starts === 1);
+    });
+
   test("with Pause, a record that an etcd restore brings back does not replace consent", async () => {
     const steps = { 18: { op: "store.backup" }, 20: link(false), 70: [power("node1"), api(false)], ...restored };
     const acts = { 25: editJob({ onTargetFailure: "Continue" }) };

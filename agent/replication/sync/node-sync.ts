@@ -143,7 +143,9 @@ export class NodeSync {
     this.#hasNews = false;
     const wanted = [
       ...caches.jobs().flatMap(({ spec }) => (spec.mode === "Synchronous" ? spec.guestName : [])),
-      ...caches.guests().flatMap(({ metadata, status }) => (status?.synchronous ? metadata.name : [])),
+      ...caches
+        .guests()
+        .flatMap(({ metadata, status }) => (status?.synchronous || status?.pausesWithoutTarget ? metadata.name : [])),
     ].filter((name) => caches.guest(name)?.status?.nodeName === node);
     if (this.#knowsSessions && wanted.length + this.#sources.size === 0) return;
     // Note which guests are being reconciled, to skip them below: the session state read next may be stale for them.

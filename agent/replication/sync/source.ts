@@ -16,7 +16,7 @@ import { targetOf } from "../jobs/index.ts";
 import { BackgroundRuns } from "./background-runs.ts";
 import type { SourceStatus } from "./mechanics/index.ts";
 import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
-import { readGuest, writeRecord } from "./record.ts";
+import { readGuest, recordPause, writeRecord } from "./record.ts";
 import { hasOwnDisks, lockForRun, sendRun, stampSession } from "./runs.ts";
 import { type Action, awaitsVolume, hasMajorityContact, type Leave, type SourceView, sourceStep } from "./step.ts";
 import { StorageChecks } from "./storage-checks.ts";
@@ -87,6 +87,7 @@ export class Source {
     if (cached.guest && awaitsVolume(cached.guest) && clock.elapsedMs() - this.#leaves.at < HOT_PLUG_MS)
       this.#joinAt = clock.elapsedMs() + PAUSE_MS;
     if (!this.#reaches(cached.job) || session?.state === "Joined") this.#failedJoins = 0;
+    await recordPause(this.#parts, cached);
     const { type } = sourceStep(cached);
     if (this.#seen && cached.running !== false && !cached.hasMajority) this.#warnOfWait(this.#seen);
     if (session === undefined) await this.#stampEnd();

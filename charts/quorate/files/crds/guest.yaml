@@ -2749,6 +2749,11 @@ spec:
                         type: string
                         maxLength: 24
                         description: The size that the volume needs, if it is too small for its source.
+                pausesWithoutTarget:
+                  type: boolean
+                  description: >-
+                    The guest's node applies onTargetFailure: Pause. A failover that would lose writes needs consent, even if the ReplicationJob has
+                    been changed or deleted since.
                 synchronous:
                   title: SyncRecord
                   type: object
