@@ -225,7 +225,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "move-erased": {
     rules: /^data\.copy-unusable/,
     because: "this restore of etcd set the guest back to a volume's former storage",
-    see: "reference/storage.md#storage-moves",
+    see: "internals/fencing-protocol.md#the-ledger",
     applies: ({ details, world, health }) => details.hasOtherStorage === true && health.restoredAt === world.time.now,
   },
   "mirror-erased": {
@@ -255,17 +255,6 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       const tried = status?.attempts?.triedNodeNames ?? [];
       const isSpent = status?.state === "Error" && tried.length > (spec?.maxRelocations ?? 0);
       return guests.failing.has(name) || (isSpent && tried.some((node) => guests.hasPanicked(name, node)));
-    },
-  },
-  "copies-not-eligible": {
-    rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
-    because: "the disks of its last run are unavailable, and its rules exclude each node that has a copy",
-    see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: (failure) => {
-      const { subject: name, world, health } = failure;
-      const { volumes = [] } = world.disks.writers.get(name) ?? {};
-      const holders = world.names.filter((node) => health.isKnown(node, 0) && world.disks.at(node).startable(volumes));
-      return holders.length > 0 && lacksLastRun(failure) && !hasEligibleNode(name, world, holders);
     },
   },
   "no-eligible-node": {
@@ -299,20 +288,14 @@ function hasOtherProof({ details: { unfenced }, world: { api, fenceDevices } }: 
   return hasDevice || metadata?.annotations?.[HOST_OFF_ANNOTATION] !== undefined;
 }
 
-/** Whether no healthy host has the disks of the guest's last run. */
-function lacksLastRun({ subject: name, world: { disks, names }, health }: Case): boolean {
+function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {
   const { volumes = [], newest } = disks.writers.get(name) ?? {};
   const hasLastRun = (node: string) => {
     const data = disks.at(node).startable(volumes);
     return data !== undefined && data.name === undefined && data.content === newest && health.isKnown(node, KNOWN_MS);
   };
-  return volumes.length > 0 && !names.some(hasLastRun);
-}
-
-function isAmbiguous(failure: Case): boolean {
-  const { subject: name, world, ops } = failure;
-  const isUnbound = world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName === undefined;
-  return isUnbound && ops.some((op) => deletes(op, "Guest", name)) && lacksLastRun(failure);
+  const isUnbound = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName === undefined;
+  return volumes.length > 0 && isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !names.some(hasLastRun);
 }
 
 /**
@@ -342,7 +325,7 @@ function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: readonly Op[
 }
 
 /** Whether HARules and HAGroups allow the guest on any powered host, with every other guest left where it is. */
-function hasEligibleNode(guest: string, { scenario, api, nodes }: Stage, among = [...nodes.keys()]): boolean {
+function hasEligibleNode(guest: string, { scenario, api, nodes }: Stage): boolean {
   const resources = new Map(api.all(HA_RESOURCES).map((resource) => [resource.metadata.name, resource]));
   const groupOf = new Map(
     [...resources].flatMap(([each, { spec }]) => (spec.groupName ? [[each, spec.groupName]] : [])),
@@ -353,7 +336,6 @@ function hasEligibleNode(guest: string, { scenario, api, nodes }: Stage, among =
   return [...nodes.values()].some(
     ({ name, power }) =>
       power &&
-      among.includes(name) &&
       (preference?.strict !== true || name in preference.nodes) &&
       !partners.some((status) => status?.nodeName === name || status?.targetNodeName === name),
   );

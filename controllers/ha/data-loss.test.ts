@@ -144,6 +144,14 @@ describe("the condition Fresh", () => {
     assert.equal(fresh(600, "Started")[2], "n2 has a current copy");
   });
 
+  it("counts a copy that can be forwarded, except to the node of the last run", () => {
+    const { resource, data } = web1({ limit: 600 });
+    const [mayTake, maySend] = [(node) => node === "n3", () => true];
+    const reason = (ranOn) =>
+      freshness(resource, { state: "Started", node: "n1" }, { ...data, ranOn }, mayTake, nodes, maySend).reason;
+    assert.deepEqual([reason("n1"), reason("n3")], ["Copied", "TooOld"]);
+  });
+
   it("warns before its node is lost: there is no copy, or only old ones", () => {
     assert.deepEqual(fresh(undefined, "Started", ["n1"]).slice(0, 2), ["False", "NoCopy"]);
     assert.match(fresh(undefined, "Started", ["n1"])[2], /There is a copy on n2, n3, where it cannot start now/);

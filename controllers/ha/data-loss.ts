@@ -174,19 +174,25 @@ const copiesIn = onceForEach((data: LocatedData) =>
  * Computes the condition Fresh: whether another node could recover the guest from a recent enough copy.
  * @param isOnline whether a node can accept the guest
  * @param updated the nodes whose copies an active job updates
+ * @param maySend whether a node can forward its copy to one that accepts the guest
  * @returns undefined for a guest without local disks
  */
 export function freshness(
   { metadata: { name, namespace }, spec }: HAResource,
-  { state, node }: GuestRecord,
-  { data, oldestData = 0, leftBehind, isLimitedByPause }: Data,
+  { state, node: bound, forwarding }: GuestRecord,
+  { data, oldestData = 0, leftBehind, isLimitedByPause, ranOn = bound }: Data,
   isOnline: (node: string) => boolean,
   updated: readonly string[],
+  maySend = isOnline,
 ): Finding | undefined {
   if (data === undefined) return undefined;
+  const node = forwarding ? ranOn : bound;
   const isOther = (other: string) => other !== node && isOnline(other);
+  const receives = (other: string) => other !== ranOn && isOther(other) && hasStorages(data[other]);
+  const forwards = (other: string, time: number) =>
+    other !== node && maySend(other) && (!isLimitedByPause || time === Infinity) && Object.keys(data).some(receives);
   const copies = copiesIn(data)
-    .filter(([other]) => isOther(other))
+    .filter(([other, time]) => isOther(other) || forwards(other, time))
     .sort(([, aTime, a], [, bTime, b]) => Number(bTime >= oldestData) - Number(aTime >= oldestData) || b - a);
   const finding = (status: Finding["status"], reason: string, message: string): Finding => {
     return { type: FRESH, status, reason, message };
@@ -200,13 +206,7 @@ export function freshness(
   const [newest] = copies;
   if (newest === undefined) {
     const waits = isLost ? `it waits for ${node}` : `if ${node} is lost, it waits until ${node} is back`;
-    const [leftOut] = Object.entries(data).flatMap(([other, found]) =>
-      found.is === "NoCopy" && !found.volume.replicate && isOther(other) ? found.volume : [],
-    );
-    const why =
-      leftOut === undefined
-        ? ""
-        : `. Volume "${leftOut.name}" has replicate: false; if it may begin empty, give it ifMissing: CreateEmpty`;
+    const why = unreplicatedVolume(data, isOther);
     const copy = unusableCopies(data, node, `kubectl quorate why ${name} -n ${namespace}`);
     const message = `no other node that may take it now has a copy of its data: ${waits}${why}${copy}`;
     return finding("False", "NoCopy", message);
@@ -244,9 +244,22 @@ export function freshness(
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
 }
 
+function hasStorages(found: LocatedData[string] | undefined): boolean {
+  return found !== undefined && found.is !== "NoStorage" && found.is !== "StorageFailed";
+}
+
+/** A sentence to append to a message: which volume prevents a failover, because it is not replicated. */
+function unreplicatedVolume(data: LocatedData, mayTake: (node: string) => boolean): string {
+  const [volume] = Object.entries(data).flatMap(([node, found]) =>
+    found.is === "NoCopy" && !found.volume.replicate && mayTake(node) ? found.volume : [],
+  );
+  if (volume === undefined) return "";
+  return `. Volume "${volume.name}" has replicate: false; if it may begin empty, give it ifMissing: CreateEmpty`;
+}
+
 /** A sentence to append to a message: which other nodes have a copy of the guest, but cannot start it at present. */
 function unusableCopies(data: NonNullable<Data["data"]>, node: string, command: string): string {
   const nodes = copiesIn(data).flatMap(([other]) => (other === node ? [] : other));
   if (nodes.length === 0) return "";
-  return `. There is a copy on ${nodes.sort().join(", ")}, where it cannot start now; see ${command}`;
+  return `. There is a copy on ${nodes.sort().join(", ")}, where it cannot start now. To use it, let the guest run there, since the node of its last run accepts no copy; see ${command}`;
 }

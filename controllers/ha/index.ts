@@ -44,7 +44,7 @@ import type { ClusterObjects } from "./objects.ts";
 
 export type { ClusterObjects } from "./objects.ts";
 export { onRecord } from "./on-record.ts";
-export { type NodeVerdict, place, type World, worldOf } from "./step/index.ts";
+export { type NodeVerdict, place, placeInFailover, type World, worldOf } from "./step/index.ts";
 export { type Forecast, type GuestOutcome, type Hypothesis, whatIf } from "./what-if.ts";
 
 export interface CrmOptions {

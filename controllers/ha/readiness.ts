@@ -52,10 +52,17 @@ export function observationOf(
   );
   const jobs = jobsByGuest(objects.jobs);
   const epochOf = mirrorEpochs(objects);
-  const { preference } = rulesOf(view).compiled;
+  const { preference, together, apart } = rulesOf(view).compiled;
+  const occupies = (guest: string, node: string) => {
+    const { owner, requested, withoutHa } = named(view.guests, guest) ?? {};
+    return owner === node && requested === "Started" && withoutHa === undefined;
+  };
+  const maySend = (node: string) => named(view.nodes, node)?.member === true && !silent.has(node);
   const mayTake = (guest: string) => (node: string) => {
     const { strict, nodes = {} } = preference.get(guest) ?? {};
     if (named(view.guests, guest)?.unfitNodes?.includes(node)) return false;
+    const partners = [guest, ...(together.get(guest) ?? [])].flatMap((member) => apart.get(member) ?? []);
+    if (partners.some((partner) => occupies(partner, node))) return false;
     return takesGuests(view, node) && (strict !== true || named(nodes, node) !== undefined);
   };
   return (name, node) => {
@@ -69,7 +76,7 @@ export function observationOf(
     // A guest that has never had disks needs no copy yet, so it gets no condition Fresh.
     const data = (guest !== undefined && hadDisks(guest) && named(view.guests, name)) || {};
     const fresh: GuestObservation["fresh"] = (resource, record) =>
-      freshness(resource, record, data, mayTake(name), updatedNodes(jobs.get(name) ?? []));
+      freshness(resource, record, data, mayTake(name), updatedNodes(jobs.get(name) ?? []), maySend);
     return { guest, runsOn, heard, lost, fresh };
   };
 }

@@ -97,7 +97,7 @@ export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hyp
     if (isLost && record.state !== "Recovery") return [{ ...stays, reason: "NotGuarded" }];
     const { moveBlockedBy } = record;
     if (!isLost && moveBlockedBy !== undefined) return [{ ...stays, reason: "LiveOnly", moveBlockedBy }];
-    const verdicts = [...place(guest, record, isLost ? "recover" : "stay", world).verdicts()];
+    const verdicts = [...place(guest, record, isLost ? "receive" : "stay", world).verdicts()];
     return [{ ...stays, reason: "NoNode", verdicts: Object.fromEntries(verdicts.filter(([node]) => node !== from)) }];
   });
   const overcommitted = [...new Set(guests.flatMap(({ to }) => to ?? []))].sort().flatMap((node) => {

@@ -1,4 +1,4 @@
-import { onRecord, place, type NodeVerdict as Verdict, worldOf } from "../../controllers/ha/index.ts";
+import { onRecord, place, placeInFailover, type NodeVerdict as Verdict, worldOf } from "../../controllers/ha/index.ts";
 import {
   type ClusterNode,
   dataByNode,
@@ -53,7 +53,7 @@ export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Gue
   // Judge nodes separately for a planned move, which can send the disks, and a failover, which needs a copy there.
   const inMove = place(id, record, "retry", world).verdicts();
   const others = { ...world, placeable: world.placeable.filter((node) => node !== record.node) };
-  const inRecovery = place(id, record, "recover", others).verdicts();
+  const inRecovery = placeInFailover(id, record, others).verdicts();
   const preference = preferenceOf(view, resource);
   const best = Math.max(...world.placeable.map((node) => preference?.priorities.get(node) ?? -Infinity));
   return view.nodes.map((node) => {

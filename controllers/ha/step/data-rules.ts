@@ -4,7 +4,7 @@ import type { Change } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
-import { place } from "./placement.ts";
+import { placeInFailover } from "./placement.ts";
 import { isOnline, type World } from "./world.ts";
 
 /** How long after a guest's move the target's DiskInventory may still lack its disks. */
@@ -42,7 +42,7 @@ export function leaveFailedStorage({ id, record, view }: Case, world: World): Ch
   if (!view.running || data?.is !== "StorageFailed") return undefined;
   // Do not fail over a guest that is still healthy on a full pool: it would lose its unreplicated writes.
   if (data.isFull && !view.isUnready) return undefined;
-  if (place(id, record, "recover", world).node === undefined) return undefined;
+  if (placeInFailover(id, record, world).node === undefined) return undefined;
   return { events: [haEvent("guest.storage.failed", id, { node })], to: "RequestStop", stopTimeoutSeconds: 0 };
 }
 

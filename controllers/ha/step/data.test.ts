@@ -74,6 +74,28 @@ describe("a guest whose node is lost", () => {
   });
 });
 
+describe("a guest whose only usable copy is on a node that cannot run it", () => {
+  const given = { dataTimes: { n1: 0, n2: 0, n3: hour }, unfitNodes: ["n3"], oldestData: hour };
+
+  it("has it sent to a node with no copy, or with one that is too old", () => {
+    for (const n2 of [0, minute]) {
+      const { state, node, target, command } = after({ ...given, dataTimes: { ...given.dataTimes, n2 } });
+      assert.deepEqual([state, node, target, command.data], ["Relocate", "n3", "n2", { sequence: hour }]);
+    }
+  });
+
+  it("waits if the copy needs consent, or only the node of its last run is eligible", () => {
+    assert.equal(after({ ...given, oldestData: hour + 1 }).state, "Recovery");
+    assert.equal(after({ ...given, ranOn: "n2" }).state, "Recovery");
+  });
+
+  it("retries after a pause", () => {
+    const forwarding = { failover: { from: "n1" }, attempts: 9 };
+    const stateSince = (since) => after(given, { record: { state: "Recovery", since, forwarding } }).state;
+    assert.deepEqual([stateSince(-5_000), stateSince(-600_000)], ["Recovery", "Relocate"]);
+  });
+});
+
 describe("a guest whose node is online", () => {
   const online = { nodes: { n1: node() } };
 

@@ -27,12 +27,23 @@ export function chosenOn(id: string, node: string, world: World): ChosenData | u
 }
 
 /** The node with the most recent data of a guest, of those whose agent can send them. It may be in maintenance. */
-export function bestHolder(id: string, world: World): string | undefined {
+export function bestHolder(id: string, world: World, except?: string): string | undefined {
   const nodes = Object.keys(named(world.view.guests, id)?.data ?? {})
     .sort()
-    .filter((node) => isOnline(world, node) && named(world.view.nodes, node)?.agentAlive);
+    .filter((node) => node !== except && isOnline(world, node) && named(world.view.nodes, node)?.agentAlive);
   const highest = Math.max(0, ...nodes.map((node) => rankOn(id, node, world)));
   return nodes.find((node) => rankOn(id, node, world) === highest);
+}
+
+/** Whether a failover away from `bound` can send `target` a copy that the guest may start from without consent. */
+export function canReceiveCopy(id: string, bound: string, target: string, world: World): boolean {
+  const { ranOn = bound, oldestData = 0, isLimitedByPause, forcedTo } = named(world.view.guests, id) ?? {};
+  const holder = bestHolder(id, world, hasNewest(id, bound, world) ? bound : undefined);
+  // The node of the last run refuses a copy, which would count as the newest data there.
+  if (holder === undefined || target === ranOn || forcedTo !== undefined) return false;
+  const copy = dataOn(id, holder, world);
+  if (copy?.is !== "Older") return copy?.is === "Newest";
+  return !isLimitedByPause && copy.time >= oldestData && copy.rank > rankOn(id, target, world);
 }
 
 /** The `bestHolder`, if its disks have all of the guest's writes. */

@@ -189,24 +189,30 @@ export function startElsewhere(guest: Case, world: World): Change {
   return { ...change, record: { ...tried, ...change.record }, events: [failed, ...(change.events ?? [])] };
 }
 
-/** After this many attempts to forward a copy, it counts as unreachable. Agents of 0.2.0 forward nothing. */
+/** After this many attempts to forward a copy, an older usable one is taken. Agents of 0.2.0 forward nothing. */
 const FORWARD_ATTEMPTS = 2;
 
 /**
  * Has a newer copy sent to the failover's `target` first, if it is on a node that cannot run the guest. The guest is
  * bound to that node meanwhile, because only the bound node may send, and then returns to `Recovery`.
+ * @param hasFallback whether the guest can start from the target's own copy. If not, attempts continue with a backoff.
  */
 export function forwardNewerCopy(
   { id, record, view }: Case,
   target: string,
   failover: NonNullable<GuestRecord["failover"]>,
   world: World,
+  hasFallback = true,
 ): Change | undefined {
   // A person has chosen the node and its data.
   if (record.withoutHa || view.forcedTo !== undefined) return undefined;
   const node = bestHolder(id, world);
   const attempts = (record.forwarding?.attempts ?? 0) + 1;
-  if (node === undefined || view.requested !== "Started" || attempts > FORWARD_ATTEMPTS) return undefined;
+  if (node === undefined || view.requested !== "Started") return undefined;
+  if (attempts > FORWARD_ATTEMPTS) {
+    const { notBefore } = pause(attempts - FORWARD_ATTEMPTS, world.parameters.moveRetryDelay, { now: record.since });
+    if (hasFallback || world.now < notBefore) return undefined;
+  }
   const data = chosenOn(id, node, world);
   if (data === undefined || rankOn(id, node, world) <= rankOn(id, target, world)) return undefined;
   const fields = { node, guarded: true, failover: undefined, forwarding: { failover, attempts } };
@@ -219,8 +225,8 @@ export function forwardNewerCopy(
 }
 
 /** Exponential backoff: the delay starts at `first` ms, and doubles with each failure, up to 32 times `first`. */
-function pause(failures: number, first: number, world: World): { failures: number; notBefore: number } {
-  return { failures, notBefore: world.now + backoffMs(failures, { baseMs: first, maxMs: 32 * first }) };
+function pause(failures: number, first: number, { now }: Pick<World, "now">): { failures: number; notBefore: number } {
+  return { failures, notBefore: now + backoffMs(failures, { baseMs: first, maxMs: 32 * first }) };
 }
 
 function nextMove({ moveBackoff }: GuestRecord, world: World): GuestRecord["moveBackoff"] {

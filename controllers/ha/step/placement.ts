@@ -1,6 +1,6 @@
 /** Chooses a guest's node. Each criterion in turn picks a node or narrows the candidates, so their order matters. */
 import { named } from "../../../lib/named.ts";
-import { dataOn, hasNewest, rankOn } from "./data.ts";
+import { canReceiveCopy, dataOn, hasNewest, rankOn } from "./data.ts";
 import type { GuestRecord } from "./types.ts";
 import { countedNodes } from "./usage.ts";
 import { canGuard, type World } from "./world.ts";
@@ -11,9 +11,10 @@ import { canGuard, type World } from "./world.ts";
  * - `stay`: it is running, and moves only if it has to.
  * - `start`: it is about to start, and another node may be better.
  * - `recover`: its node is fenced, or lacks its data.
+ * - `receive`: as `recover`, but the chosen node may first get a copy from a node that cannot run the guest.
  * - `retry`: it failed to start on its node.
  */
-export type Purpose = "stay" | "start" | "recover" | "retry";
+export type Purpose = "stay" | "start" | "recover" | "receive" | "retry";
 
 /** Why a guest cannot be placed on a node. */
 export type Objection =
@@ -60,6 +61,16 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
       return new Map(Object.keys(world.view.nodes).map((node) => [node, verdictOn(node, list)]));
     },
   };
+}
+
+/** Predicts the placement in a failover: a node with a usable copy, or else one that can receive such a copy. */
+export function placeInFailover(id: string, record: Placed, world: World): Placement {
+  const direct = place(id, record, "recover", world);
+  return direct.node === undefined ? place(id, record, "receive", world) : direct;
+}
+
+function isFailover(purpose: Purpose): boolean {
+  return purpose === "recover" || purpose === "receive";
 }
 
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
@@ -155,18 +166,19 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   if (node !== record.node && avoidsCrashes && record.triedNodes.includes(node)) return "FailedThere";
   // A node that has forwarded its copy did so because the guest cannot run there.
   if (record.forwarding && (node === record.node || record.triedNodes.includes(node))) return "CannotStart";
-  if (purpose === "recover" && forcedTo !== undefined && node !== forcedTo) return "ForcedElsewhere";
+  if (isFailover(purpose) && forcedTo !== undefined && node !== forcedTo) return "ForcedElsewhere";
   const data = dataOn(id, node, world);
   if (data === undefined || data.is === "Newest") return undefined;
   if (data.is === "NoStorage" || data.is === "StorageFailed") return data.is;
   if (sourceSendsNewest(id, record, purpose, world)) return undefined;
+  if (purpose === "receive" && canReceiveCopy(id, record.node, node, world)) return undefined;
   if (data.is !== "Older") return data.is;
   return data.time >= oldestData || node === forcedTo ? undefined : "DataTooOld";
 }
 
 /** Whether the guest's current node would send the newest data to a new node. False in a failover. */
 function sourceSendsNewest(id: string, { node }: Placed, purpose: Purpose, world: World): boolean {
-  return purpose !== "recover" && hasNewest(id, node, world);
+  return !isFailover(purpose) && hasNewest(id, node, world);
 }
 
 /** Excludes nodes with a guest that an HARule keeps apart from this one. A moving guest occupies both its nodes. */

@@ -50,6 +50,7 @@ const REPORT_GRACE = 3_000;
  * 1. The node that reports the guest running.
  * 2. The bound node, if it is not the fenced one: a previous leader chose it, and the guest may have started there.
  * 3. The node that `place` chooses. If another node has newer data, the guest is moved from there with that data.
+ * 4. An eligible node without a usable copy, once a node that cannot run the guest has sent it one.
  */
 export function recover(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -64,10 +65,12 @@ export function recover(guest: Case, world: World): Change | undefined {
   const best = place(id, record, "recover", world).node ?? (forwarding && place(id, anywhere, "recover", world).node);
   const detour = known === undefined ? viaNodeWithNewestData(guest, best, world) : undefined;
   if (detour !== undefined) return detour;
-  const node = known ?? best;
+  const node = known ?? best ?? place(id, anywhere, "receive", world).node;
   if (node === undefined) return withoutNode(guest, world);
   const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
   const failover = forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
+  if (known === undefined && best === undefined)
+    return forwardNewerCopy(guest, node, failover, world, false) ?? withoutNode(guest, world);
   const forwarded = known === undefined ? forwardNewerCopy(guest, node, failover, world) : undefined;
   if (forwarded !== undefined) return forwarded;
 
