@@ -6,7 +6,8 @@
  * - guest.started-without-lease: a guest started on a node whose agent does not hold its Lease.
  * - guest.not-running: a guest that should run is not up on its node at the scenario's deadline (`settled_at`).
  * - guest.in-error: a guest is in the state Error, although none of its starts, stops or moves failed.
- * - lease.held-again: a host that was fenced with running guests regained its Lease without a reboot.
+ * - lease.held-again: a host that was fenced with running guests regained its Lease without a reboot. Only guests that
+ *   are under HA count, and those that were when the host last reached the API server.
  * - start.too-often: a start was retried beyond `maxRestarts` or `maxRelocations`.
  * - decision.failed: the HA logic threw an exception.
  * - fence.not-proven: a fence's recorded evidence fails the check of `kubectl quorate prove`.
@@ -52,6 +53,8 @@ export interface WatchedParts {
   readonly api: MemoryApi;
   /** Whether the host belongs to this cluster and is not frozen. */
   runs(node: string): boolean;
+  /** Whether the host's agent runs, and its connection to the API server has no fault. */
+  isConnected(node: string): boolean;
   /** The host's current boot id. */
   bootOf(node: string): string;
   /** Whether the guest is unmirrored, or this cluster is its primary site. */
@@ -69,6 +72,8 @@ export class Invariants {
   readonly #fenced = new Set<string>();
   /** `guest@node` -> consecutive failed starts since the node's agent started. */
   readonly #failedHere = new Map<string, number>();
+  /** By host: its running guests that were under HA when it last reached the API server. */
+  readonly #knownUnderHa = new Map<string, readonly string[]>();
   readonly #wasUp = new Set<string>();
   /** Guests with a failed start, stop or move. */
   readonly #failed = new Set<string>();
@@ -93,6 +98,7 @@ export class Invariants {
     const { api, bootOf, guests } = this.#parts;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) });
     const holder = lease === undefined ? "" : leaseHolder(lease);
+    this.#noteGuestsUnderHa(node);
     this.#judge.started(id);
     this.#judge.check("guest.started-without-lease", id, holder !== `${node}/${bootOf(node)}` && { node, holder });
     if (!guests.onSeveral.has(id)) this.#judge.check("guest.runs-twice", id);
@@ -104,6 +110,8 @@ export class Invariants {
       this.#leaseWritten(leaseHolder(before as Lease), leaseHolder(after as Lease));
     if (type.plural === CLUSTER_NODES.plural && after !== undefined)
       this.#nodeWritten(before as ClusterNode | undefined, after as ClusterNode);
+    if (type.plural === HA_RESOURCES.plural && (before === undefined || after === undefined))
+      for (const node of this.#knownUnderHa.keys()) this.#noteGuestsUnderHa(node);
     if (type.plural !== HA_RESOURCES.plural || after === undefined) return;
     const { metadata, spec, status } = after as HAResource;
     const tried = status?.attempts?.triedNodeNames ?? [];
@@ -122,11 +130,22 @@ export class Invariants {
     );
   }
 
+  #isUnderHa(name: string): boolean {
+    return this.#parts.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name }) !== undefined;
+  }
+
+  #noteGuestsUnderHa(node: string): void {
+    if (!this.#parts.isConnected(node)) return;
+    const names = [...this.#parts.guests.runningOn(node)].filter((name) => this.#isUnderHa(name));
+    this.#knownUnderHa.set(node, names);
+  }
+
   /** Checks that a host that was fenced with running guests under HA does not regain its Lease without a reboot. */
   #leaseWritten(before: string, after: string): void {
     const [node = ""] = before.split("/");
-    const { api, guests, bootOf } = this.#parts;
-    const isUnderHa = (name: string) => api.peek(HA_RESOURCES, { namespace: NAMESPACE, name }) !== undefined;
+    const { guests, bootOf } = this.#parts;
+    this.#noteGuestsUnderHa(node);
+    const isUnderHa = (name: string) => this.#isUnderHa(name) || this.#knownUnderHa.get(node)?.includes(name);
     if (after === CRM_HOLDER && before === `${node}/${bootOf(node)}` && [...guests.runningOn(node)].some(isUnderHa))
       this.#fenced.add(before);
     if (after !== before) this.#judge.check("lease.held-again", after, this.#fenced.has(after) && {});

@@ -64,15 +64,16 @@ interface Wait {
   /** When fencing the host became possible, in virtual milliseconds. */
   readonly since: number;
   readonly bound: number;
-  /** Boots of the host, and starts of its witnesses' keepers. Each resets the silence, but not the membership proof. */
-  readonly restarts: number;
+  /** Whether a restart has reset the host's silence, which leaves the slower proof by membership. Absent once it has. */
+  readonly isInterrupted?: () => boolean;
 }
 
 interface Majority {
   readonly members: ReadonlySet<string>;
   /** Whether a majority of the hosts have working keepers, which measure the time since each host's last ping. */
   readonly hears: boolean;
-  readonly keeperStarts: number;
+  /** Whether the working keepers that have not restarted since this sample have a majority. */
+  readonly stillHears: () => boolean;
   readonly ground: string;
 }
 
@@ -131,8 +132,7 @@ export class LateFence {
       const ground =
         majority === undefined || majority.members.has(host.name) ? undefined : this.#ground(host, majority);
       const wait = this.#waits.get(host.name);
-      const restarts = host.boots + (majority?.keeperStarts ?? 0);
-      const hasRestarted = wait !== undefined && wait.ground === ground && wait.restarts !== restarts;
+      const hasRestarted = wait !== undefined && wait.ground === ground && wait.isInterrupted?.() === true;
       if (wait?.ground === ground && !hasRestarted) continue;
       if (ground === undefined) {
         if (!this.#holdsLease(host)) this.#world.judge.check("late-fence", host.name);
@@ -141,9 +141,11 @@ export class LateFence {
       }
       const isSilence = majority?.hears === true && this.#reportsContact(host);
       const bound = untimed + (isSilence ? bySilence : Math.max(bySilence, byMembership));
+      const { boots } = host;
+      const isInterrupted = () => host.boots !== boots || (isSilence && !majority.stillHears());
       const next = hasRestarted
-        ? { ...wait, restarts, bound: Math.max(wait.bound, UNTIMED_MS + byMembership) }
-        : { ground, since: time.now, restarts, bound };
+        ? { ground, since: wait.since, bound: Math.max(wait.bound, UNTIMED_MS + byMembership) }
+        : { ground, since: time.now, isInterrupted, bound };
       this.#waits.set(host.name, next);
       time.after(Math.max(0, next.since + next.bound - time.now) + RESOLUTION, () => this.#judge(host.name, next));
     }
@@ -188,11 +190,13 @@ export class LateFence {
       const names = witnesses.map((host) => host.name);
       if (!corosync.isMajority(names, ring.members)) continue;
       const listening = witnesses.filter((host) => host.keeper.isWell).map((host) => host.name);
+      const starts = new Map(witnesses.map((host) => [host.name, host.keeper.starts]));
+      const hasSameKeeper = (name: string) => nodes.get(name)?.keeper.starts === starts.get(name);
       const witnessIds = witnesses.map((host) => `${host.name}/${host.boots}/${host.life}`);
       return {
         members: new Set(ring.members),
         hears: corosync.isMajority(listening, ring.members),
-        keeperStarts: witnesses.reduce((sum, host) => sum + host.keeper.starts, 0),
+        stillHears: () => corosync.isMajority(listening.filter(hasSameKeeper), ring.members),
         ground: `${leader.name}/${leader.life} ${ring.members} ${witnessIds} ${listening}`,
       };
     }

@@ -139,6 +139,7 @@ export class World implements Stage {
       api: this.api,
       judge: this.judge,
       runs: (node) => this.nodes.get(node)?.isFrozen === false,
+      isConnected: (node) => this.nodes.get(node)?.agentRuns === true && this.host(node).link.isGood,
       bootOf: (node) => this.nodes.get(node)?.bootId ?? "",
       isPrimary: (id) => this.isPrimary(id),
       lacksData: (id) => this.dataRules.lacksData(id),

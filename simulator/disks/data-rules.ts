@@ -278,7 +278,8 @@ export class DataRules implements DiskObserver {
   }
 
   #requireCopies(): void {
-    for (const { guest, ...lost } of this.#copies?.lost() ?? []) this.#judge.check("data.copy-unusable", guest, lost);
+    for (const { guest, ...lost } of this.#copies?.lost(this.health.isRestoreUnsettled) ?? [])
+      this.#judge.check("data.copy-unusable", guest, lost);
   }
 
   /** The healthy nodes with data of the guest. */

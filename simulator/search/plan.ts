@@ -39,13 +39,15 @@ export const BACKED_UP = 12;
 export const FIRST_FAULT = 20;
 /**
  * Seconds after the last fault at which all faults are repaired. This is repeated, because a pending watchdog reset or
- * a slow shutdown can take a host down after the first repair. A lost mirror takes three more: apply, promote, start.
+ * a slow shutdown can take a host down after the first repair.
  */
-const REPAIRS = [90, 130, 210, 230];
+const REPAIRS = [90, 130, 210];
+/** Seconds after the last fault at which a user starts the guests that the last repair has promoted. */
+const LAST_START = 230;
 /**
  * Seconds after the last repair by which guests must run. It allows for boots, failing or hanging starts, and moves.
  */
-const SETTLES = 130;
+const SETTLES = 150;
 
 /** Builds a scenario from a cluster and timed faults, adding the initial starts, snapshots and backups they need. */
 export function withHistory(setup: Omit<Plan, "history">, steps: readonly Step[]): Plan {
@@ -68,6 +70,7 @@ export function scenarioFile(plan: Plan, name: string, description: string): Rec
   const { until, history } = plan;
   const last = history.at(-1)?.at ?? FIRST_FAULT;
   const repairs = REPAIRS.map((after, i): Timed => ({ at: last + after, op: { op: "repair", early: i === 0 } }));
+  if (plan.hasSites) repairs.push({ at: last + LAST_START, op: { op: "repair", only_starts: true } });
   const settled = last + Math.max(...REPAIRS) + SETTLES;
   const steps = until === undefined ? [...history, ...repairs] : history;
   return {

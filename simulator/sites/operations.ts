@@ -49,7 +49,8 @@ export function operate(op: Op, sites: Sites): void {
   const cluster = clusterFor(op, sites);
   const operation = Object.hasOwn(OPERATIONS, op.op) ? OPERATIONS[op.op] : undefined;
   if (takesMirroredVmid(op, cluster, sites)) return;
-  if (op.op === "repair") repair(op, sites);
+  if (op.only_starts === true) for (const guest of mirroredGuests(sites)) startIfNeeded(sites.primaryOf(guest), guest);
+  else if (op.op === "repair") repair(op, sites);
   else if (operation === undefined) cluster.inject(op);
   else {
     if (op.op !== "during") cluster.env("inject", { class: "input", cmd: op });
@@ -124,8 +125,12 @@ function repair(op: Op, sites: Sites): void {
     const cluster = sites.primaryOf(guest);
     const { reason } = findCondition(sites.record(cluster, guest), "Ready") ?? {};
     if (!isActive && !isPromoted) promote(sites, cluster, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
-    if (needsStart(cluster, guest)) cluster.inject({ op: "service.want", service: guest, state: "started" });
+    startIfNeeded(cluster, guest);
   }
+}
+
+function startIfNeeded(cluster: World, guest: string): void {
+  if (needsStart(cluster, guest)) cluster.inject({ op: "service.want", service: guest, state: "started" });
 }
 
 function hasLostMirror(sites: Sites, name: string): boolean {

@@ -28,13 +28,14 @@ const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSuppor
 export class UsableCopies {
   readonly #world: Stage;
   /** By ReplicationJob and target node: the guest's volumes, if its copy there was usable at the last check. */
-  #usable = new Map<string, { readonly volumes: string; readonly storages: string }>();
+  #usable = new Map<string, { readonly volumes: string; readonly storages: string; readonly isDeferred?: true }>();
 
   constructor(world: Stage) {
     this.#world = world;
   }
 
-  lost(): { guest: string; node: string; hasOtherStorage: boolean }[] {
+  /** A copy that is lost during a restore of etcd is checked again once the restore has settled. */
+  lost(isRestoreUnsettled: boolean): { guest: string; node: string; hasOtherStorage: boolean }[] {
     const { api, disks } = this.#world;
     const before = this.#usable;
     this.#usable = new Map();
@@ -46,10 +47,14 @@ export class UsableCopies {
       const key = `${metadata.uid} ${node} ${disks.emptied.get(node)}`;
       const volumes = writer.volumes.map(({ volume }) => volume).join();
       const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
-      if (disks.at(node).startable(writer.volumes) === undefined)
-        return known?.volumes === volumes ? { guest, node, hasOtherStorage: known.storages !== storages } : [];
-      this.#usable.set(key, { volumes, storages });
-      return [];
+      if (disks.at(node).startable(writer.volumes) !== undefined) {
+        this.#usable.set(key, { volumes, storages });
+        return [];
+      }
+      if (known?.volumes !== volumes) return [];
+      if (isRestoreUnsettled) this.#usable.set(key, { ...known, isDeferred: true });
+      if (isRestoreUnsettled && known.isDeferred) return [];
+      return { guest, node, hasOtherStorage: known.storages !== storages };
     });
   }
 }
