@@ -31,7 +31,7 @@ test("a guest that would lose too much waits for its node or for a person's cons
   assert.deepEqual(world.failures, []);
 });
 
-test("a copy on a node that the group forbids does not count, and a metric reports it", async () => {
+test("a copy on a node that the group forbids counts only if an allowed node can receive it", async () => {
   const world = new CrmWorld({ server: memoryServer(), namespace: "group", nodes: ["n1", "n2", "n3"] });
   await world.start();
   const spec = { nodes: [{ name: "n1" }, { name: "n2" }], enforcement: "Required" };
@@ -39,9 +39,10 @@ test("a copy on a node that the group forbids does not count, and a metric repor
   await world.guest("web", "n1", { groupName: "two" });
   const metric = () => registry.getSingleMetricAsString("quorate_ha_guest_without_fresh_copy");
   await world.copy("web", "n3", 0);
+  world.membership(["n1", "n3"]);
   await world.pass(12);
   assert.match(await metric(), /namespace="group",guest="web",reason="NoCopy"} 1/);
-  await world.copy("web", "n2", 0);
-  await world.pass(3);
+  world.membership(["n1", "n2", "n3"]);
+  await world.pass(12);
   assert.doesNotMatch(await metric(), /"group"/);
 });
