@@ -26,6 +26,14 @@ export const systemClock: Clock = {
   sleep: (ms, signal) => delay(ms, undefined, signal ? { signal } : {}),
 };
 
+/**
+ * Lets the event loop run if time has passed since `beganMs`. A watch delivers a burst of events without a break, and
+ * evaluating a large cluster for each of them would starve timers and I/O, including the leader's Lease.
+ */
+export async function yieldIfSlow(clock: Clock, beganMs: number): Promise<void> {
+  if (clock.elapsedMs() > beganMs) await clock.sleep(0);
+}
+
 const UPTIME = "/proc/uptime";
 const answer = Buffer.alloc(64);
 let file: number | undefined;

@@ -16,7 +16,7 @@ import {
   STORE_WENT_BACK_ANNOTATION,
   theCluster,
 } from "../../crds/index.ts";
-import type { Clock } from "../../lib/clock.ts";
+import { type Clock, yieldIfSlow } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import {
   counter,
@@ -228,6 +228,7 @@ export class Crm {
     try {
       while (entry.due && this.#leadership !== undefined && !this.#leadership.signal.aborted) {
         entry.due = false;
+        const beganMs = this.#options.clock.elapsedMs();
         const end = roundSeconds.startTimer({ namespace });
         try {
           await entry.crm.round(this.#leadership);
@@ -241,6 +242,7 @@ export class Crm {
         } finally {
           end();
         }
+        await yieldIfSlow(this.#options.clock, beganMs);
       }
     } finally {
       entry.busy = false;

@@ -14,6 +14,7 @@ export async function tryWrites(
 ): Promise<boolean> {
   let isWritten = true;
   for (const write of writes) {
+    if (signal.aborted) return false;
     try {
       await execute(client, write, { signal });
     } catch (error) {

@@ -25,6 +25,8 @@ import {
   withoutHa,
 } from "../../crds/index.ts";
 import { leaseHolder } from "../../lib/kube/index.ts";
+import { Memo } from "../../lib/memo.ts";
+import { nodeWithoutLoad } from "../runtime/index.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";
 import { insistsOnLive, LiveMigrationView } from "./live-moves.ts";
@@ -175,6 +177,11 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
   return armed?.reason === "WatchdogUnavailable" ? { watchdogProblem: armed.message } : {};
 }
 
+/** The part of a guest's view that only a change of objects affects. */
+const fixedViews = new Memo<GuestView>();
+/** One identity that stands for what all nodes offer. */
+const nodeOffers = new Memo<object>();
+
 /**
  * The CRM's input for each bound guest. A guest enters HA only once its prerequisites, such as its HAGroup, exist. It
  * stays under HA if they are deleted later.
@@ -193,6 +200,7 @@ function guestViews(
     (withIncomplete ? [] : complaints(objects)).map((complaint) => complaint.resource.metadata.name),
   );
   const mirrors = new Map(objects.guestMirrors?.map((mirror) => [mirror.metadata.name, mirror]));
+  const offers = nodeOffers.get(objects.cluster.spec, objects.nodes.map(nodeWithoutLoad), () => ({}));
   const views: Record<string, GuestView> = {};
   for (const resource of resourcesOf(objects)) {
     const name = resource.metadata.name;
@@ -202,13 +210,18 @@ function guestViews(
     if (incomplete.has(name) && isQueued(resource)) continue;
     const runsOn = running.get(name);
     const load = measured.get(name);
-    const view = {
-      ...guestView(resource, guest, guest.status.nodeName, spentResults?.get(name)),
-      ...dataOf(resource, guest, jobs.get(name) ?? [], places, mirrors.get(name)),
+    const [owner, spentUid] = [guest.status.nodeName, spentResults?.get(name)];
+    const fixed = fixedViews.get(resource, [guest, spentUid, offers], () => ({
+      ...guestView(resource, guest, owner, spentUid),
       ...lifecycleOf(resource, guest),
-      ...stability(resource, guest, wallMs),
       ...readiness(guest),
       ...unfitNodes(guest, objects.nodes),
+    }));
+    const view = {
+      ...fixed,
+      ...dataOf(resource, guest, jobs.get(name) ?? [], places, mirrors.get(name)),
+      ...(fixed.oldestData !== undefined && { oldestData: fixed.oldestData }),
+      ...stability(resource, guest, wallMs),
       ...moves.ofGuest(guest, runsOn),
       ...(load === undefined ? {} : { measured: load }),
       ...(runsOn === undefined ? {} : { runsOn }),

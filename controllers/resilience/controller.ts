@@ -18,7 +18,8 @@ const NAMED_GUESTS = 5;
 
 /** One reconcile simulates about this many guests, summed over the lost hosts, so that it never blocks the CRM. */
 const GUESTS_AT_ONCE = 2_000;
-const PAUSE_MS = 100;
+/** Several times as long as that takes, so that a forecast leaves most of the processor to a failover. */
+const PAUSE_MS = 3_000;
 
 interface Memory {
   /** When the last forecast began, on the monotonic clock, and the count of object changes then. */

@@ -1,4 +1,4 @@
-import type { Clock } from "../../lib/clock.ts";
+import { type Clock, yieldIfSlow } from "../../lib/clock.ts";
 import { parseKey, subscribeToFingerprints, type WatchCache, WorkQueue } from "../../lib/kube/index.ts";
 import { LeaseAges } from "./agents.ts";
 import { ClusterCaches, type Kind, type ObjectOf } from "./caches.ts";
@@ -170,6 +170,7 @@ class Runner<Memory, Facts extends object> {
       this.#count(namespace);
       throw error;
     }
+    await yieldIfSlow(clock, now.elapsedMs);
     return plan.requeueAfterMs === undefined ? undefined : { requeueAfterMs: plan.requeueAfterMs };
   }
 

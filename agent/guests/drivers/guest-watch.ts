@@ -195,7 +195,7 @@ export class GuestWatch extends GuestPoll {
     const { guests, node } = this.#options;
     await this.observe();
     await this.#reporting.run(name, async () => {
-      const cached = guests().find(({ metadata }) => metadata.name === name);
+      const cached = guestsByName(guests()).get(name);
       const guest = cached && this.latest(cached);
       if (guest?.status?.nodeName === node) await this.#report(guest);
     });

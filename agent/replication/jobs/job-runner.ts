@@ -2,6 +2,7 @@ import {
   CLOCK_AHEAD,
   findCondition,
   type Guest,
+  jobsByGuest,
   pendingVolumes,
   REPLICATION_JOBS,
   type ReplicationJob,
@@ -144,6 +145,7 @@ export class JobRunner {
 
   #withPendingVolumes(): Sender[] {
     return this.#options.jobs().flatMap((job) => {
+      if (job.status?.sourceNodeName !== this.#options.node) return [];
       const guest = job.spec.suspend || targetOf(job) === this.#options.node ? undefined : this.#sourceOf(job);
       return guest && pendingVolumes(guest).size > 0 && this.#isOurs(job) ? this.#executor.senderOf(job, guest) : [];
     });
@@ -189,14 +191,8 @@ export class JobRunner {
   /** Whether no other job of the guest has this `status.jobId`, by which snapshots and copies name their job. */
   #hasUniqueId({ status, spec, metadata }: ReplicationJob): boolean {
     if (status?.jobId === undefined) return false;
-    return !this.#options
-      .jobs()
-      .some(
-        (other) =>
-          other.metadata.name !== metadata.name &&
-          other.spec.guestName === spec.guestName &&
-          other.status?.jobId === status.jobId,
-      );
+    const ofGuest = jobsByGuest(this.#options.jobs()).get(spec.guestName) ?? [];
+    return !ofGuest.some((other) => other.metadata.name !== metadata.name && other.status?.jobId === status.jobId);
   }
 
   #isDue(job: ReplicationJob): boolean {

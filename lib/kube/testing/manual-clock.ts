@@ -21,6 +21,7 @@ export class ManualClock implements Clock {
   sleep(ms: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
+      if (ms === 0) return void setImmediate(resolve);
       const leave = () => {
         this.#sleepers.delete(sleeper);
         signal?.removeEventListener("abort", onAbort);
