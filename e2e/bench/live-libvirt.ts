@@ -40,9 +40,13 @@ export async function startDomain(from: LabHost, to: LabHost, disks: readonly st
       await from.output("stat", ["-c", "%s", file]),
     ]);
   }
-  const disk = (serial: string, i: number) => `<disk type="file"><driver name="qemu" type="raw" discard="unmap"/>
+  const disk = (
+    serial: string,
+    i: number,
+  ) => `<disk type="file"><driver name="qemu" type="raw" discard="unmap" iothread="1"/>
     <source file="${FOLDER}/${i}.raw"/><target dev="vd${"ab"[i]}" bus="virtio"/><serial>${serial}</serial></disk>`;
   const input = `<domain type="qemu"><name>bench</name><memory unit="MiB">96</memory><features><acpi/></features>
+    <iothreads>1</iothreads>
     <os><type arch="x86_64" machine="q35">hvm</type><kernel>${IMAGES}/tiny-vmlinux</kernel>
       <initrd>${IMAGES}/tiny-initrd</initrd><cmdline>console=ttyS0 quiet</cmdline></os>
     <devices>${["root", "records"].map(disk).join("")}<serial type="null"/>
@@ -52,11 +56,13 @@ export async function startDomain(from: LabHost, to: LabHost, disks: readonly st
     ...PATIENT,
     input,
   });
+  // The limit of Quorate's first passes over the memory, within which this guest converges.
+  await virsh(from, "migrate-setmaxdowntime", "bench", "10");
 }
 
 export async function migrateDomain(from: LabHost, to: LabHost): Promise<void> {
   const uris = [`qemu+tcp://${to.address()}/system`, `tcp://${to.address()}`];
-  await virsh(from, "migrate", "--live", "--copy-storage-all", "bench", ...uris);
+  await virsh(from, "migrate", "--live", "--copy-storage-all", "--auto-converge", "bench", ...uris);
 }
 
 /** Ends the machine. @returns the bytes of memory that its migration to this host has sent */

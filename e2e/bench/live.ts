@@ -1,11 +1,12 @@
 /** One machine with a half full disk is moved by Quorate and by libvirt, between the same two hosts of a lab. */
 import { LIBVIRT_PACKAGES } from "../../agent/guests/drivers/libvirt/testing/index.ts";
-import { findCondition, type MigrationSpec } from "../../crds/index.ts";
+import { findCondition, MIGRATIONS, type Migration, type MigrationSpec } from "../../crds/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
+import { KubeClient } from "../../lib/kube/index.ts";
 import { type LabHost, labUp } from "../lab/index.ts";
 import type { Installed } from "../lab/installed/index.ts";
 import { Pings, RecordClient } from "../scenarios/live-clients.ts";
-import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "../scenarios/live-guest.ts";
+import { installLiveCluster, PATIENCE_MS, startLiveGuest } from "../scenarios/live-guest.ts";
 import { stop } from "../scenarios/web1.ts";
 import { endDomain, migrateDomain, startDomain, startLibvirt } from "./live-libvirt.ts";
 import { median } from "./statistics.ts";
@@ -17,6 +18,7 @@ const NETWORK = "10.6.0.0/24";
 const VIRSH = "virsh migrate --live --copy-storage-all";
 /** How far a copy lags behind, in addition to the guest's records. */
 const DIFFERENCE_MIB = 10;
+const AFTERMATH_MS = 1_000;
 const PATIENT = { timeoutMs: PATIENCE_MS };
 
 interface Result {
@@ -31,6 +33,7 @@ interface Result {
 
 interface Bench {
   readonly installed: Installed;
+  readonly client: KubeClient;
   readonly address: string;
   readonly mac: string;
   /** The folders of the guest's volumes, the root first. */
@@ -51,7 +54,7 @@ export async function live({ runs, links }: { runs: number; links: readonly numb
   const mac = await installed.inGuest(hosts[0], GUEST, "cat /sys/class/net/eth0/address");
   const { vmid } = (await installed.guest(GUEST)).status ?? {};
   const volumes = ["root", "records"].map((name) => `/srv/btrfs/vm-${vmid}-${name}`);
-  const bench: Bench = { installed, address, mac, volumes, hosts };
+  const bench: Bench = { installed, client: KubeClient.fromKubeconfig(lab.kubeconfig), address, mac, volumes, hosts };
   await fill(bench, 512);
   for (const mbit of links) {
     const queue = mbit === 0 ? ["pfifo"] : ["tbf", "rate", `${mbit}mbit`, "burst", "1m", "latency", "10ms"];
@@ -104,12 +107,25 @@ async function round(bench: Bench): Promise<Result[]> {
   return results;
 }
 
-async function migrate({ installed, hosts: [, to] }: Bench, spec: Partial<MigrationSpec>) {
-  const way = { type: "Insecure", network: NETWORK } as const;
-  const name = await beginMove(installed, { guestName: GUEST, targetNodeName: to.name, ...way, ...spec });
-  const ended = await untilMoveEnds(installed, name);
-  if (ended.status?.state !== "Succeeded") throw new Error(findCondition(ended, "Succeeded")?.message);
-  return { reportedMs: ended.status.downtimeMilliseconds };
+/** Uses an open client, because two starts of kubectl would take the processors from the migration. */
+async function migrate({ client, hosts: [, to] }: Bench, given: Partial<MigrationSpec>) {
+  const spec = {
+    guestName: GUEST,
+    targetNodeName: to.name,
+    mode: "Live",
+    type: "Insecure",
+    network: NETWORK,
+    ...given,
+  };
+  const key = { namespace: "lab", name: `move-${clock.elapsedMs()}` };
+  const { resourceVersion = "" } = (await client.create(MIGRATIONS, { metadata: key, spec } as Migration)).metadata;
+  const only = { namespace: key.namespace, fieldSelector: `metadata.name=${key.name}`, resourceVersion };
+  for await (const event of client.watch(MIGRATIONS, { ...only, timeoutSeconds: PATIENCE_MS / 1000 })) {
+    if (event.type !== "MODIFIED" || event.object.status?.completionTime === undefined) continue;
+    if (event.object.status.state !== "Succeeded") throw new Error(findCondition(event.object, "Succeeded")?.message);
+    return { reportedMs: event.object.status.downtimeMilliseconds };
+  }
+  throw new Error(`Migration "${key.name}" has not ended`);
 }
 
 /** Measures a move while the guest writes records and is pinged. */
@@ -126,6 +142,8 @@ async function measure({ installed: { lab }, address, hosts }: Bench, move: () =
   const reported = await move();
   const seconds = (clock.elapsedMs() - began) / 1000;
   const linkBytes = (await sent()) - before;
+  // The guest may still be slow on its new host when the command returns.
+  await clock.sleep(AFTERMATH_MS);
   return { seconds, downtimeMs: await pings.longestGap(), linkBytes, ...reported };
 }
 
@@ -134,6 +152,7 @@ async function memorySent({ installed: { lab }, hosts: [from] }: Bench): Promise
   const pods = ["get", "pods", "-n", "quorate-system", "--field-selector", `spec.nodeName=${from.name}`, "-o", "name"];
   const agent = /^\S*agent\S*$/m.exec(await lab.kubectl(pods))?.[0] ?? "";
   const log = await lab.kubectl(["logs", "-n", "quorate-system", agent]);
+  progress(log.match(/"afterMs":{.*?}/g)?.at(-1) ?? "");
   return Number([...log.matchAll(/"memory":(\d+)/g)].at(-1)?.[1]);
 }
 
