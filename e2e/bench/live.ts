@@ -59,8 +59,7 @@ export async function live({ runs, links }: { runs: number; links: readonly numb
   for (const mbit of links) {
     const queue = mbit === 0 ? ["pfifo"] : ["tbf", "rate", `${mbit}mbit`, "burst", "1m", "latency", "10ms"];
     for (const host of hosts) await host.run("tc", ["qdisc", "replace", "dev", "eth0", "root", ...queue]);
-    const results: Result[] = [];
-    for (let run = 0; run < runs; run++) results.push(...(await round(bench)));
+    const results = await rounds(bench, runs);
     const link = mbit === 0 ? "a link without a limit" : `a link of ${mbit} Mbit/s`;
     print(
       `live: 1 GiB, half full, on btrfs, over ${link}; medians of ${runs}; libvirt ${version}; ${machine()}`,
@@ -76,7 +75,7 @@ async function fill({ hosts: [host], volumes }: Bench, mib: number): Promise<voi
 }
 
 /** libvirt's streams are not encrypted, so neither are Quorate's, unless the row says so. */
-async function round(bench: Bench): Promise<Result[]> {
+async function rounds(bench: Bench, runs: number): Promise<Result[]> {
   const results: Result[] = [];
   const move = async (way: string, hasCopy: boolean, spec: Partial<MigrationSpec>) => {
     const [from, to] = bench.hosts;
@@ -87,21 +86,25 @@ async function round(bench: Bench): Promise<Result[]> {
     results.push({ way, ...figures, memoryBytes: spec.mode === "Relocate" ? 0 : await memorySent(bench) });
     bench.hosts = [to, from];
   };
-  await move("Quorate without a copy", false, {});
-  await move("Quorate with a copy", true, {});
-  await move("Quorate without a copy, Secure", false, { type: "Secure" });
-  await move("Quorate with a copy, Secure", true, { type: "Secure" });
+  for (let run = 0; run < runs; run++) {
+    await move("Quorate without a copy", false, {});
+    await move("Quorate with a copy", true, {});
+    await move("Quorate without a copy, Secure", false, { type: "Secure" });
+    await move("Quorate with a copy, Secure", true, { type: "Secure" });
+  }
   await move("stop and move, with a copy", true, { mode: "Relocate" });
 
   const { installed, hosts, volumes, mac } = bench;
   await stop(installed, GUEST);
-  await startDomain(
-    ...hosts,
-    volumes.map((folder) => `${folder}/live/disk.raw`),
-    mac,
-  );
-  const figures = await measure(bench, () => migrateDomain(...hosts).then(() => ({})));
-  results.push({ way: VIRSH, ...figures, memoryBytes: await endDomain(hosts[1]) });
+  for (let run = 0; run < runs; run++) {
+    await startDomain(
+      ...hosts,
+      volumes.map((folder) => `${folder}/live/disk.raw`),
+      mac,
+    );
+    const figures = await measure(bench, () => migrateDomain(...hosts).then(() => ({})));
+    results.push({ way: VIRSH, ...figures, memoryBytes: await endDomain(hosts[1]) });
+  }
   await installed.plugin("start", GUEST);
   for (const result of results) progress(JSON.stringify(result));
   return results;
