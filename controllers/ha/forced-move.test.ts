@@ -195,9 +195,9 @@ describe("a forced Migration of a guest under HA", () => {
   });
 
   it("does not override placement rules", async () => {
-    const { world, lose, force } = await cluster({ groupName: "two" });
-    const spec = { nodes: [{ name: "n1" }, { name: "n2" }], enforcement: "Required" };
-    await world.apply([{ kind: "HAGroup", metadata: { name: "two" }, spec }]);
+    const { world, lose, force } = await cluster({ groupName: "one" });
+    const spec = { nodes: [{ name: "n1" }], enforcement: "Required" };
+    await world.apply([{ kind: "HAGroup", metadata: { name: "one" }, spec }]);
     await lose();
     assert.equal(await force(), "TargetNotAllowed n1");
   });
