@@ -89,8 +89,15 @@ describe("a guest whose only usable copy is on a node that cannot run it", () =>
     assert.equal(after({ ...given, ranOn: "n2" }).state, "Recovery");
   });
 
+  it("counts attempts for one holder and target", () => {
+    for (const other of [{ holder: "n4" }, { target: "n4" }]) {
+      const forwarding = { failover: { from: "n1" }, holder: "n3", target: "n2", attempts: 9, ...other };
+      assert.equal(after(given, { record: { state: "Recovery", since: -5_000, forwarding } }).forwarding.attempts, 1);
+    }
+  });
+
   it("retries after a pause", () => {
-    const forwarding = { failover: { from: "n1" }, attempts: 9 };
+    const forwarding = { failover: { from: "n1" }, holder: "n3", target: "n2", attempts: 9 };
     const stateSince = (since) => after(given, { record: { state: "Recovery", since, forwarding } }).state;
     assert.deepEqual([stateSince(-5_000), stateSince(-600_000)], ["Recovery", "Relocate"]);
   });

@@ -207,7 +207,8 @@ export function forwardNewerCopy(
   // A person has chosen the node and its data.
   if (record.withoutHa || view.forcedTo !== undefined) return undefined;
   const node = bestHolder(id, world);
-  const attempts = (record.forwarding?.attempts ?? 0) + 1;
+  const last = record.forwarding;
+  const attempts = last?.target === target && last.holder === node ? last.attempts + 1 : 1;
   if (node === undefined || view.requested !== "Started") return undefined;
   if (attempts > FORWARD_ATTEMPTS) {
     const { notBefore } = pause(attempts - FORWARD_ATTEMPTS, world.parameters.moveRetryDelay, { now: record.since });
@@ -215,7 +216,7 @@ export function forwardNewerCopy(
   }
   const data = chosenOn(id, node, world);
   if (data === undefined || rankOn(id, node, world) <= rankOn(id, target, world)) return undefined;
-  const fields = { node, guarded: true, failover: undefined, forwarding: { failover, attempts } };
+  const fields = { node, guarded: true, failover: undefined, forwarding: { failover, holder: node, target, attempts } };
   const change = move(
     { id, record: { ...record, node }, view },
     { target, mode: "restart", cause: "placement" },

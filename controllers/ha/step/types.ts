@@ -130,7 +130,12 @@ export interface GuestRecord {
   /** The node that the guest last failed over from. `fencedAt` is absent if that node was up but lacked the data. */
   readonly failover?: { readonly from: string; readonly fencedAt?: Milliseconds };
   /** The failover in progress, while the newest copy is sent to the node that may run the guest. Not persisted. */
-  readonly forwarding?: { readonly failover: NonNullable<GuestRecord["failover"]>; readonly attempts: number };
+  readonly forwarding?: {
+    readonly failover: NonNullable<GuestRecord["failover"]>;
+    readonly holder: string;
+    readonly target: string;
+    readonly attempts: number;
+  };
 }
 
 /** The CRM's state of one node. `state` is persisted in ClusterNode.status; the times restart with each leader. */
