@@ -50,6 +50,8 @@ export function precedesSealed(
   const { sessionId, includedSessionIds, run, final, dataTime = "" } = snapshot;
   if (!isSealed(sealed) || isSealed(snapshot) || final) return false;
   if (sessionId ?? includedSessionIds) return sessionId === sealed.sessionId;
+  // An interrupted transfer leaves no stamp, and neither does an agent of 0.1.0, whose snapshot may be the later one.
+  if (run === undefined) return isLast;
   // An agent of 0.2.0 drops the sessions from the stamps that it receives.
   return run === sealed.run && (isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? ""));
 }
