@@ -224,6 +224,7 @@ export {
   dataByNode,
   disksOf,
   isChosenData,
+  mayNeedSyncCopy,
   NEWEST,
   type NodeData,
   rankAmong,

@@ -58,6 +58,7 @@ export function membershipController(options: MembershipOptions): Controller<Mem
       nodes: nodeWithoutLoad,
       guests: ifLeaving,
       resources: ifLeaving,
+      inventories: ifLeaving,
       jobs: (job, snapshot) => `${ifLeaving(job, snapshot)}${job?.spec.transfer.network ?? ""}${job?.spec.mode ?? ""}`,
       leases: leaseContent,
       configMaps: true,

@@ -70,6 +70,7 @@ const view = (changes: Partial<View> = {}): View => ({
   guests: [],
   resources: [],
   jobs: [],
+  inventories: [],
   published: undefined,
   agents: new Map([1, 2, 3].map((n) => [`n${n}`, alive(n)])),
   disconnectedPairs: [],
@@ -797,6 +798,18 @@ describe("a node that leaves", () => {
       assert.deepEqual(waits.jobsToRemove, []);
       assert.match(found(waits, "Removable", "n3") ?? "", /^False Needed: synchronous job web2.n3 to n3: a failover/);
     }
+  });
+  test("keeps the synchronous job of a guest whose pool is suspended", () => {
+    const [web2, plain] = [guest("web2", "n1"), job("web2", "n3")];
+    const jobs = [{ ...plain, spec: { ...plain.spec, mode: "Synchronous" as const } }];
+    const volumes = [{ name: "root", storageName: "tank", replicate: true }];
+    const guests = [{ ...web2, spec: { ...web2.spec, volumes }, status: { nodeName: "n1", lastNodeName: "n1" } }];
+    const clusters = [{ ...cluster(), spec: { ...cluster().spec, storages: [{ name: "tank", type: "ZFS" }] } }];
+    const removed = (state: string) => {
+      const inventories = [{ metadata: { name: "n1" }, status: { storages: [{ name: "tank", state }] } }];
+      return without({ clusters, guests, jobs, inventories }, node(3, {}, runs(1), leaving)).jobsToRemove.length;
+    };
+    assert.deepEqual(["Available", "Suspended"].map(removed), [1, 0]);
   });
   test("waits until policies have copies made elsewhere, unless it is forced", () => {
     const owned = job("web2", "n3");

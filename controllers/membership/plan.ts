@@ -5,6 +5,7 @@ import {
   type ClusterNode,
   type ClusterNodeStatus,
   type ClusterStatus,
+  type DiskInventory,
   type Guest,
   type HAResource,
   isLeaving,
@@ -40,6 +41,7 @@ export interface View {
   readonly guests: readonly Guest[];
   readonly resources: readonly HAResource[];
   readonly jobs: readonly ReplicationJob[];
+  readonly inventories: readonly DiskInventory[];
   readonly published: Published | undefined;
   /** The namespace is being deleted. Its ClusterNodes then go away without their hosts being removed from corosync. */
   readonly ends?: true;
@@ -98,7 +100,7 @@ export function planMembership(view: View): Plan {
 
   const alive = new Set(view.nodes.map(({ metadata }) => metadata.name).filter((name) => isAlive(view, name)));
   const adoption = judge(view, cluster, alive);
-  const removals = removalsOf(view);
+  const removals = removalsOf(view, cluster);
   const override = overrideState(cluster, view);
   const agreement = agreementOf(view);
   const { held, takes } = heldBy(adoption);
@@ -292,7 +294,10 @@ function isAlive({ agents }: Pick<View, "agents">, name: string): boolean {
   return agents.get(name)?.liveness.state === "Alive";
 }
 
-function removalsOf({ nodes, guests, resources, jobs, agents }: View): Map<string, RemovalFacts> {
+function removalsOf(
+  { nodes, guests, resources, jobs, agents, inventories, wallMs }: View,
+  cluster: Cluster,
+): Map<string, RemovalFacts> {
   return new Map(
     nodes.map((node) => {
       const agent = agents.get(node.metadata.name);
@@ -301,6 +306,9 @@ function removalsOf({ nodes, guests, resources, jobs, agents }: View): Map<strin
         guests,
         resources,
         jobs,
+        cluster,
+        inventories,
+        wallMs,
         isAlive: (name) => isAlive({ agents }, name),
         fenced: agent?.fenced ?? false,
         nobodyStays: nobodyStays(nodes),

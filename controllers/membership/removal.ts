@@ -1,21 +1,22 @@
 /** What prevents the removal of a node from its cluster. Pure. */
 import {
   type ClusterNode,
+  type DataSources,
   type Guest,
   guestsBoundTo,
   guestsByName,
   type HAResource,
+  mayNeedSyncCopy,
   REPLICATION_POLICIES,
   type ReplicationJob,
 } from "../../crds/index.ts";
 import type { KubeObject } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
 
-export interface RemovalInput {
+export interface RemovalInput extends DataSources {
   readonly node: ClusterNode;
   readonly guests: readonly Guest[];
   readonly resources: readonly HAResource[];
-  readonly jobs: readonly ReplicationJob[];
   /** Whether a node's agent renews its Lease. */
   readonly isAlive: (node: string) => boolean;
   /** The CRM holds the node's Lease, which it takes only from a node that is proven off. */
@@ -51,10 +52,10 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   const statusOf = ({ spec }: ReplicationJob) => guestsByName(input.guests).get(spec.guestName)?.status ?? {};
   // The copy of a synchronous job may be the only one with the guest's last writes.
   const failingOver = [...toHere, ...ofPolicies].filter((job) => {
-    const { lastNodeName } = statusOf(job);
-    if (job.spec.mode !== "Synchronous" || lastNodeName === undefined) return false;
+    if (job.spec.mode !== "Synchronous" || statusOf(job).lastNodeName === undefined) return false;
     const state = input.resources.find(({ metadata }) => metadata.name === job.spec.guestName)?.status?.state;
-    return !isAlive(lastNodeName) || state === "Fence" || state === "Recovery";
+    const guest = guestsByName(input.guests).get(job.spec.guestName);
+    return mayNeedSyncCopy(guest, job, isAlive, { ...input, jobs: [job] }) || state === "Fence" || state === "Recovery";
   });
   // The job of a guest on this node runs in reverse, and its copy is the data that remain in the cluster.
   const isUnused = (job: ReplicationJob) =>

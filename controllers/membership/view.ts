@@ -116,6 +116,7 @@ export function buildView(
     guests,
     resources,
     jobs,
+    inventories: snapshot.inventories,
     published,
     ...(obstacle === undefined ? {} : { obstacle: { reason: obstacle.reason, message: obstacle.message } }),
     agents,

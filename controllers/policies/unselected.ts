@@ -3,6 +3,7 @@ import {
   dataByNode,
   GUESTS_ANNOTATION,
   MANAGERS,
+  mayNeedSyncCopy,
   parseRunningGuests,
   pausesWithoutTarget,
   REPLICATION_JOBS,
@@ -49,9 +50,9 @@ export function planUnselected(
   const runsOn = (lease: Lease) => parseRunningGuests(lease.metadata.annotations?.[GUESTS_ANNOTATION])?.has(of.guest);
   if (isPausing && leases.some(runsOn)) return { ...of, work: NOTHING };
   const target = status?.targetNodeName ?? spec.targetNodeName;
+  const sources = { cluster, inventories, jobs: [job], wallMs };
   // The job keeps a draining node in the cluster, and a failover may need its synchronous copy.
-  const ranOn = found?.status?.lastNodeName;
-  const isNeeded = spec.mode === "Synchronous" && nodes.has(target) && ranOn && !isOnline(nodes.get(ranOn));
+  const isNeeded = nodes.has(target) && mayNeedSyncCopy(found, job, (node) => isOnline(nodes.get(node)), sources);
   // The Guest or the target node is gone. Delete the job at once, but keep its copies.
   if (found === undefined || (isLost(nodes, target) && !isNeeded))
     return { ...of, work: remove(REPLICATION_JOBS, job) };
@@ -65,7 +66,7 @@ export function planUnselected(
     return { ...of, owner, work, removalMs: wallMs + delayMs, isNew: true };
   }
   const home = found.status?.nodeName ?? "";
-  const data = dataByNode(found, [home], { cluster, inventories, jobs: [job], wallMs }).get(home);
+  const data = dataByNode(found, [home], sources).get(home);
   const isHome =
     isOnline(nodes.get(home)) && data?.is === "Newest" && !SOURCE_LACKS_DATA.has(status?.lastRun?.reason ?? "");
   if (wallMs >= sinceMs + delayMs && isHome) return { ...of, owner, work: removeWithCopies(job) };

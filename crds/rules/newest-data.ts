@@ -76,6 +76,18 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
   return found;
 }
 
+/** Whether the job's synchronous copy may be the only one with the guest's last writes, so that the job must stay. */
+export function mayNeedSyncCopy(
+  guest: Guest | undefined,
+  job: ReplicationJob,
+  isOnline: (node: string) => boolean,
+  sources: DataSources,
+): boolean {
+  const node = guest?.status?.lastNodeName;
+  if (job.spec.mode !== "Synchronous" || !guest || !node) return false;
+  return !isOnline(node) || dataByNode(guest, [node], sources).get(node)?.is !== "Newest";
+}
+
 /** Ranks a disk among others of its guest as `dataByNode` does, for a Guest that has no status. Higher is newer. */
 export function rankAmong(disk: Partial<DiskReport>, others: readonly Partial<DiskReport>[]): number {
   const asData = (each: Partial<DiskReport>) => usable(each, undefined, Infinity);
