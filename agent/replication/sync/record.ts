@@ -22,14 +22,15 @@ export async function writeRecord(
 
 /**
  * Records whether `Pause` applies, so that a failover's need for consent does not depend on the job. A source without
- * its disks or a majority cannot lift it, because its guest is about to fail over.
+ * writable disks or a majority cannot lift it, because its guest is about to fail over.
  */
 export async function recordPause(parts: SyncParts, view: SourceView): Promise<void> {
   const { node, guest, pauses, session, hasMajority } = view;
   const isOutdated = ({ status }: Guest) =>
     status?.nodeName === node && status.lastNodeName === node && (status.pausesWithoutTarget ?? false) !== pauses;
   if (guest === undefined || !isOutdated(guest)) return;
-  if (!pauses && !(hasMajority && (await hasOwnDisks(parts, guest, session && Object.keys(session.sizes))))) return;
+  const names = session && Object.keys(session.sizes);
+  if (!pauses && !(hasMajority && (await hasOwnDisks(parts, guest, names, "Write")))) return;
   const current = await readGuest(parts, guest.metadata.name);
   if (current && isOutdated(current))
     await patchStatus(parts, GUESTS, current, { pausesWithoutTarget: pauses || null }, current.metadata);

@@ -70,12 +70,18 @@ export function stampSession(
   });
 }
 
-/** Whether the named volumes (default: all replicated ones) are readable on this node. */
-export async function hasOwnDisks({ storages }: SyncParts, guest: Guest, names?: readonly string[]): Promise<boolean> {
+/** Whether the named volumes (default: all replicated ones) are readable, or writable, on this node. */
+export async function hasOwnDisks(
+  { storages }: SyncParts,
+  guest: Guest,
+  names?: readonly string[],
+  access: "Read" | "Write" = "Read",
+): Promise<boolean> {
   try {
     for (const ref of storages.replicatedVolumes(guest).filter(({ volume }) => names?.includes(volume) !== false)) {
       const storage = storages.of(ref.storage);
-      const health = await storage?.health?.();
+      const health = (await storage?.health?.()) ?? "Available";
+      if (access === "Write" && health !== "Available") return false;
       if (health === "Missing" || health === "Suspended" || !(await storage?.inspect([ref]))?.[0]?.exists) return false;
     }
     return true;

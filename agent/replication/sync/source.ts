@@ -61,6 +61,7 @@ export class Source {
   /** Whether the disks' stamps may name a session as open. */
   mayBeStamped = true;
   #checkedRun: number | undefined;
+  #pauseWrite: Promise<void> | undefined;
   #stampAt = -Infinity;
   /** The last Guest that listed its disks. They need their stamp even if it is deleted. */
   #known: Guest | undefined;
@@ -87,7 +88,7 @@ export class Source {
     if (cached.guest && awaitsVolume(cached.guest) && clock.elapsedMs() - this.#leaves.at < HOT_PLUG_MS)
       this.#joinAt = clock.elapsedMs() + PAUSE_MS;
     if (!this.#reaches(cached.job) || session?.state === "Joined") this.#failedJoins = 0;
-    await recordPause(this.#parts, cached);
+    this.#recordPause(cached);
     const { type } = sourceStep(cached);
     if (this.#seen && cached.running !== false && !cached.hasMajority) this.#warnOfWait(this.#seen);
     if (session === undefined) await this.#stampEnd();
@@ -97,6 +98,8 @@ export class Source {
       return this.#runs.followState(cached, signal);
     }
     if (type === "Replicate") return this.#execute({ type }, cached, signal);
+    // The remaining steps need the API server, and their writes would conflict with this one.
+    await this.#pauseWrite;
     // Refresh the guest's state: QEMU's exit also breaks replication, and must not count as a failure of the target.
     if (session?.state === "Broken") await guests.observe();
     const view = this.#view(await readGuest(this.#parts, this.#name), session, isHeld);
@@ -109,6 +112,17 @@ export class Source {
     const now = job && syncJobOf(this.#name, this.#parts.caches.jobs());
     if (now?.metadata.uid !== job?.metadata.uid || now?.spec.onTargetFailure !== job?.spec.onTargetFailure)
       outdated?.abort(new QuorateError("Aborted", "the job has changed"));
+  }
+
+  /** Writes in the background, because some steps must work without the API server. `reconcile` retries a failure. */
+  #recordPause(view: SourceView): void {
+    this.#pauseWrite ??= recordPause(this.#parts, view)
+      .catch((error) =>
+        this.#parts.log.debug({ guest: this.#name }, `Pause is not recorded: ${classify(error).message}`),
+      )
+      .finally(() => {
+        this.#pauseWrite = undefined;
+      });
   }
 
   #warnOfWait(seen: ObservedSession): void {
