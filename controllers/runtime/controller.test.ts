@@ -45,6 +45,19 @@ const told = (reason: string) =>
   recordEvent(reason, { regarding: { kind: "Lease" }, type: "Normal", reason, action: "Test" });
 
 describe("a controller", () => {
+  it("whose plans take time handles a burst of changes together", async () => {
+    let plans = 0;
+    const plan = () => ({ work: NOTHING, memory: plans++ });
+    await run({ name: "test", reads: { leases: true }, gather: {}, plan }, async ({ clock, api }) => {
+      const elapsedMs = clock.elapsedMs.bind(clock);
+      plans = 0;
+      clock.elapsedMs = () => elapsedMs() + plans * 10;
+      for (let i = 0; i < 50; i++) await api.create(LEASES, { metadata: { namespace: "a", name: `l${i}` } });
+      await clock.advance(100);
+      assert.ok(plans > 0 && plans <= 3, `${plans} plans`);
+    });
+  });
+
   it("that fails in one namespace is tried again there, and holds up no other", async () => {
     const plans: string[] = [];
     const failing: Controller<number, object> = {

@@ -9,7 +9,7 @@ import type { MigrationMark } from "./marks.ts";
 import { setRateMetrics } from "./metrics.ts";
 import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
 import { type RateSample, rateOf, withSample } from "./rate.ts";
-import type { Limits, MigrationRequest, Move, Progress, Route } from "./types.ts";
+import { CATCH_UP_MS, type Limits, type MigrationRequest, type Move, type Progress, type Route } from "./types.ts";
 
 /** The timeout of `complete`, `handOver` and `abort` requests to the target. Short, as the guest may be paused. */
 const IN_PAUSE_MS = 5_000;
@@ -163,6 +163,7 @@ export class Source {
       attempt.isNotified = true;
       if (pausedAt !== undefined)
         attempt.figures = { ...attempt.figures, downtimeMilliseconds: Math.round(clock.elapsedMs() - pausedAt) };
+      await clock.sleep(CATCH_UP_MS);
     } catch (error) {
       log.warn({ guest: move.guest }, `${move.target} has not confirmed the handover: ${classify(error).message}`);
       // Leave the migration's downtime unreported: only the target's reply shows when the guest resumed there.

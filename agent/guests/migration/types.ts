@@ -112,3 +112,6 @@ export interface Mechanics {
    */
   salvage(move: Move, dataTime: string, seconds?: number): Promise<void>;
 }
+
+/** A resumed guest has a backlog and cold caches. Both hosts delay their cleanup this long, to leave it the CPU. */
+export const CATCH_UP_MS = 400;

@@ -4,7 +4,18 @@ import type { Collaborators, ContextOf } from "../../../context.ts";
 import type { Channel } from "../../../peer/index.ts";
 import { KeyedMutex, mapSettled } from "../../../runtime/index.ts";
 import { stampOfRun, stampOfSalvaged, type VolumeRef } from "../../../storage/drivers/index.ts";
-import type { Answer, Mechanics, MigrationRequest, Move, Needs, Offer, Route, SendOptions, Sent } from "../types.ts";
+import {
+  CATCH_UP_MS,
+  type Answer,
+  type Mechanics,
+  type MigrationRequest,
+  type Move,
+  type Needs,
+  type Offer,
+  type Route,
+  type SendOptions,
+  type Sent,
+} from "../types.ts";
 import { ArrivingDisks } from "./arriving-disks.ts";
 import { needsOf, offerFor } from "./facts.ts";
 import { incomingOf, knownGuest, type LiveParts, type Setup } from "./parts.ts";
@@ -165,6 +176,7 @@ export class HostMechanics implements Mechanics {
       onRunning?.();
       replication.arrivedLive(move.guest);
       const wallMs = clock.wallMs();
+      if (onRunning !== undefined) await clock.sleep(CATCH_UP_MS);
       await this.#disks(move).keep(({ versions }) => stampOfRun(move.run, wallMs, versions.at(-1)?.stamp));
     });
   }
