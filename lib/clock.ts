@@ -30,8 +30,8 @@ export const systemClock: Clock = {
  * Lets the event loop run if time has passed since `beganMs`. A watch delivers a burst of events without a break, and
  * evaluating a large cluster for each of them would starve timers and I/O, including the leader's Lease.
  */
-export async function yieldIfSlow(clock: Clock, beganMs: number): Promise<void> {
-  if (clock.elapsedMs() > beganMs) await clock.sleep(0);
+export async function yieldIfSlow(clock: Clock, beganMs: number, pauseMs = 0): Promise<void> {
+  if (clock.elapsedMs() > beganMs) await clock.sleep(pauseMs);
 }
 
 const UPTIME = "/proc/uptime";

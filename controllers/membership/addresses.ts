@@ -102,7 +102,8 @@ function chooseNamed({ resolved, current }: LinkInput, name: string, place: stri
 /** Whether the address lies in the network (CIDR); false if one is IPv4 and the other IPv6. */
 export function isInside(address: string, network: string): boolean {
   const parsed = ipaddr.parse(address);
-  const [base, bits] = ipaddr.parseCIDR(network);
+  // `ipaddr.parseCIDR` detects IPv4 by a thrown exception, which is slow.
+  const [base, bits] = (network.includes(":") ? ipaddr.IPv6 : ipaddr.IPv4).parseCIDR(network);
   return parsed.kind() === base.kind() && parsed.match(base, bits);
 }
 

@@ -170,7 +170,9 @@ class Runner<Memory, Facts extends object> {
       this.#count(namespace);
       throw error;
     }
-    await yieldIfSlow(clock, now.elapsedMs);
+    // A large cluster collects its changes for up to a second, so that statuses skip intermediate values.
+    const pauseMs = Math.min(1_000, 200 * Math.floor(this.#caches.guests.list(namespace).length / 150));
+    await yieldIfSlow(clock, now.elapsedMs, pauseMs);
     return plan.requeueAfterMs === undefined ? undefined : { requeueAfterMs: plan.requeueAfterMs };
   }
 

@@ -14,7 +14,7 @@ import {
 } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import type { KubeClient } from "../../lib/kube/index.ts";
-import { type AskedRequest, countedBy, isWrite } from "./audit-log.ts";
+import { type AskedRequest, type AuditLog, countedBy, isWrite } from "./audit-log.ts";
 import { withPlayedCluster } from "./played-cluster.ts";
 import type { ProcessUse } from "./processes.ts";
 import { median, sum } from "./statistics.ts";
@@ -36,8 +36,8 @@ const WATCHED: readonly ResourceType<KubeObject>[] = [CLUSTERS, CLUSTER_NODES, G
 export async function atRest({ nodes, guests, seconds }: AtRestOptions): Promise<void> {
   await withPlayedCluster({ nodes, services: guests, running: true, copies: COPIES }, async (cluster) => {
     const { namespace, client, audit, controllers, empty } = cluster;
+    await untilCalm(audit, guests);
     await untilSaid(client, namespace);
-    await systemClock.sleep(WARM_UP_MS);
     const from = performance.now();
     const place = audit.place;
     const watched = new AbortController();
@@ -55,6 +55,17 @@ export async function atRest({ nodes, guests, seconds }: AtRestOptions): Promise
       `a lost node's ${services} guests had their start commands ${number(afterFence / 1000)} s after its fence`,
     );
   });
+}
+
+/** Waits for the burst of writes that follows the agents' start. At rest, there are less than half as many. */
+async function untilCalm(audit: AuditLog, guests: number): Promise<void> {
+  for (let perSecond = Infinity; perSecond > 2 + guests / 100; ) {
+    const { place } = audit;
+    await systemClock.sleep(WARM_UP_MS);
+    const writes = audit.since(place).filter((request) => isWrite(request) && request.resource !== "leases");
+    perSecond = (writes.length * 1000) / WARM_UP_MS;
+    process.stderr.write(`    ${number(perSecond)} writes a second\n`);
+  }
 }
 
 /** Waits until every Guest is provisioned and Ready. */

@@ -56,7 +56,7 @@ export async function manyClusters(options: ManyClustersOptions): Promise<void> 
     const controllers = new BenchChild(
       new URL("./many-clusters-controllers.ts", import.meta.url),
       [String(options.renewalSeconds), "--kubeconfig", controlPlane.kubeconfig, "--metrics-port", "0"],
-      { log: join(folder, "controllers.log"), nodeOptions: ["--expose-gc", ...profile] },
+      { log: join(folder, "controllers.log"), nodeOptions: ["--expose-gc", "--max-semi-space-size=4", ...profile] },
     );
     children.unshift(controllers);
     const client = KubeClient.fromKubeconfig(controlPlane.kubeconfig, { timeoutMs: 60_000 });
