@@ -241,7 +241,10 @@ export class ClusterCrm {
 
     let isWritten = true;
     if (!sameRound) {
-      isWritten = await tryWrites(this.#options, sideWrites(objects, result, context, moment), signal);
+      const writes = sideWrites(objects, result, context, moment);
+      // There may be thousands of statuses to write, and a fence must not wait for them.
+      const until = clock.elapsedMs() + ROUND_MS;
+      isWritten = await tryWrites(this.#options, writes, signal, () => clock.elapsedMs() < until);
       this.#beside.start(() => writesBeside(objects, result, context, moment), signal);
     }
     const after = { ...facts, state: result.state };

@@ -15,10 +15,7 @@ import type { CrmStepResult } from "./step/index.ts";
 
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 
-/** The loss of a node changes the conditions of many guests. Its fence must not wait for all those writes. */
-const CONDITIONS_A_ROUND = 50;
-
-/** The status updates and cleanups that the CRM must write, in order, before its next `crmStep` call. */
+/** The status updates and cleanups that the CRM writes in order, between its `crmStep` calls. */
 export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known: StatusContext, now: Now): Write[] {
   const wall = rfc3339(now.wallMs);
   const haStatus = known.word(result.state.disarm);
@@ -29,7 +26,7 @@ export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known
   });
   return [
     ...(statusWrite === undefined ? [] : [statusWrite]),
-    ...unready.slice(0, CONDITIONS_A_ROUND).flatMap((effect) => writeOf(effect, objects, known, now) ?? []),
+    ...unready.flatMap((effect) => writeOf(effect, objects, known, now) ?? []),
     ...ignoredWrites(objects, wall),
     ...lifecycleCleanupWrites(objects),
     ...queuedWrites(objects, result.state, haStatus.quorate, wall),

@@ -5,16 +5,18 @@ import { execute } from "../runtime/index.ts";
 
 /**
  * Executes writes whose failure is only logged, because the CRM plans them again at its next evaluation.
+ * @param hasTime once it returns false, the remaining writes are left to that evaluation
  * @returns whether all succeeded
  */
 export async function tryWrites(
   { client, log }: { readonly client: KubeApi; readonly log: Logger },
   writes: readonly Write[],
   signal: AbortSignal,
+  hasTime = (): boolean => true,
 ): Promise<boolean> {
   let isWritten = true;
   for (const write of writes) {
-    if (signal.aborted) return false;
+    if (signal.aborted || !hasTime()) return false;
     try {
       await execute(client, write, { signal });
     } catch (error) {
