@@ -53,8 +53,6 @@ export function forward(
     if (isStandby && here.some(({ id, replicaOf }) => replicaOf !== job || jobOfSnapshot(id, name) !== job)) return 0;
     const there = await parts.target.describe(volumes);
     if (there.some((copy, i) => (isStandby ? isStandbyAhead : isAhead)(copy, here[i]))) return 0;
-    // If a first transfer were interrupted after an earlier snapshot, the guest could start from that one.
-    const skipsEarlier = !isStandby && newestCompleteSet(there) === undefined;
     const tidy: (() => Promise<unknown>)[] = [];
     let bytes = 0;
     for (const [i, ref] of volumes.entries()) {
@@ -78,8 +76,7 @@ export function forward(
           throw new QuorateError("Aborted", message);
         }
         if (plan.kind === "conflict") throw new QuorateError(plan.reason, `to ${target}: ${plan.message}`);
-        const limited = upTo(newest, plan, skipsEarlier);
-        const run = new VolumeRun(context, { ref, storage, source: disk, target: copy, plan: limited });
+        const run = new VolumeRun(context, { ref, storage, source: disk, target: copy, plan: upTo(newest, plan) });
         await run.made(disk, name, newestCompleteSet(there)?.name);
         bytes += (await run.send()).bytes;
       } else if (newest.stamp !== undefined && had.stamp?.dataTime !== newest.stamp.dataTime)
@@ -120,7 +117,7 @@ function isStandbyAhead(copy: VolumeState, disk: VolumeState | undefined): boole
 }
 
 /** Keeps a transfer from going past the snapshot `newest`, by dropping its intermediate snapshots if necessary. */
-function upTo(newest: Snapshot, plan: VolumeRun["plan"], skipsEarlier: boolean): VolumeRun["plan"] {
+function upTo(newest: Snapshot, plan: VolumeRun["plan"]): VolumeRun["plan"] {
   const { resumes: _, via, ...rest } = plan;
-  return !skipsEarlier && via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };
+  return via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };
 }

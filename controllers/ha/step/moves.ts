@@ -216,7 +216,8 @@ export function forwardNewerCopy(
   }
   const data = chosenOn(id, node, world);
   if (data === undefined || rankOn(id, node, world) <= rankOn(id, target, world)) return undefined;
-  const fields = { node, guarded: true, failover: undefined, forwarding: { failover, holder: node, target, attempts } };
+  const forwarding = { failover, holder: node, target, attempts, hasFallback };
+  const fields = { node, guarded: true, failover: undefined, forwarding };
   const change = move(
     { id, record: { ...record, node }, view },
     { target, mode: "restart", cause: "placement" },

@@ -1,7 +1,7 @@
 /** Recovery: chooses the new node of a guest whose node is fenced, or lacks its data. */
 import { named } from "../../../lib/named.ts";
 import { type Change, WAIT } from "./change.ts";
-import { chosenOn, hasNewest, holderOfNewest } from "./data.ts";
+import { chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { waitsForTarget } from "./live-move.ts";
@@ -69,7 +69,7 @@ export function recover(guest: Case, world: World): Change | undefined {
   if (node === undefined) return withoutNode(guest, world);
   const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
   const failover = forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
-  if (known === undefined && best === undefined)
+  if (known === undefined && (best === undefined || isPartlyForwarded(guest, best, world)))
     return forwardNewerCopy(guest, node, failover, world, false) ?? withoutNode(guest, world);
   const forwarded = known === undefined ? forwardNewerCopy(guest, node, failover, world) : undefined;
   if (forwarded !== undefined) return forwarded;
@@ -86,6 +86,16 @@ export function recover(guest: Case, world: World): Change | undefined {
     record: { node, guarded: running === undefined, failover },
     shown: to === "Stopped" ? {} : { node },
   };
+}
+
+/** How long a guest waits for the node that was sending its only usable copy. It exceeds the pause between attempts. */
+const SENDER_GRACE = 600_000;
+
+/** Whether the node has only the earlier snapshots of an interrupted transfer, which may be months old. */
+function isPartlyForwarded({ id, record, view }: Case, node: string, world: World): boolean {
+  const { forwarding, since } = record;
+  if (forwarding?.target !== node || forwarding.hasFallback || view.forcedTo !== undefined) return false;
+  return world.now - since < SENDER_GRACE && rankOn(id, node, world) < rankOn(id, forwarding.holder, world);
 }
 
 /**

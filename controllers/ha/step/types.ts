@@ -135,6 +135,8 @@ export interface GuestRecord {
     readonly holder: string;
     readonly target: string;
     readonly attempts: number;
+    /** Whether the target had a usable copy before the first attempt. */
+    readonly hasFallback: boolean;
   };
 }
 
