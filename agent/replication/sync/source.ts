@@ -100,6 +100,8 @@ export class Source {
     if (type === "Replicate") return this.#execute({ type }, cached, signal);
     // The remaining steps need the API server, and their writes would conflict with this one.
     await this.#pauseWrite;
+    // That write may have failed, and no session may begin before `Pause` is on record.
+    if (type === "Join" && cached.pauses) await recordPause(this.#parts, cached);
     // Refresh the guest's state: QEMU's exit also breaks replication, and must not count as a failure of the target.
     if (session?.state === "Broken") await guests.observe();
     const view = this.#view(await readGuest(this.#parts, this.#name), session, isHeld);

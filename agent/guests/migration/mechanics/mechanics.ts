@@ -5,8 +5,8 @@ import type { Channel } from "../../../peer/index.ts";
 import { KeyedMutex, mapSettled } from "../../../runtime/index.ts";
 import { stampOfRun, stampOfSalvaged, type VolumeRef } from "../../../storage/drivers/index.ts";
 import {
-  CATCH_UP_MS,
   type Answer,
+  CATCH_UP_MS,
   type Mechanics,
   type MigrationRequest,
   type Move,
