@@ -1,7 +1,7 @@
 /** Recovery: chooses the new node of a guest whose node is fenced, or lacks its data. */
 import { named } from "../../../lib/named.ts";
 import { type Change, WAIT } from "./change.ts";
-import { chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
+import { bestHolder, chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { waitsForTarget } from "./live-move.ts";
@@ -88,14 +88,17 @@ export function recover(guest: Case, world: World): Change | undefined {
   };
 }
 
-/** How long a guest waits for the node that was sending its only usable copy. It exceeds the pause between attempts. */
+/** How long a guest waits for the node that was sending its only usable copy. */
 const SENDER_GRACE = 600_000;
 
 /** Whether the node has only the earlier snapshots of an interrupted transfer, which may be months old. */
 function isPartlyForwarded({ id, record, view }: Case, node: string, world: World): boolean {
   const { forwarding, since } = record;
   if (forwarding?.target !== node || forwarding.hasFallback || view.forcedTo !== undefined) return false;
-  return world.now - since < SENDER_GRACE && rankOn(id, node, world) < rankOn(id, forwarding.holder, world);
+  if (world.now - since >= SENDER_GRACE && bestHolder(id, world) !== forwarding.holder) return false;
+  // A sender whose pool has failed reports no data, but may still have them.
+  const sent = rankOn(id, forwarding.holder, world);
+  return rankOn(id, node, world) < (sent < 0 ? Infinity : sent);
 }
 
 /**
@@ -118,7 +121,9 @@ function viaNodeWithNewestData({ id, record, view }: Case, best: string | undefi
   if (target === undefined || target === node) return undefined;
   if (world.now < (record.moveBackoff?.notBefore ?? 0)) return WAIT;
   const change = move({ id, record: { ...record, node }, view }, { target, mode: "restart", cause: "placement" });
-  return { ...change, bind: node, record: { node, target, guarded: true } };
+  const failover = { from: view.ranOn ?? record.node, fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
+  const forwarding = { failover, holder: node, target, attempts: 0, hasFallback: false };
+  return { ...change, bind: node, record: { node, target, guarded: true, ...(best === undefined && { forwarding }) } };
 }
 
 function withoutNode({ id, record, view }: Case, world: World): Change {
