@@ -94,11 +94,12 @@ const SENDER_GRACE = 600_000;
 /** Whether the node has only the earlier snapshots of an interrupted transfer, which may be months old. */
 function isPartlyForwarded({ id, record, view }: Case, node: string, world: World): boolean {
   const { forwarding, since } = record;
-  if (forwarding?.target !== node || forwarding.hasFallback || view.forcedTo !== undefined) return false;
+  if (forwarding?.target !== node || forwarding.hasFallback) return false;
+  if (view.forcedTo !== undefined || view.requested !== "Started") return false;
   if (world.now - since >= SENDER_GRACE && bestHolder(id, world) !== forwarding.holder) return false;
   // A sender whose pool has failed reports no data, but may still have them.
   const sent = rankOn(id, forwarding.holder, world);
-  return rankOn(id, node, world) < (sent < 0 ? Infinity : sent);
+  return rankOn(id, node, world) < (sent < 0 ? forwarding.rank : sent);
 }
 
 /**
@@ -122,7 +123,7 @@ function viaNodeWithNewestData({ id, record, view }: Case, best: string | undefi
   if (world.now < (record.moveBackoff?.notBefore ?? 0)) return WAIT;
   const change = move({ id, record: { ...record, node }, view }, { target, mode: "restart", cause: "placement" });
   const failover = { from: view.ranOn ?? record.node, fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
-  const forwarding = { failover, holder: node, target, attempts: 0, hasFallback: false };
+  const forwarding = { failover, holder: node, rank: Infinity, target, attempts: 0, hasFallback: false };
   return { ...change, bind: node, record: { node, target, guarded: true, ...(best === undefined && { forwarding }) } };
 }
 
