@@ -56,8 +56,9 @@ describe("kubectl quorate simulate", () => {
 
   it("says who stays down, and why", () => {
     assert.match(simulate({ lose: ["n2"] }), /^db1 +n2 +- +Down +- +it is not under HA$/m);
+    assert.match(simulate({ lose: ["n1"], drain: ["n2"] }), /^web1 +n1 +n3 +Recovered +41s old/m);
     assert.match(
-      simulate({ lose: ["n1"], drain: ["n2"] }),
+      simulate({ lose: ["n1"], drain: ["n2"] }, withoutJobs),
       /^web1 +n1 +- +Down +- +n2 takes no guests; n3 has no copy$/m,
     );
     assert.match(simulate({ lose: ["n1", "n3"] }), /loses its quorum.*web1 .*nothing is started without quorum/s);
@@ -125,7 +126,7 @@ it("the forecast of a large cluster takes one reconcile for each host, and repea
   const plan = (memory, changes) =>
     resilienceController().plan(snapshot, memory, { elapsedMs: 0, wallMs: NOW, changes }, {});
   const second = plan(plan(undefined, 0).memory, 0);
-  assert.deepEqual([second.work.object, second.requeueAfterMs], [undefined, 100]);
+  assert.deepEqual([second.work.object, second.requeueAfterMs], [undefined, 3_000]);
   const last = plan(second.memory, 0);
   assert.deepEqual([last.work.object.status.conditions[0].reason, last.requeueAfterMs], ["Tolerated", undefined]);
   assert.equal(plan(second.memory, 1).requeueAfterMs, 30_000);
