@@ -3,7 +3,7 @@ import { after, before, beforeEach, describe, test } from "node:test";
 import { QuorateError } from "../../../lib/errors.ts";
 import { LONG } from "../../../lib/testing/long.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
-import { until } from "../../storage/drivers/testing/index.ts";
+import { until, whenNotBusy } from "../../storage/drivers/testing/index.ts";
 import { openStorage } from "../../storage/drivers/testing/open-storage.ts";
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../../storage/drivers/testing/under-test.ts";
 import { newestCompleteSet } from "./planner.ts";
@@ -220,7 +220,7 @@ describe("a broken run", { skip }, () => {
       for (const pid of await receivers()) await shell(lab.n2, `kill -KILL ${pid}`);
       assert.match(failed(await result, "CommandFailed").message, /SIGKILL|exit code 255/);
       assert.equal((await lab.n2.storage.inspect([root]))[0]?.exists, false);
-      succeeded(await run());
+      await whenNotBusy(async () => succeeded(await run()));
       await same(root);
     });
 
@@ -233,7 +233,7 @@ describe("a broken run", { skip }, () => {
     for (const pid of await receivers()) await shell(lab.n2, `kill -KILL ${pid}`);
     failed(await result, "CommandFailed");
     assert.equal(await checksum(lab.n2, root), before);
-    succeeded(await run());
+    await whenNotBusy(async () => succeeded(await run()));
     await same(root);
   });
 
@@ -245,7 +245,7 @@ describe("a broken run", { skip }, () => {
       abort.abort();
       failed(await result, "Aborted");
       await until("the end of the receive", async () => (await receivers()).length === 0);
-      succeeded(await run());
+      await whenNotBusy(async () => succeeded(await run()));
       await same(root);
     });
 
