@@ -136,8 +136,8 @@ async function holdMounts(script: string): Promise<ChildProcess & { pid: number 
 }
 
 /** Retries while a dataset is busy. Userland ZFS notices late that a process has closed it. */
-async function whenNotBusy(command: () => Promise<string>): Promise<string> {
-  for (const deadline = Date.now() + 5_000; ; await delay(100)) {
+export async function whenNotBusy<T>(command: () => Promise<T>): Promise<T> {
+  for (const deadline = Date.now() + 30_000; ; await delay(100)) {
     try {
       return await command();
     } catch (error) {
