@@ -6,6 +6,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import { type GuestVolume, stampOfRun } from "../../storage/drivers/index.ts";
 import { until } from "../../storage/drivers/testing/index.ts";
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../../storage/drivers/testing/under-test.ts";
+import { diskReports } from "../../storage/inventory/disk-reports.ts";
 import { forward } from "./forward.ts";
 import type { ReplicationResult } from "./request.ts";
 import { replicate } from "./run.ts";
@@ -444,3 +445,31 @@ test("a copy is forwarded to an older one, and both jobs stay incremental", { sk
     assert.equal((await run(number, "n1", `n${number + 1}`)).volumes[0].kind, "incremental");
   for (const node of ["n2", "n3"]) assert.equal((await snapshots(lab.node(node), root)).length, 2, node);
 });
+
+for (const sender of ["n1", "n3"])
+  test(`a first copy from ${sender} is incomplete until its newest snapshot has arrived`, { skip }, async () => {
+    await lab.node("n1").storage.replication.stamp(root, stampOfRun(1, systemClock.wallMs()));
+    await run(0, "n1", "n4");
+    await run(2, "n1", "n3");
+    const request = { job: `${vmid}-1`, source: sender, target: "n2", volumes: [root], nodes };
+    const send = async (parts) =>
+      sender === "n1"
+        ? succeeded(await replicate(request, parts))
+        : forward(request, parts, new AbortController().signal);
+    const copy = async () => (await lab.node("n2").storage.inspect([root]))[0];
+    const role = async () => diskReports([{ storageName: "tank", state: await copy() }], undefined)[0].role;
+
+    const cut = lab.parts(lab.node(sender), lab.node("n2"));
+    const receive = cut.target.receive.bind(cut.target);
+    cut.target.receive = (stream) =>
+      stream.step.from ? Promise.reject(new QuorateError("Aborted", "cut")) : receive(stream);
+    await assert.rejects(send(cut));
+    assert.deepEqual([(await copy()).versions.length, await role()], [1, "Incomplete"]);
+
+    await send(lab.parts(lab.node(sender), lab.node("n2")));
+    assert.equal(await role(), "Copy");
+    assert.deepEqual(
+      (await copy()).versions.filter(({ stamp }) => stamp.interim),
+      [],
+    );
+  });

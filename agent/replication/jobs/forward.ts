@@ -79,7 +79,7 @@ export function forward(
         const run = new VolumeRun(context, { ref, storage, source: disk, target: copy, plan: upTo(newest, plan) });
         await run.made(disk, name, newestCompleteSet(there)?.name);
         bytes += (await run.send()).bytes;
-      } else if (newest.stamp !== undefined && had.stamp?.dataTime !== newest.stamp.dataTime)
+      } else if (newest.stamp !== undefined && (had.stamp?.interim || had.stamp?.dataTime !== newest.stamp.dataTime))
         await parts.target.confirm(job, ref, had, newest.stamp);
       const old = copy.versions.filter(
         (one) =>

@@ -5,14 +5,17 @@ import {
   BaseTracker,
   type CopyMark,
   type GuestVolume,
+  isInterim,
   type OtherNodes,
   type ReplicationStorage,
   type SendStep,
   type Snapshot,
   type SnapshotRef,
+  type Stamp,
   seemsDuplicated,
   type VolumeState,
   volumeName,
+  withoutInterim,
 } from "../../storage/drivers/index.ts";
 import { leftovers, planCleanup, planMirrorCleanup, type Retention } from "./cleanup-plan.ts";
 import { bothCan, mayCreateRecoveryPoint, stepsOf, type VolumePlan } from "./planner.ts";
@@ -130,10 +133,36 @@ export class VolumeRun {
       const before = steps[i - 1];
       if (before?.isForeign) await this.storage.release(this.ref, request.job, [before.to.name]);
     }
+    await this.#completeCopy(steps);
     const { kind } = this.plan;
     const via = steps.slice(0, -1).map(({ to }) => to);
     this.#log(`${bytes} bytes sent${via.length === 0 ? "" : `, ${namesOf(via)} with it`}${this.#doneWithout()}`);
     return { volume: this.ref.volume, kind, id: newest.id, bytes, createdAt: newest.createdAt };
+  }
+
+  /** The stamp that a snapshot gets on the target. Mirrors have their own rule for complete sets. */
+  #stampFor({ id }: SnapshotRef): Stamp | undefined {
+    const { plan, target } = this.#planned;
+    const { newest, now } = this.#begun();
+    const { stamp } = now.versions.find((snapshot) => snapshot.id === id) ?? {};
+    // A resumed stream completes the transfer of an earlier run.
+    const isFirst = !plan.resumes && (plan.kind === "full" || isInterim(target.versions));
+    const precedesEnd = isFirst && id !== newest.id && newest.stamp?.epoch === undefined;
+    return stamp && (precedesEnd ? { ...stamp, interim: true } : withoutInterim(stamp));
+  }
+
+  /** Makes the copy's interim snapshots usable, because a later rollback can leave it at one of them. */
+  async #completeCopy(steps: readonly SendStep[]): Promise<void> {
+    const { request, parts } = this.#context;
+    const stamps = [
+      ...this.#planned.target.versions.map(({ stamp }) => stamp),
+      ...steps.map(({ to }) => this.#stampFor(to)),
+    ];
+    if (!stamps.some((stamp) => stamp?.interim)) return;
+    const [copy] = await parts.target.describe([this.ref]);
+    for (const snapshot of copy?.versions ?? [])
+      if (snapshot.stamp?.interim)
+        await parts.target.confirm(request.job, this.ref, snapshot, withoutInterim(snapshot.stamp));
   }
 
   /** Sends a volume's first stream. Resumes an interrupted receive, or rolls back a copy that has diverged. */
@@ -228,7 +257,7 @@ export class VolumeRun {
       volume: this.ref,
       step,
       ...(marks === undefined ? {} : { marks }),
-      stamp: this.#begun().now.versions.find(({ id }) => id === step.to.id)?.stamp,
+      stamp: this.#stampFor(step.to),
       produce: (output) => parts.host.spawn(command, args, { stdio: ["ignore", output, "pipe"] }),
       failure: (error) => this.storage.failure(error),
       onBytes: (count) => {

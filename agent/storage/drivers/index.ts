@@ -54,10 +54,12 @@ export {
   afterSession,
   asStamp,
   inheritedSessions,
+  isInterim,
   nextStamp,
   type Stamp,
   stampOfRun,
   stampOfSalvaged,
+  withoutInterim,
 } from "./stamp.ts";
 export { byStorage, inspectVolumes, Storages } from "./storages.ts";
 export { TRIAL_REMEDY, tryStorage } from "./trial.ts";

@@ -27,6 +27,8 @@ export interface Stamp {
   readonly sessionId?: string;
   /** The last synchronous sessions of which the data have every write, oldest first. */
   readonly includedSessionIds?: string[];
+  /** An earlier snapshot of a first transfer that has not finished. It may be months old, so no guest starts from it. */
+  readonly interim?: true;
 }
 
 type Sessions = Pick<Stamp, "sessionId" | "includedSessionIds">;
@@ -75,6 +77,15 @@ interface Stamped {
   readonly stamp?: Stamp | undefined;
 }
 
+/** Whether a copy with these snapshots still lacks the end of its first transfer. */
+export function isInterim(snapshots: readonly Stamped[]): boolean {
+  return snapshots.findLast(({ stamp }) => stamp)?.stamp?.interim === true;
+}
+
+export function withoutInterim({ interim: _, ...stamp }: Stamp): Stamp {
+  return stamp;
+}
+
 /**
  * The stamp for the next snapshot of a guest's disks. Undefined if the disks' stamps are missing or disagree.
  * @param atRest the guest was neither running nor starting at some time after `disks` were read
@@ -103,10 +114,8 @@ export function nextStamp(
 
 /** Validates a stamp read from a disk or received from another node. Undefined if it is malformed. */
 export function asStamp(value: unknown): Stamp | undefined {
-  const { run, sequence, final, dataTime, sourceDataTime, epoch, volumes, continues } = (value ?? {}) as Record<
-    string,
-    unknown
-  >;
+  const fields = (value ?? {}) as Record<string, unknown>;
+  const { run, sequence, final, interim, dataTime, sourceDataTime, epoch, volumes, continues } = fields;
   const [time, sourceTime] = [timeOf(dataTime), timeOf(sourceDataTime)];
   if (!isWithin(run, 1, MAX_RUN) || !isWithin(sequence, 0, MAX_SEQUENCE) || Number.isNaN(time)) return undefined;
   const ofMirror = isWithin(epoch, 1, Number.MAX_SAFE_INTEGER) && {
@@ -114,8 +123,9 @@ export function asStamp(value: unknown): Stamp | undefined {
     ...(isWithin(volumes, 1, MAX_RUN) && { volumes }),
     ...(!Number.isNaN(sourceTime) && sourceTime !== time && { sourceDataTime: rfc3339(sourceTime) }),
   };
-  const descent = { ...(isWithin(continues, 1, MAX_RUN) && { continues }), ...sessionsIn(value ?? {}) };
-  return { run, sequence, ...(final === true && { final }), dataTime: rfc3339(time), ...ofMirror, ...descent };
+  const descent = { ...(isWithin(continues, 1, MAX_RUN) && { continues }), ...sessionsIn(fields) };
+  const flags = { ...(final === true && { final }), ...(interim === true && { interim }) };
+  return { run, sequence, ...flags, dataTime: rfc3339(time), ...ofMirror, ...descent };
 }
 
 function timeOf(value: unknown): number {

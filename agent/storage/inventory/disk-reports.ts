@@ -2,7 +2,7 @@
 import { type DiskReport, type Guest, nodeOfDisk, pendingVolumes, volumesOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { type HandoverRecord, newestCompleteSet } from "../../replication/jobs/index.ts";
-import { latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
+import { isInterim, latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
 
 export interface HeldVolume {
   readonly storageName: string;
@@ -30,7 +30,7 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
     if (replicaOf === undefined) return { ...place, role: "Own", ...ofOwnDisk(state) };
     const { name } = newestCompleteSet(together.includes(state) ? together : [state]) ?? {};
     const snapshot = state.versions.find((each) => each.name === name);
-    return snapshot === undefined
+    return snapshot === undefined || isInterim(state.versions.filter(({ order }) => order <= snapshot.order))
       ? { ...place, role: "Incomplete" }
       : { ...place, role: "Copy", ...ofSnapshot(snapshot) };
   });
@@ -110,6 +110,6 @@ function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   return { run: stamp.run, final: true, dataTime };
 }
 
-function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, ...stamp }: Stamp): Lineage {
+function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, interim: _flag, ...stamp }: Stamp): Lineage {
   return stamp;
 }

@@ -96,28 +96,6 @@ describe("a guest whose only usable copy is on a node that cannot run it", () =>
     }
   });
 
-  it("starts from an interrupted transfer's old snapshot only if the sender stays away", () => {
-    const forwarding = {
-      failover: { from: "n1" },
-      holder: "n3",
-      target: "n2",
-      attempts: 9,
-      hasFallback: false,
-      rank: hour,
-    };
-    const stateOf = (n2, n3, since, sent = hour) => {
-      const record = { state: "Recovery", since, forwarding };
-      return after({ dataTimes: { n1: 0, n2, n3: sent }, unfitNodes: ["n3"] }, { nodes: { n3 }, record }).state;
-    };
-    assert.equal(stateOf(minute, node(), -700_000), "Relocate");
-    assert.equal(stateOf(minute, node(), -5_000, "StorageFailed"), "Recovery");
-    assert.equal(after({ ...given, dataTimes: { n1: 0, n2: 0, n3: Infinity } }).forwarding.hasFallback, false);
-    assert.equal(stateOf(hour, node(), -5_000, "StorageFailed"), "Started");
-    assert.equal(stateOf(minute, lost, -400_000), "Recovery");
-    assert.equal(stateOf(minute, lost, -700_000), "Started");
-    assert.equal(stateOf(hour, node(), -5_000), "Started");
-  });
-
   it("retries after a pause", () => {
     const forwarding = { failover: { from: "n1" }, holder: "n3", target: "n2", attempts: 9 };
     const stateSince = (since) => after(given, { record: { state: "Recovery", since, forwarding } }).state;

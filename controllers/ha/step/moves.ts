@@ -93,7 +93,6 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
   const { node, target, home } = record;
   // The agent has only forwarded a copy, or failed to. The nodes' reports show which data the guest can start from.
   if (record.command.data !== undefined && outcome !== "TryAgain") return { to: "Recovery" };
-  if (record.forwarding && outcome === "Failed" && !hasNewest(id, node, world)) return { to: "Recovery" };
   const staysOff = isOnDemand(view.withoutHa) && hasShutDown(view.result);
   const to: DecidedState = view.requested === "Started" && !staysOff ? "Started" : "RequestStop";
   const desiredState = staysOff && ({ desiredState: "Stopped" } as const);
@@ -217,7 +216,7 @@ export function forwardNewerCopy(
   }
   const data = chosenOn(id, node, world);
   if (data === undefined || rankOn(id, node, world) <= rankOn(id, target, world)) return undefined;
-  const forwarding = { failover, holder: node, rank: rankOn(id, node, world), target, attempts, hasFallback };
+  const forwarding = { failover, holder: node, target, attempts };
   const fields = { node, guarded: true, failover: undefined, forwarding };
   const change = move(
     { id, record: { ...record, node }, view },

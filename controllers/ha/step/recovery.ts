@@ -1,7 +1,7 @@
 /** Recovery: chooses the new node of a guest whose node is fenced, or lacks its data. */
 import { named } from "../../../lib/named.ts";
 import { type Change, WAIT } from "./change.ts";
-import { bestHolder, chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
+import { chosenOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { waitsForTarget } from "./live-move.ts";
@@ -69,7 +69,7 @@ export function recover(guest: Case, world: World): Change | undefined {
   if (node === undefined) return withoutNode(guest, world);
   const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
   const failover = forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
-  if (known === undefined && (best === undefined || isPartlyForwarded(guest, best, world)))
+  if (known === undefined && best === undefined)
     return forwardNewerCopy(guest, node, failover, world, false) ?? withoutNode(guest, world);
   const forwarded = known === undefined ? forwardNewerCopy(guest, node, failover, world) : undefined;
   if (forwarded !== undefined) return forwarded;
@@ -86,20 +86,6 @@ export function recover(guest: Case, world: World): Change | undefined {
     record: { node, guarded: running === undefined, failover },
     shown: to === "Stopped" ? {} : { node },
   };
-}
-
-/** How long a guest waits for the node that was sending its only usable copy. */
-const SENDER_GRACE = 600_000;
-
-/** Whether the node has only the earlier snapshots of an interrupted transfer, which may be months old. */
-function isPartlyForwarded({ id, record, view }: Case, node: string, world: World): boolean {
-  const { forwarding, since } = record;
-  if (forwarding?.target !== node || forwarding.hasFallback) return false;
-  if (view.forcedTo !== undefined || view.requested !== "Started") return false;
-  if (world.now - since >= SENDER_GRACE && bestHolder(id, world) !== forwarding.holder) return false;
-  // A sender whose pool has failed reports no data, but may still have them.
-  const sent = rankOn(id, forwarding.holder, world);
-  return rankOn(id, node, world) < (sent < 0 ? forwarding.rank : sent);
 }
 
 /**
@@ -122,9 +108,7 @@ function viaNodeWithNewestData({ id, record, view }: Case, best: string | undefi
   if (target === undefined || target === node) return undefined;
   if (world.now < (record.moveBackoff?.notBefore ?? 0)) return WAIT;
   const change = move({ id, record: { ...record, node }, view }, { target, mode: "restart", cause: "placement" });
-  const failover = { from: view.ranOn ?? record.node, fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
-  const forwarding = { failover, holder: node, rank: Infinity, target, attempts: 0, hasFallback: false };
-  return { ...change, bind: node, record: { node, target, guarded: true, ...(best === undefined && { forwarding }) } };
+  return { ...change, bind: node, record: { node, target, guarded: true } };
 }
 
 function withoutNode({ id, record, view }: Case, world: World): Change {

@@ -133,12 +133,8 @@ export interface GuestRecord {
   readonly forwarding?: {
     readonly failover: NonNullable<GuestRecord["failover"]>;
     readonly holder: string;
-    /** The rank of the data that are sent. */
-    readonly rank: number;
     readonly target: string;
     readonly attempts: number;
-    /** Whether the target had a usable copy before the first attempt. */
-    readonly hasFallback: boolean;
   };
 }
 
