@@ -17,16 +17,18 @@ const BUILD_TIMEOUT_MS = 40 * 60_000;
 const PACKAGES = [
   ...["systemd-sysv", "dbus", "kmod", "procps", "psmisc", "less", "iproute2", "iputils-ping", "ca-certificates"],
   ...["corosync", "corosync-qdevice", "corosync-qnetd"],
-  ...["zfs-fuse", "btrfs-progs", "e2fsprogs"],
+  ...["btrfs-progs", "e2fsprogs"],
   ...["qemu-system-x86", "qemu-utils", "ovmf", "swtpm"],
   ...["lxc", "lxcfs", "acl", "attr", "rsync"],
   ...["runc", "iptables", "nftables"],
   ...["socat", "openssl", "curl", "xz-utils", "zstd"],
-  ...["fence-agents", "ipmitool"],
 ];
 
-/** The fence agents take longer to install than all the rest, and their scenarios need no kernel. */
-const ONLY_IN_CONTAINERS = ["zfs-fuse", "fence-agents", "ipmitool"];
+/** For hosts that share this machine's kernel. All of Debian 13's fence agents would add 1 GB of cloud libraries. */
+const CONTAINER_PACKAGES = {
+  12: ["zfs-fuse", "fence-agents", "ipmitool"],
+  13: ["zfs-fuse", "fence-agents-ipmilan"],
+};
 
 /** The lab runs commands in a host with its own kernel through Dropbear. */
 const OWN_KERNEL_PACKAGES = ["user-mode-linux", "udev", "apparmor", "zfsutils-linux", "dropbear-bin"];
@@ -50,13 +52,9 @@ type Recipe = ReturnType<typeof recipeWith>;
 
 /** The inputs of a root file system, which form its cache key. */
 function recipeWith(release: DebianRelease, more: readonly string[], kernel: KernelMode) {
-  const base =
-    kernel === "own"
-      ? [...PACKAGES.filter((name) => !ONLY_IN_CONTAINERS.includes(name)), ...OWN_KERNEL_PACKAGES]
-      : PACKAGES;
   return {
     suite: SUITES[release],
-    packages: [...base, ...more],
+    packages: [...PACKAGES, ...(kernel === "own" ? OWN_KERNEL_PACKAGES : CONTAINER_PACKAGES[release]), ...more],
     leftOut: LEFT_OUT,
     disabled: [...DISABLED, ...more.map((name) => `${name}.service`)],
     removed: REMOVED,
@@ -64,7 +62,7 @@ function recipeWith(release: DebianRelease, more: readonly string[], kernel: Ker
 }
 
 /**
- * Returns a Debian root for the read-only lower layer of the hosts' overlays. Built once (30 s, 350 MB), then cached.
+ * Returns a Debian root for the read-only lower layer of the hosts' overlays. Built once, then cached.
  * @param more extra packages, which get a separate root. Services of the same names are disabled
  * @throws QuorateError `environment` if the build fails
  */
