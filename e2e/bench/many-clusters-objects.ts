@@ -163,6 +163,8 @@ export function nodeStatus(
   return {
     addresses: [{ interface: "eth0", address: `${address}/16` }],
     capacity: { cpu: CORES, memoryBytes: MEMORY_BYTES },
+    // The CRM waits twice as long for a watchdog that it does not know.
+    watchdog: { identity: "Software Watchdog" },
     corosync:
       corosync === undefined
         ? { running: false }
