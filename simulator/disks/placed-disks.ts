@@ -16,7 +16,7 @@ export class PlacedDisks {
 
   /**
    * The content that a guest would start from on this host: its own disks, or the newest snapshot (`name`) that the
-   * copies of all its volumes share. Undefined if the volumes are missing or inconsistent.
+   * copies of all its volumes share. Undefined if the volumes are missing, inconsistent or in their first transfer.
    */
   startable(ids: readonly VolumeId[]): { readonly content: Content; readonly name?: string } | undefined {
     const volumes = ids.flatMap((id) => this.find(id) ?? []);
@@ -26,6 +26,8 @@ export class PlacedDisks {
     const named = (name: string) =>
       volumes.flatMap(({ snapshots }) => snapshots.find((each) => each.name === name) ?? []);
     const newest = first.snapshots.findLast(({ name }) => named(name).length === volumes.length);
-    return newest && !named(newest.name).some(({ content }) => isTorn(content)) ? newest : undefined;
+    return newest && !named(newest.name).some(({ content, stamp }) => isTorn(content) || stamp?.interim)
+      ? newest
+      : undefined;
   }
 }

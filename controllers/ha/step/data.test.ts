@@ -46,6 +46,28 @@ describe("a guest whose node is lost", () => {
     assert.equal(after({ dataTimes: { n1: Infinity, n2: hour, n3: hour }, group: "g" }).node, "n2");
   });
 
+  it("takes its newest data along from a preferred node that cannot run it", () => {
+    for (const n3 of [0, hour]) {
+      const { state, node, target } = after({
+        dataTimes: { n1: Infinity, n2: Infinity, n3 },
+        group: "g",
+        unfitNodes: ["n2"],
+      });
+      assert.deepEqual([state, node, target], ["Relocate", "n2", "n3"]);
+    }
+  });
+
+  it("waits two minutes for the agent of a member that has all its writes", () => {
+    const stateOf = (n2, since) => {
+      const nodes = { n2: node({ agentAlive: false }) };
+      return after({ dataTimes: { n1: Infinity, n2, n3: minute } }, { nodes, record: { state: "Recovery", since } })
+        .state;
+    };
+    assert.equal(stateOf(Infinity, -60_000), "Recovery");
+    assert.equal(stateOf(Infinity, -130_000), "Started");
+    assert.equal(stateOf(hour, -5_000), "Started");
+  });
+
   it("goes where a person forces it, whatever the age is there", () => {
     const dataTimes = { n1: Infinity, n2: minute, n3: hour };
     assert.equal(after({ dataTimes, oldestData: hour, forcedTo: "n2" }).node, "n2");

@@ -1,7 +1,8 @@
 /** Recovery: chooses the new node of a guest whose node is fenced, or lacks its data. */
+import { isSealed } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { type Change, WAIT } from "./change.ts";
-import { chosenOn, hasNewest, holderOfNewest } from "./data.ts";
+import { bestHolder, chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { waitsForTarget } from "./live-move.ts";
@@ -63,10 +64,11 @@ export function recover(guest: Case, world: World): Change | undefined {
   const known = running ?? boundElsewhere(guest, world);
   const { forwarding, ...anywhere } = record;
   const best = place(id, record, "recover", world).node ?? (forwarding && place(id, anywhere, "recover", world).node);
-  const detour = known === undefined ? viaNodeWithNewestData(guest, best, world) : undefined;
-  if (detour !== undefined) return detour;
   const node = known ?? best ?? place(id, anywhere, "receive", world).node;
+  const detour = known === undefined ? viaNodeWithNewestData(guest, node, world) : undefined;
+  if (detour !== undefined) return detour;
   if (node === undefined) return withoutNode(guest, world);
+  if (known === undefined && awaitsHolder(guest, node, world)) return WAIT;
   const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
   const failover = forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
   if (known === undefined && best === undefined)
@@ -88,6 +90,22 @@ export function recover(guest: Case, world: World): Change | undefined {
   };
 }
 
+/** How long a failover waits for the agent of a node that has the guest's last writes. */
+const HOLDER_GRACE = 120_000;
+
+/** Whether a start on `target` would lose writes that another member has, whose agent may just be restarting. */
+function awaitsHolder({ id, record, view }: Case, target: string, world: World): boolean {
+  if (view.forcedTo !== undefined || world.now - record.since >= HOLDER_GRACE) return false;
+  const reachable = rankOn(id, bestHolder(id, world) ?? target, world);
+  return Object.entries(view.data ?? {}).some(
+    ([node, data]) =>
+      node !== record.node &&
+      isOnline(world, node) &&
+      (data.is === "Newest" || (data.is === "Older" && isSealed(data))) &&
+      data.rank > reachable,
+  );
+}
+
 /**
  * The value of `lastFailover.sourceNodeName`: normally the guest's assigned node. If the guest stays on that node and
  * starts from an older copy, it is the node on which the guest last ran.
@@ -104,7 +122,7 @@ function viaNodeWithNewestData({ id, record, view }: Case, best: string | undefi
   if (best !== undefined && hasNewest(id, best, world)) return undefined;
   const node = holderOfNewest(id, world);
   if (node === undefined) return undefined;
-  const target = view.forcedTo ?? place(id, { ...record, node, triedNodes: [node] }, "retry", world).node;
+  const target = view.forcedTo ?? best ?? place(id, { ...record, node, triedNodes: [node] }, "retry", world).node;
   if (target === undefined || target === node) return undefined;
   if (world.now < (record.moveBackoff?.notBefore ?? 0)) return WAIT;
   const change = move({ id, record: { ...record, node }, view }, { target, mode: "restart", cause: "placement" });
