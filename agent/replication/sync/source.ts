@@ -100,12 +100,14 @@ export class Source {
     if (type === "Replicate") return this.#execute({ type }, cached, signal);
     // The remaining steps need the API server, and their writes would conflict with this one.
     await this.#pauseWrite;
-    // That write may have failed, and no session may begin before `Pause` is on record.
-    if (type === "Join" && cached.pauses) await recordPause(this.#parts, cached);
     // Refresh the guest's state: QEMU's exit also breaks replication, and must not count as a failure of the target.
     if (session?.state === "Broken") await guests.observe();
     const view = this.#view(await readGuest(this.#parts, this.#name), session, isHeld);
-    await this.#execute(sourceStep(view), view, signal);
+    const action = sourceStep(view);
+    // No session may begin before `Pause` is on record.
+    if (action.type === "Join" && view.pauses && !view.guest?.status?.pausesWithoutTarget)
+      return recordPause(this.#parts, view);
+    await this.#execute(action, view, signal);
   }
 
   /** Aborts the synchronous target's catch-up if the ReplicationJob is gone, or its `onTargetFailure` has changed. */
