@@ -3,7 +3,8 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./files.ts";
 
-const FOLDERS = ["agent", "controllers", "simulator"];
+/** The simulator's tests take longest, so they form several bundles that can use both cores. */
+const FOLDERS = ["agent", "controllers", "simulator/sites", "simulator/sync", "simulator/disks", "simulator"];
 const SEPARATE_PROGRAMS = /^(agent\/keeper|controllers\/relay)\//;
 const BUNDLES = "build/tests/bundles";
 /** Hooks outside a suite would apply to every file of a bundle. The rest is state of the process. */
@@ -21,7 +22,7 @@ export function bundled(files: readonly string[]): string[] {
   mkdirSync(join(ROOT, BUNDLES), { recursive: true });
   return [...Map.groupBy(files, folderOf)].flatMap(([folder, those]) => {
     if (folder === undefined) return those;
-    const bundle = `${BUNDLES}/${folder}.test.ts`;
+    const bundle = `${BUNDLES}/${folder.replace("/", "-")}.test.ts`;
     writeFileSync(join(ROOT, bundle), those.map((file) => `import ${JSON.stringify(join(ROOT, file))};\n`).join(""));
     return bundle;
   });
