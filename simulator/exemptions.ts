@@ -45,6 +45,8 @@ export interface Exemption {
 export const KNOWN_MS = 15_000;
 /** The time allowed for copies and statuses to catch up after a guest's split brain has been resolved. */
 const REJOINED_MS = 60_000;
+/** How long a host that has booted waits for a guest in its start order. */
+const TURN_MS = 120_000;
 
 const PROGRESS =
   /^(guest\.(not-running|in-error)|data\.(unused|wrong-report)|late-fence|start\.too-often|leak|progress\.)/;
@@ -257,6 +259,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       return guests.failing.has(name) || (isSpent && tried.some((node) => guests.hasPanicked(name, node)));
     },
   },
+  "start-order": {
+    rules: /^data\.unused/,
+    because: "its host has booted, and waits two minutes for each guest with an earlier start order that does not run",
+    see: "how-to/guests.md#start-order-at-boot",
+    applies: waitsInStartOrder,
+  },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
     because: "its rules leave it no node as the others are placed",
@@ -286,6 +294,17 @@ function hasOtherProof({ details: { unfenced }, world: { api, fenceDevices } }: 
   const { metadata, spec } = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: String(unfenced) }) ?? {};
   const hasDevice = spec?.fencing.mode !== "Watchdog" && fenceDevices.working.has(String(unfenced));
   return hasDevice || metadata?.annotations?.[HOST_OFF_ANNOTATION] !== undefined;
+}
+
+function waitsInStartOrder({ subject: name, details, world: { api, guests, nodes } }: Case): boolean {
+  const { spec, status } = api.peek(GUESTS, { namespace: NAMESPACE, name }) ?? {};
+  const awaited = api
+    .all(GUESTS)
+    .filter((other) => other.status?.nodeName === status?.nodeName && guests.nodesOf(other.metadata.name).length === 0)
+    .filter((other) => (other.spec.startOrder ?? Infinity) < (spec?.startOrder ?? Infinity));
+  const { power, boots = 0 } = nodes.get(status?.nodeName ?? "") ?? {};
+  const isOrdered = power === true && boots > 1 && details.state === "Started";
+  return isOrdered && awaited.length > 0 && Number(details.lateMs) < awaited.length * TURN_MS;
 }
 
 function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {

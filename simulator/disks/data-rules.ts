@@ -339,8 +339,9 @@ export class DataRules implements DiskObserver {
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
     const unfenced = host?.power === false && status?.state !== "Recovery" ? host.name : undefined;
     const shown = { state: status?.state, has, newest: numberOf(guest.newest), isDisarmed, unfenced };
-    const hadFault = !isDisarmed && time.now - known.since <= limit;
-    this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault });
+    const lateMs = time.now - known.since - limit;
+    const hadFault = !isDisarmed && lateMs <= 0;
+    this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });
   }
 
   #requireSent(guest: Writer, { node, content, at, targets }: End): void {
