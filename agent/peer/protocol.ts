@@ -36,6 +36,7 @@ const stamp = record({
   run: number,
   sequence: number,
   final: optional(only(true)),
+  interim: optional(only(true)),
   dataTime: text,
   sourceDataTime: optional(text),
   epoch: optional(number),

@@ -146,7 +146,8 @@ export class VolumeRun {
     const { newest, now } = this.#begun();
     const { stamp } = now.versions.find((snapshot) => snapshot.id === id) ?? {};
     // A resumed stream completes the transfer of an earlier run.
-    const isFirst = !plan.resumes && (plan.kind === "full" || isInterim(target.versions));
+    const resumesRun = plan.resumes && plan.via[0]?.job === this.#context.request.job;
+    const isFirst = !resumesRun && (plan.kind === "full" || isInterim(target.versions));
     const precedesEnd = isFirst && id !== newest.id && newest.stamp?.epoch === undefined;
     return stamp && (precedesEnd ? { ...stamp, interim: true } : withoutInterim(stamp));
   }
