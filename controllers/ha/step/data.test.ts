@@ -10,6 +10,7 @@ const groups = { g: { nodes: { n2: 2, n3: 1 }, restricted: false, failback: true
 const volume = { name: "root", storageName: "tank" };
 const dataAt = (time) => {
   if (time === "Outdated") return { is: "Older", rank: 1, time: 1, chosen: {}, isOutdated: true };
+  if (time === "Sealed") return { ...dataAt(hour), sessionId: "s", includedSessionIds: ["s"] };
   if (time === "Full") return { is: "StorageFailed", volume, isFull: true };
   if (time === 0) return { is: "NoCopy", volume };
   if (time === Infinity) return { is: "Newest", rank: time, time, chosen: { newest: true } };
@@ -66,6 +67,24 @@ describe("a guest whose node is lost", () => {
     assert.equal(stateOf(Infinity, -60_000), "Recovery");
     assert.equal(stateOf(Infinity, -130_000), "Started");
     assert.equal(stateOf(hour, -5_000), "Started");
+  });
+
+  it("keeps trying to fetch a synchronous copy, and starts on its node once that is possible", () => {
+    const next = (n1, attempts, since, unfitNodes = ["n1"]) => {
+      const record = {
+        state: "Recovery",
+        since,
+        forwarding: { failover: { from: "n3" }, holder: "n1", target: "n2", attempts },
+      };
+      const given = { dataTimes: { n1, n2: minute, n3: Infinity }, ranOn: "n3", unfitNodes };
+      const result = after(given, { nodes: { n1: node(), n3: lost }, record });
+      return `${result.state} ${result.node}`;
+    };
+    assert.equal(next(hour, 2, -5_000), "Started n2");
+    assert.equal(next("Sealed", 2, -5_000), "Recovery n1");
+    assert.equal(next("Sealed", 2, -30_000), "Relocate n1");
+    assert.equal(next("Sealed", 2, -5_000, []), "Started n1");
+    assert.equal(next("Sealed", 6, -130_000), "Started n2");
   });
 
   it("goes where a person forces it, whatever the age is there", () => {

@@ -160,12 +160,11 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   if (!canGuard(world, node)) return "WatchdogUnavailable";
   const { unfitNodes, oldestData = 0, forcedTo } = named(world.view.guests, id) ?? {};
   // Exempt the guest's own node from `unfitNodes`: just after a boot, it may briefly lack a bridge or the like.
-  if (node !== record.node && unfitNodes?.includes(node) === true) return "CannotStart";
+  if ((node !== record.node || record.forwarding) && unfitNodes?.includes(node) === true) return "CannotStart";
   // Do not move a guest back to a preferred node on which it has recently crashed.
   const avoidsCrashes = record.crashed === true && (purpose === "stay" || purpose === "start");
   if (node !== record.node && avoidsCrashes && record.triedNodes.includes(node)) return "FailedThere";
-  // A node that has forwarded its copy did so because the guest cannot run there.
-  if (record.forwarding && (node === record.node || record.triedNodes.includes(node))) return "CannotStart";
+  if (record.forwarding && record.triedNodes.includes(node)) return "CannotStart";
   if (isFailover(purpose) && forcedTo !== undefined && node !== forcedTo) return "ForcedElsewhere";
   const data = dataOn(id, node, world);
   if (data === undefined || data.is === "Newest") return undefined;

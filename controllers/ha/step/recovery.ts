@@ -2,7 +2,7 @@
 import { isSealed } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { type Change, WAIT } from "./change.ts";
-import { bestHolder, chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
+import { chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { waitsForTarget } from "./live-move.ts";
@@ -68,10 +68,9 @@ export function recover(guest: Case, world: World): Change | undefined {
   const detour = known === undefined ? viaNodeWithNewestData(guest, node, world) : undefined;
   if (detour !== undefined) return detour;
   if (node === undefined) return withoutNode(guest, world);
-  if (known === undefined && awaitsHolder(guest, node, world)) return WAIT;
   const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
   const failover = forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
-  if (known === undefined && best === undefined)
+  if (known === undefined && (best === undefined || awaitsHolder(guest, best, world)))
     return forwardNewerCopy(guest, node, failover, world, false) ?? withoutNode(guest, world);
   const forwarded = known === undefined ? forwardNewerCopy(guest, node, failover, world) : undefined;
   if (forwarded !== undefined) return forwarded;
@@ -90,19 +89,19 @@ export function recover(guest: Case, world: World): Change | undefined {
   };
 }
 
-/** How long a failover waits for the agent of a node that has the guest's last writes. */
+/** The longest wait for a member with the guest's last writes: for its agent, or between two attempts to forward. */
 const HOLDER_GRACE = 120_000;
 
-/** Whether a start on `target` would lose writes that another member has, whose agent may just be restarting. */
+/** Whether a start on `target` would lose writes that a member has in a synchronous or final copy. */
 function awaitsHolder({ id, record, view }: Case, target: string, world: World): boolean {
-  if (view.forcedTo !== undefined || world.now - record.since >= HOLDER_GRACE) return false;
-  const reachable = rankOn(id, bestHolder(id, world) ?? target, world);
+  if (view.forcedTo !== undefined || view.requested !== "Started") return false;
+  if (world.now - record.since >= HOLDER_GRACE) return false;
   return Object.entries(view.data ?? {}).some(
     ([node, data]) =>
-      node !== record.node &&
+      node !== (view.ranOn ?? record.node) &&
       isOnline(world, node) &&
       (data.is === "Newest" || (data.is === "Older" && isSealed(data))) &&
-      data.rank > reachable,
+      data.rank > rankOn(id, target, world),
   );
 }
 
