@@ -1,6 +1,9 @@
 /** Measures a guest's downtime for each kind of host failure, repeatedly in one lab. */
 
+import { HA_RESOURCES } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { KubeClient } from "../../lib/kube/index.ts";
+import { installRelease } from "../compatibility/release.ts";
 import { type Lab, labUp, waitFor } from "../lab/index.ts";
 import type { Installed, Manifest } from "../lab/installed/index.ts";
 import { hostOf, installSharedGuest, SHARED, untilOnline } from "../scenarios/shared-guest.ts";
@@ -11,22 +14,24 @@ import { machine, number } from "./table.ts";
 /** Faults after which the host still renews its Lease, and so must not be reset. */
 const LIVES_ON: readonly Loss[] = [LOSSES.network, LOSSES.corosync];
 const RECOVERED_WITHIN_MS = 120_000;
-/** Time for the hosts to become idle after the installation. */
-const SETTLE_MS = 30_000;
+/** Time for the hosts to become idle after the installation or a boot. */
+const SETTLE_MS = 20_000;
 const PAIR = { folder: "examples/two-hosts", hosts: ["n1", "n2"], values: ["qnetd.enabled=true"] };
 
 /**
  * @param options.losses keys of `LOSSES`.
  * @param options.timings of the Cluster's spec.
  * @param options.hosts two get a QDevice
+ * @param options.release a commit to measure instead of this checkout
  */
 export async function failover(options: {
   runs: number;
   hosts: number;
   losses: readonly string[];
   timings: object;
+  release: string | undefined;
 }): Promise<void> {
-  const { runs, hosts } = options;
+  const { runs, hosts, release } = options;
   const losses = lossesNamed(options.losses);
   const progress = (line: string) => process.stderr.write(`    ${line}\n`);
   const isPair = hosts === 2;
@@ -35,17 +40,16 @@ export async function failover(options: {
   try {
     const withTimings = (object: Manifest) =>
       object.kind === "Cluster" ? { ...object, spec: { ...object.spec, ...options.timings } } : object;
-    const installed = await installSharedGuest(lab, withTimings, isPair ? PAIR : {});
+    const install = release === undefined ? undefined : () => installRelease(lab, release);
+    const installed = await installSharedGuest(lab, withTimings, isPair ? PAIR : {}, install);
     const untilWhole = async () => {
       for (const host of lab.hosts.slice(0, hosts)) await untilOnline(installed, host);
       if (isPair) await installed.untilCondition("QDeviceConnected", RECOVERED_WITHIN_MS);
     };
-    await untilWhole();
-    await systemClock.sleep(SETTLE_MS);
     const rows = await loseHosts({ losses, runs, progress }, async (loss) => {
-      const recovery = await lose(loss, lab, installed);
       await untilWhole();
-      return recovery;
+      await systemClock.sleep(SETTLE_MS);
+      return lose(loss, lab, installed);
     });
     const { recoveryBound } = (await installed.cluster()).status?.timings ?? {};
     const bound = number((recoveryBound?.milliseconds ?? 0) / 1000);
@@ -64,12 +68,15 @@ export async function failover(options: {
  */
 async function lose(loss: Loss, lab: Lab, installed: Installed): Promise<Recovery> {
   const host = await hostOf(installed);
+  // Polling with kubectl would take a core from the hosts.
+  const client = KubeClient.fromKubeconfig(lab.kubeconfig);
   const began = systemClock.elapsedMs();
   const seconds = () => (systemClock.elapsedMs() - began) / 1000;
   await loss.begin(host);
   const to = await waitFor(
     async () => {
-      const { nodeName: node, state } = (await installed.resource()).status ?? {};
+      const { nodeName: node, state } =
+        (await client.get(HA_RESOURCES, { namespace: "lab", name: "web1" }))?.status ?? {};
       return state === "Started" && node !== host.name && node;
     },
     RECOVERED_WITHIN_MS,

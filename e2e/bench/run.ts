@@ -44,6 +44,7 @@ const USAGE = `usage: node e2e/bench/run.ts [BENCH ...]     (default: all)
       --hosts N        how many; two get a QDevice [3]
       --losses LIST    of cut, power, frozen, network, corosync [all]
       --failover NAME  Quorate's profile, fast or default [default]
+      --release COMMIT measures that release instead, on three or more hosts
   failover-pacemaker   the same losses on hosts with Debian's Pacemaker and SBD; same options
   failover-many    a host with many services is cut off: seconds until the last one runs, beside Pacemaker, in two labs (root; minutes)
       --guests N       how many [50 here]
@@ -136,6 +137,7 @@ const { values, positionals } = parseArgs({
     links: { type: "string", default: "1000,0" },
     losses: { type: "string" },
     failover: { type: "string" },
+    release: { type: "string" },
     bin: { type: "string" },
     profile: { type: "string" },
     help: { type: "boolean", short: "h" },
@@ -144,7 +146,7 @@ const { values, positionals } = parseArgs({
 
 type Count = Exclude<
   keyof typeof values,
-  "bin" | "failover" | "help" | "links" | "losses" | "only-full" | "profile" | "running"
+  "bin" | "failover" | "help" | "links" | "losses" | "only-full" | "profile" | "release" | "running"
 >;
 
 function count(option: Count, unlessGiven?: number): number {
@@ -178,7 +180,8 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
   },
   failover: () => {
     const why = whyNoLab();
-    if (why === undefined) return failover({ ...losing(), timings: profileTimings(values.failover) });
+    if (why === undefined)
+      return failover({ ...losing(), release: values.release, timings: profileTimings(values.failover) });
     console.log(`\nfailover: not run: ${why}`);
   },
   "failover-pacemaker": () => {

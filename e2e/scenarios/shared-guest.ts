@@ -15,9 +15,10 @@ export async function installSharedGuest(
   lab: Lab,
   change: (object: Manifest) => Manifest | undefined = (object) => object,
   { values = [], ...examples }: { values?: readonly string[]; folder?: string; hosts?: readonly string[] } = {},
+  install = () => Installed.install(lab, { values }),
 ): Promise<Installed> {
   mkdirSync(join(lab.shared, SHARED), { recursive: true });
-  const installed = await Installed.install(lab, { values });
+  const installed = await install();
   await installed.applyExamples((object) => {
     if (object.kind === "ReplicationJob" || object.kind === "HAGroup") return undefined;
     return change(shared(object));
