@@ -45,8 +45,8 @@ export interface Exemption {
 export const KNOWN_MS = 15_000;
 /** The time allowed for copies and statuses to catch up after a guest's split brain has been resolved. */
 const REJOINED_MS = 60_000;
-/** How long a host that has booted waits for a guest in its start order. */
-const TURN_MS = 120_000;
+/** How long a guest waits for an earlier one in the start order, or for its synchronous target. */
+const GRACE_MS = 120_000;
 
 const PROGRESS =
   /^(guest\.(not-running|in-error)|data\.(unused|wrong-report)|late-fence|start\.too-often|leak|progress\.)/;
@@ -262,8 +262,18 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "start-order": {
     rules: /^data\.unused/,
     because: "its host has booted, and waits two minutes for each guest with an earlier start order that does not run",
-    see: "how-to/guests.md#start-order-at-boot",
+    see: "reference/guests.md#run-strategies",
     applies: waitsInStartOrder,
+  },
+  "target-awaited": {
+    rules: /^data\.unused/,
+    because: "its synchronous target is up without a usable copy, and gets two minutes to report one",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
+    applies: ({ subject: name, details: { state, lateMs }, world: { api, disks, nodes } }) => {
+      const target = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.synchronous?.targetNodeName ?? "";
+      if (state !== "Recovery" || !nodes.get(target)?.power || Number(lateMs) >= GRACE_MS) return false;
+      return disks.at(target).startable(disks.writers.get(name)?.volumes ?? []) === undefined;
+    },
   },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
@@ -296,15 +306,13 @@ function hasOtherProof({ details: { unfenced }, world: { api, fenceDevices } }: 
   return hasDevice || metadata?.annotations?.[HOST_OFF_ANNOTATION] !== undefined;
 }
 
-function waitsInStartOrder({ subject: name, details, world: { api, guests, nodes } }: Case): boolean {
-  const { spec, status } = api.peek(GUESTS, { namespace: NAMESPACE, name }) ?? {};
-  const awaited = api
-    .all(GUESTS)
-    .filter((other) => other.status?.nodeName === status?.nodeName && guests.nodesOf(other.metadata.name).length === 0)
-    .filter((other) => (other.spec.startOrder ?? Infinity) < (spec?.startOrder ?? Infinity));
-  const { power, boots = 0 } = nodes.get(status?.nodeName ?? "") ?? {};
-  const isOrdered = power === true && boots > 1 && details.state === "Started";
-  return isOrdered && awaited.length > 0 && Number(details.lateMs) < awaited.length * TURN_MS;
+function waitsInStartOrder({ subject, details, world: { recorder } }: Case): boolean {
+  const wait = recorder.events.findLast(
+    (event) => event.subject === subject && ["boot.waits", "start.begin"].includes(event.kind),
+  );
+  if (wait?.kind !== "boot.waits" || details.state !== "Started") return false;
+  const passed = recorder.events.slice(wait.i).filter(({ kind, at }) => kind === "boot.passed-over" && at === wait.at);
+  return Number(details.lateMs) < (new Set(passed.map(({ t }) => t)).size + 1) * GRACE_MS;
 }
 
 function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {

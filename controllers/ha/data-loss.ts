@@ -29,7 +29,10 @@ import type { GuestRecord, GuestView } from "./step/index.ts";
 
 export const FRESH = "Fresh";
 
-type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil" | "leftBehind" | "ranOn" | "isLimitedByPause">;
+type Data = Pick<
+  GuestView,
+  "data" | "oldestData" | "wroteUntil" | "leftBehind" | "ranOn" | "syncTarget" | "isLimitedByPause"
+>;
 
 /** The cluster-wide inputs for locating guests' disk data. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
@@ -56,11 +59,12 @@ export function dataOf(
   const isShared = (volume: GuestVolume) => isOnSharedStorage(sources.cluster, volume);
   if (volumesOf(guest).every(isShared) && Object.values(found).every(({ is }) => is === "Newest")) return {};
   const wroteUntil = haltedAt(guest, sources.inventories);
-  const { nodeName, lastNodeName: ranOn } = guest.status ?? {};
+  const { nodeName, lastNodeName: ranOn, synchronous } = guest.status ?? {};
   const known = {
     data: found,
     ...(wroteUntil !== undefined && { wroteUntil }),
     ...(ranOn !== undefined && ranOn !== nodeName && { ranOn }),
+    ...(synchronous?.targetNodeName !== undefined && { syncTarget: synchronous.targetNodeName }),
   };
   const { maxDataAgeSeconds } = spec;
   const accepted = metadata.annotations?.[DATA_LOSS_ANNOTATION];

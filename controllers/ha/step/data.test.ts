@@ -69,6 +69,15 @@ describe("a guest whose node is lost", () => {
     assert.equal(stateOf(hour, -5_000), "Started");
   });
 
+  it("waits two minutes for a synchronous target that shows no copy, but not for its failed storage", () => {
+    const stateOf = (n2, since) =>
+      after({ dataTimes: { n1: Infinity, n2, n3: hour }, syncTarget: "n2" }, { record: { state: "Recovery", since } })
+        .state;
+    assert.equal(stateOf(0, -60_000), "Recovery");
+    assert.equal(stateOf(0, -130_000), "Started");
+    for (const n2 of ["StorageFailed", minute]) assert.equal(stateOf(n2, -5_000), "Started");
+  });
+
   it("keeps trying to fetch a synchronous copy, and starts on its node once that is possible", () => {
     const next = (n1, attempts, since, unfitNodes = ["n1"]) => {
       const record = {

@@ -1,5 +1,4 @@
 /** Recovery: chooses the new node of a guest whose node is fenced, or lacks its data. */
-import { isSealed } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { type Change, WAIT } from "./change.ts";
 import { chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
@@ -92,17 +91,20 @@ export function recover(guest: Case, world: World): Change | undefined {
 /** The longest wait for a member with the guest's last writes: for its agent, or between two attempts to forward. */
 const HOLDER_GRACE = 120_000;
 
-/** Whether a start on `target` would lose writes that a member has in a synchronous or final copy. */
+/**
+ * Whether a start on `target` may lose writes that another member is relied on for. A synchronous target counts
+ * whatever it reports while it has no agent or shows no copy, since a restart or an error hides its data for a while.
+ */
 function awaitsHolder({ id, record, view }: Case, target: string, world: World): boolean {
-  if (view.forcedTo !== undefined || view.requested !== "Started") return false;
+  const { forcedTo, requested, syncTarget, ranOn = record.node, data = {} } = view;
+  if (forcedTo !== undefined || requested !== "Started" || hasNewest(id, target, world)) return false;
   if (world.now - record.since >= HOLDER_GRACE) return false;
-  return Object.entries(view.data ?? {}).some(
-    ([node, data]) =>
-      node !== (view.ranOn ?? record.node) &&
-      isOnline(world, node) &&
-      (data.is === "Newest" || (data.is === "Older" && isSealed(data))) &&
-      data.rank > rankOn(id, target, world),
-  );
+  return Object.entries(data).some(([node, copy]) => {
+    if (node === ranOn || !isOnline(world, node)) return false;
+    if (node === syncTarget && (copy.is === "NoCopy" || !named(world.view.nodes, node)?.agentAlive)) return true;
+    if (copy.is !== "Older") return copy.is === "Newest";
+    return copy.rank > rankOn(id, target, world) && copy.includedSessionIds !== undefined;
+  });
 }
 
 /**

@@ -331,6 +331,8 @@ export interface GuestView {
   readonly oldestData?: number;
   /** `onTargetFailure: Pause` determines `oldestData`, and forbids a live migration. */
   readonly isLimitedByPause?: true;
+  /** The target of the guest's last synchronous session. */
+  readonly syncTarget?: string;
   /** A volume that was removed from the guest and added again, and the node on which its disk remained. */
   readonly leftBehind?: { readonly volume: string; readonly node: string };
   /** When a storage failure stopped the guest's writes, in milliseconds since the epoch. */
