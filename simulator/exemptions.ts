@@ -269,10 +269,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.unused/,
     because: "its synchronous target is up without a usable copy, and gets two minutes to report one",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: ({ subject: name, details: { state, lateMs }, world: { api, disks, nodes } }) => {
+    applies: ({ subject: name, details: { state, lateMs }, world: { api, disks, nodes }, health }) => {
       const target = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.synchronous?.targetNodeName ?? "";
       if (state !== "Recovery" || !nodes.get(target)?.power || Number(lateMs) >= GRACE_MS) return false;
-      return disks.at(target).startable(disks.writers.get(name)?.volumes ?? []) === undefined;
+      return health.hasPool(target, 0) && !disks.at(target).startable(disks.writers.get(name)?.volumes ?? []);
     },
   },
   "no-eligible-node": {

@@ -190,7 +190,7 @@ describe("a guest whose node is online", () => {
     const allowed = (n1, n3, third = node()) =>
       after({ dataTimes: { n1, n2: minute, n3 }, result, running: false }, { nodes: { n1: node(), n3: third }, record })
         .command.data;
-    assert.deepEqual(allowed(hour, 0), { newest: true });
+    for (const n1 of [hour, 0]) assert.deepEqual(allowed(n1, 0), { newest: true });
     assert.deepEqual(allowed(minute, hour), { newest: true });
     assert.deepEqual(allowed(minute, hour, lost), { sequence: minute });
   });

@@ -143,12 +143,14 @@ function blockedByAgent(guest: Case): Change {
 /**
  * Decides whether a moved guest may start from the target's outdated copy. That is allowed if the source had no current
  * disks to send, the copy is recent enough, and the CRM itself began the move. If a reachable node has newer data,
- * the agent must refuse the start, so that `Recovery` uses that data.
+ * or the source shows none, the agent must refuse the start, so that `Recovery` chooses the data.
  */
 function dataAfterMove({ id, record, view }: Case, target: string, world: World): Change["data"] {
   if (hasNewest(id, record.node, world))
     return named(world.view.nodes, record.node)?.withoutInventory === true ? "Any" : undefined;
-  if (rankOn(id, bestHolder(id, world) ?? target, world) > rankOn(id, target, world)) return undefined;
+  const others = [record.node, bestHolder(id, world) ?? target];
+  const ranks = others.map((node) => rankOn(id, node, world));
+  if (ranks.some((rank) => rank < 0 || rank > rankOn(id, target, world))) return undefined;
   const data = dataOn(id, target, world);
   const isChosen = record.command.request === undefined && data?.is === "Older" && data.time >= (view.oldestData ?? 0);
   return isChosen ? data.chosen : undefined;
