@@ -72,6 +72,8 @@ export class ZfsClones implements SyncClones {
 
   async whyNotDurable(): Promise<string | undefined> {
     const { zfs, dataset: parent } = this.#parts;
+    // Userland ZFS has no such property.
+    if (!(await zfs.features()).openZfs) return undefined;
     const own = (await zfs.properties([parent], ["sync"])).get(parent);
     if (own?.get("sync")?.value !== "disabled") return undefined;
     return `${parent} has sync=disabled, so a power loss loses flushed writes; run zfs set sync=standard ${parent}`;

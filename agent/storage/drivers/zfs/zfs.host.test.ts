@@ -44,6 +44,10 @@ test("a volume is made once, sparse, and is never made again over its data", { s
   assert.equal(await sh(`stat -c %s ${path}`), String(64 * MIB));
 });
 
+test("the check of durability, which each synchronous join needs, passes on userland ZFS", { skip }, async () => {
+  assert.equal(await storage.clones.whyNotDurable(), undefined);
+});
+
 test("the parents of a disk are mounted first, unless they would hide another mount", { skip }, async () => {
   const datasets = ["tank/late", "tank/late/guests", "tank/late/guests/vm-100-root"];
   const late = openStorage(zfs.host, { name: "late", type: "ZFS", dataset: datasets[1] });
