@@ -35,7 +35,7 @@ describe("watching a migration", () => {
   it("keeps a line for each phase of a live migration, and ends with the downtime", async () => {
     const progress = { bytes: 512, total: 1024, bytesPerSecond: 512, etaSeconds: 1 };
     const phases = ["Disks", "Disks", "Memory"].map((phase, index) =>
-      migration("Running", {}, { phase, progress: { ...progress, etaSeconds: 3 - index } }),
+      migration("Running", {}, { phase, progress: { ...progress, bytesPerSecond: 512 + index } }),
     );
     phases.unshift(
       migration("Running", {}, { phase: "Preparing", progress: { ...progress, bytes: 256, etaSeconds: 9e6 } }),
@@ -45,9 +45,9 @@ describe("watching a migration", () => {
     await watchMigration(moments(...phases, done), migration(), waiter);
     assert.deepEqual(lines, [
       "web1: Preparing: 25 % (256 B of 1.0 KiB), 512 B/s",
-      "web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 3s left (disks and memory)",
-      "~web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 2s left (disks and memory)",
-      "web1: Memory: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left (disks and memory)",
+      "web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s (disks and memory)",
+      "~web1: Disks: 50 % (512 B of 1.0 KiB), 513 B/s (disks and memory)",
+      "web1: Memory: 50 % (512 B of 1.0 KiB), 514 B/s (disks and memory)",
       "web1 migrated to n2 in 2s (downtime 41 ms)",
     ]);
   });
