@@ -3,6 +3,7 @@ import {
   type Guest,
   guestsOfRule,
   type HAResource,
+  IN_SYNC,
   implicitResource,
   isLeaving,
   isOnSharedStorage,
@@ -292,7 +293,11 @@ function dataNowhereElse({ view, guest }: Case): string[] {
   const newest = newestDataOn(guest);
   if (guest === undefined || newest === undefined || local.length === 0) return [];
   const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
-  if (jobs.some(({ status }) => status?.lastSyncTime !== undefined)) return [];
+  if (jobs.some(({ status }) => status?.lastSyncTime !== undefined))
+    return jobs.flatMap((job) => {
+      const { status, message } = findCondition(job, IN_SYNC) ?? {};
+      return status === "False" ? `its job ${job.metadata.name} is not in sync: ${message}` : [];
+    });
   // A copy can exist although the ReplicationJob shows none: after a move, the guest's former node still has its data.
   if (copiesOf(view, guest).length > 0)
     return jobs.length > 0 ? [] : ["its copies are not updated; apply a ReplicationJob"];

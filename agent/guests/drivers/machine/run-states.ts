@@ -72,7 +72,7 @@ export class RunStates {
         state: "Paused",
         fault: {
           reason: "WaitingForCopy",
-          message: `it is paused for synchronous replication (${held}). If this lasts, see the condition InSync of its ReplicationJob for the cause, or set onTargetFailure: Continue there`,
+          message: `it is paused for synchronous replication (${held}). If this lasts, see the condition InSync of its ReplicationJob for the cause. With onTargetFailure: Pause, setting Continue resumes it`,
         },
       };
     const fault = await this.#parts.faults.of(key, runState);
