@@ -160,7 +160,7 @@ class Run {
     const volumes = this.#plan(disks, copies);
     this.#endUse = this.#snapshotMutex.use(volumes.flatMap(({ plan }) => plan.via));
     for (const volume of volumes) await volume.prepare();
-    const name = await this.#snapshot(volumes, await this.#stamp(disks));
+    const name = await this.#snapshot(volumes, await this.#stamp(disks, undefined, this.#snapshotMutex.highestStamp));
     const [now, whole] = [await this.#inspect(), newestCompleteSet(copies)?.name];
     for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
     return { kind: "Prepared", disks, volumes, name };
@@ -189,10 +189,10 @@ class Run {
     return success;
   }
 
-  async #stamp(disks: readonly VolumeState[], observedMs?: number): Promise<Stamp | undefined> {
+  async #stamp(disks: readonly VolumeState[], observedMs?: number, after?: Stamp): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
     const wallMs = observedMs ?? this.#clock.wallMs();
-    const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs }), this.#request];
+    const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs, after }), this.#request];
     if (mirror === undefined) return stamp;
     if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
@@ -207,6 +207,7 @@ class Run {
 
   async #confirm({ disks, current, stamp }: Unchanged, copies: readonly VolumeState[]): Promise<ReplicationSuccess> {
     const { job, target } = this.#request;
+    this.#snapshotMutex.noteStamp(stamp);
     for (const { ref, last } of current) await this.#parts.target.confirm(job, ref, last, stamp);
     const success: ReplicationSuccess = {
       snapshot: current[0]?.last.name ?? "",

@@ -139,6 +139,12 @@ test("a snapshot includes the earlier sessions although a hot-plugged disk lacks
   assert.deepEqual(nextStamp(disks, { atRest: false, wallMs: 0 }).includedSessionIds, includedSessionIds);
 });
 
+test("a snapshot outranks an idle run's stamp although the clock was set back", () => {
+  const stamp = { run: 1, sequence: 0, dataTime: "2026-01-01T00:00:00Z" };
+  const next = (after) => nextStamp([{ stamp, versions: [] }], { atRest: false, wallMs: 0, after }).sequence;
+  assert.deepEqual([next({ ...stamp, sequence: 5000 }), next({ ...stamp, run: 2, sequence: 5000 })], [5001, 1]);
+});
+
 test("a paused guest does not resume at a demoted site", () => {
   const view = { node: "n1", isHeld: true, pauses: false };
   assert.deepEqual(

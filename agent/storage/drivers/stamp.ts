@@ -89,10 +89,11 @@ export function withoutInterim({ interim: _, ...stamp }: Stamp): Stamp {
 /**
  * The stamp for the next snapshot of a guest's disks. Undefined if the disks' stamps are missing or disagree.
  * @param atRest the guest was neither running nor starting at some time after `disks` were read
+ * @param after a stamp that only a copy has, and that the new one must exceed even if the clock was set back
  */
 export function nextStamp(
   disks: readonly (Stamped & { readonly versions: readonly Stamped[] })[],
-  { atRest, wallMs }: { readonly atRest: boolean; readonly wallMs: number },
+  { atRest, wallMs, after }: { readonly atRest: boolean; readonly wallMs: number; readonly after?: Stamp | undefined },
 ): Stamp | undefined {
   const own = disks[0]?.stamp;
   if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
@@ -100,7 +101,8 @@ export function nextStamp(
   // A guest start resets a disk's `sequence` to 0. A higher one means unchanged replicated data, so reuse the stamp.
   if (own.sequence > 0) return own;
   const { run } = own;
-  const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
+  const stamps = [after, ...disks.flatMap(({ versions }) => versions.map(({ stamp }) => stamp))];
+  const taken = stamps.map((stamp) => (stamp?.run === run ? stamp.sequence : 0));
   // The new snapshot's `sequence` must be the highest of this guest run, but earlier snapshots may survive only on
   // other nodes. To exceed their numbers too, use at least the seconds since the guest started.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
@@ -124,7 +126,7 @@ export function asStamp(value: unknown): Stamp | undefined {
     ...(!Number.isNaN(sourceTime) && sourceTime !== time && { sourceDataTime: rfc3339(sourceTime) }),
   };
   const descent = { ...(isWithin(continues, 1, MAX_RUN) && { continues }), ...sessionsIn(fields) };
-  const flags = { ...(final === true && { final }), ...(interim === true && { interim }) };
+  const flags: Partial<Stamp> = { ...(final === true && { final }), ...(interim === true && { interim }) };
   return { run, sequence, ...flags, dataTime: rfc3339(time), ...ofMirror, ...descent };
 }
 
