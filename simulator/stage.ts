@@ -42,6 +42,7 @@ export interface Stage {
   /** A clock that no fault freezes or skews. */
   readonly clock: Clock;
   readonly random: Random;
+  readonly recorder: Recorder;
   readonly api: MemoryApi;
   /** The simulated administrators' API client. */
   readonly admin: KubeApi;

@@ -184,15 +184,15 @@ describe("a guest whose node is online", () => {
     assert.deepEqual([node, command.data], ["n3", { newest: true }]);
   });
 
-  it("may start from an older copy after a move only if no reachable node has a newer one", () => {
+  it("gets older data only from Recovery, which avoids the node of a failed start", () => {
+    const dataTimes = { n1: minute, n2: minute, n3: 0 };
     const result = { uid: "0.1", outcome: "Ok", nodeName: "n1" };
-    const record = { state: "Relocate", target: "n2", command: { uid: "0.1", action: "Relocate", target: "n2" } };
-    const allowed = (n1, n3, third = node()) =>
-      after({ dataTimes: { n1, n2: minute, n3 }, result, running: false }, { nodes: { n1: node(), n3: third }, record })
-        .command.data;
-    for (const n1 of [hour, 0]) assert.deepEqual(allowed(n1, 0), { newest: true });
-    assert.deepEqual(allowed(minute, hour), { newest: true });
-    assert.deepEqual(allowed(minute, hour, lost), { sequence: minute });
+    const moving = { state: "Relocate", target: "n2", command: { uid: "0.1", action: "Relocate", target: "n2" } };
+    const moved = after({ dataTimes, result, running: false }, { ...online, record: moving });
+    assert.deepEqual(moved.command.data, { newest: true });
+    const nodeAfter = (...triedNodes) =>
+      after({ dataTimes, group: "g" }, { ...online, record: { state: "Recovery", since: -60_000, triedNodes } }).node;
+    assert.deepEqual([nodeAfter("n1"), nodeAfter("n2"), nodeAfter("n1", "n2")], ["n2", "n1", "n2"]);
   });
 
   it("gets its newest data from a node in maintenance", () => {

@@ -4,7 +4,7 @@ import { backoffMs } from "../../../lib/backoff.ts";
 import { named } from "../../../lib/named.ts";
 import { answerOf, isDone } from "./answers.ts";
 import { type Change, type RecordFields, WAIT } from "./change.ts";
-import { bestHolder, chosenOn, dataOn, hasNewest, rankOn } from "./data.ts";
+import { bestHolder, chosenOn, hasNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import { type Case, fail } from "./guest-case.ts";
 import { blockMove, mustNotRestart, relocateInstead, whyNotLive } from "./live-move.ts";
@@ -102,7 +102,8 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
       return {
         to,
         bind: target,
-        data: dataAfterMove(guest, target, world),
+        // Only `Recovery` permits older data. An agent without a DiskInventory leaves no stamps to check.
+        data: hasNewest(id, node, world) && named(world.view.nodes, node)?.withoutInventory ? "Any" : undefined,
         record: {
           ...desiredState,
           node: target,
@@ -138,22 +139,6 @@ function blockedByAgent(guest: Case): Change {
   const why = refusalOfLive(guest.view.result);
   if (why === undefined || target === undefined || command.request !== undefined) return WAIT;
   return blockMove(guest, target, why);
-}
-
-/**
- * Decides whether a moved guest may start from the target's outdated copy. That is allowed if the source had no current
- * disks to send, the copy is recent enough, and the CRM itself began the move. If a reachable node has newer data,
- * or the source shows none, the agent must refuse the start, so that `Recovery` chooses the data.
- */
-function dataAfterMove({ id, record, view }: Case, target: string, world: World): Change["data"] {
-  if (hasNewest(id, record.node, world))
-    return named(world.view.nodes, record.node)?.withoutInventory === true ? "Any" : undefined;
-  const others = [record.node, bestHolder(id, world) ?? target];
-  const ranks = others.map((node) => rankOn(id, node, world));
-  if (ranks.some((rank) => rank < 0 || rank > rankOn(id, target, world))) return undefined;
-  const data = dataOn(id, target, world);
-  const isChosen = record.command.request === undefined && data?.is === "Older" && data.time >= (view.oldestData ?? 0);
-  return isChosen ? data.chosen : undefined;
 }
 
 function failedMove(id: string, backoff: GuestRecord["moveBackoff"], world: World): HaEvent[] {

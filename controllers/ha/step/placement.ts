@@ -65,8 +65,9 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
 
 /** Predicts the placement in a failover: a node with a usable copy, or else one that can receive such a copy. */
 export function placeInFailover(id: string, record: Placed, world: World): Placement {
-  const direct = place(id, record, "recover", world);
-  return direct.node === undefined ? place(id, record, "receive", world) : direct;
+  const untried = { ...record, triedNodes: [] };
+  const direct = place(id, untried, "recover", world);
+  return direct.node === undefined ? place(id, untried, "receive", world) : direct;
 }
 
 function isFailover(purpose: Purpose): boolean {
@@ -164,7 +165,7 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   // Do not move a guest back to a preferred node on which it has recently crashed.
   const avoidsCrashes = record.crashed === true && (purpose === "stay" || purpose === "start");
   if (node !== record.node && avoidsCrashes && record.triedNodes.includes(node)) return "FailedThere";
-  if (record.forwarding && record.triedNodes.includes(node)) return "CannotStart";
+  if (isFailover(purpose) && record.triedNodes.includes(node) && !hasNewest(id, node, world)) return "FailedThere";
   if (isFailover(purpose) && forcedTo !== undefined && node !== forcedTo) return "ForcedElsewhere";
   const data = dataOn(id, node, world);
   if (data === undefined || data.is === "Newest") return undefined;

@@ -61,8 +61,9 @@ export function recover(guest: Case, world: World): Change | undefined {
   const isRefused = view.data !== undefined && isOnline(world, record.node);
   if (isRefused && world.now - record.since < REPORT_GRACE) return WAIT;
   const known = running ?? boundElsewhere(guest, world);
-  const { forwarding, ...anywhere } = record;
-  const best = place(id, record, "recover", world).node ?? (forwarding && place(id, anywhere, "recover", world).node);
+  const { forwarding, ...rest } = record;
+  const anywhere = { ...rest, triedNodes: [] };
+  const best = place(id, record, "recover", world).node ?? place(id, anywhere, "recover", world).node;
   const node = known ?? best ?? place(id, anywhere, "receive", world).node;
   const detour = known === undefined ? viaNodeWithNewestData(guest, node, world) : undefined;
   if (detour !== undefined) return detour;
@@ -70,7 +71,7 @@ export function recover(guest: Case, world: World): Change | undefined {
   const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
   const failover = forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
   if (known === undefined && (best === undefined || awaitsHolder(guest, best, world)))
-    return forwardNewerCopy(guest, node, failover, world, false) ?? withoutNode(guest, world);
+    return forwardNewerCopy(guest, node, failover, world, false) ?? (best ? WAIT : withoutNode(guest, world));
   const forwarded = known === undefined ? forwardNewerCopy(guest, node, failover, world) : undefined;
   if (forwarded !== undefined) return forwarded;
 
