@@ -35,6 +35,7 @@ const MAX_ATTEMPTS = 5;
 /**
  * Applies status fields, but never to a recreated object of the same name. Use it for claims such as "the disks are
  * complete", which would be false for the new object.
+ * @param options.applies whether the status is still valid for an object that has changed meanwhile
  * @throws ConflictError if the object was deleted, or keeps changing
  */
 export async function writeStatusByUid<T extends KubeObject & { status?: unknown }>(
@@ -42,7 +43,7 @@ export async function writeStatusByUid<T extends KubeObject & { status?: unknown
   type: ResourceType<T>,
   object: T,
   status: NonNullable<T["status"]>,
-  options: Omit<WriteOptions, "resourceVersion"> = {},
+  { applies, ...options }: Omit<WriteOptions, "resourceVersion"> & { readonly applies?: (latest: T) => boolean } = {},
 ): Promise<T> {
   const { uid, ...key } = identityOf(object);
   let { resourceVersion } = object.metadata;
@@ -52,7 +53,7 @@ export async function writeStatusByUid<T extends KubeObject & { status?: unknown
     } catch (error) {
       const mayRetry = error instanceof ConflictError && attempt < MAX_ATTEMPTS;
       const latest = mayRetry ? await context.client.get(type, key) : undefined;
-      if (latest === undefined || latest.metadata.uid !== uid) throw error;
+      if (latest === undefined || latest.metadata.uid !== uid || applies?.(latest) === false) throw error;
       resourceVersion = latest.metadata.resourceVersion;
     }
   }

@@ -9,7 +9,7 @@ import {
   type SnapshotVolume,
 } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import { writeStatus, writeStatusByUid } from "../../runtime/index.ts";
+import { writeStatusByUid } from "../../runtime/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import type { ConsistentSet } from "./sets.ts";
 
@@ -30,10 +30,10 @@ export async function updateStatus(
   // failed. Write these findings only if the GuestSnapshot has not changed since it was read.
   const isReady = found.some((each) => each.type === "Ready" && each.status === "True");
   const mayBeStale = isReady || fields.restore?.state === "Failed";
-  const { resourceVersion } = object.metadata;
+  // Each write repeats the whole status, so none may follow those of the guest's next node.
+  const applies = (latest: GuestSnapshot) => !mayBeStale && latest.status?.nodeName === node;
   const current = { ...own, conditions: before };
-  if (!mayBeStale) return writeStatusByUid({ client, node }, GUEST_SNAPSHOTS, object, status, { current });
-  return writeStatus({ client, node }, GUEST_SNAPSHOTS, object, status, { current, resourceVersion });
+  return writeStatusByUid({ client, node }, GUEST_SNAPSHOTS, object, status, { current, applies });
 }
 
 /** Updates the storage names in a GuestSnapshot's volume list to where the volumes' snapshots are found. */
