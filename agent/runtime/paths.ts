@@ -47,6 +47,7 @@ export const PATHS = {
   frozen: `${RUN}/frozen`,
   guests: `${RUN}/guests`,
   heldPrefix: `${RUN}/held-`,
+  idleStamps: `${RUN}/idle-stamps`,
   lease: `${RUN}/lease.json`,
   libvirt: `${RUN}/libvirt`,
   migrating: `${RUN}/migrating`,

@@ -18,6 +18,7 @@ import {
 } from "../../storage/drivers/index.ts";
 import type { Retention } from "./cleanup-plan.ts";
 import { conflictsToSetAside } from "./conflicting-copies.ts";
+import { idleStamp, rememberIdleStamp } from "./idle-stamps.ts";
 import { type ConflictReason, epochOn, newestCompleteSet, planVolume, type VolumePlan } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
@@ -160,7 +161,8 @@ class Run {
     const volumes = this.#plan(disks, copies);
     this.#endUse = this.#snapshotMutex.use(volumes.flatMap(({ plan }) => plan.via));
     for (const volume of volumes) await volume.prepare();
-    const name = await this.#snapshot(volumes, await this.#stamp(disks, undefined, this.#snapshotMutex.highestStamp));
+    const after = await idleStamp(this.#parts.host, jobVmid(this.#request.job));
+    const name = await this.#snapshot(volumes, await this.#stamp(disks, undefined, after));
     const [now, whole] = [await this.#inspect(), newestCompleteSet(copies)?.name];
     for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
     return { kind: "Prepared", disks, volumes, name };
@@ -207,7 +209,7 @@ class Run {
 
   async #confirm({ disks, current, stamp }: Unchanged, copies: readonly VolumeState[]): Promise<ReplicationSuccess> {
     const { job, target } = this.#request;
-    this.#snapshotMutex.noteStamp(stamp);
+    await this.#snapshotMutex.take(() => rememberIdleStamp(this.#parts.host, jobVmid(job), stamp));
     for (const { ref, last } of current) await this.#parts.target.confirm(job, ref, last, stamp);
     const success: ReplicationSuccess = {
       snapshot: current[0]?.last.name ?? "",

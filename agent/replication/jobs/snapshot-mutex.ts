@@ -1,6 +1,6 @@
 import type { Host } from "../../host/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
-import type { SnapshotRef, Stamp } from "../../storage/drivers/index.ts";
+import type { SnapshotRef } from "../../storage/drivers/index.ts";
 
 /**
  * A per-guest mutex for creating, labelling and pruning snapshots on the source. Jobs still send in parallel, but all
@@ -8,8 +8,6 @@ import type { SnapshotRef, Stamp } from "../../storage/drivers/index.ts";
  */
 export class SnapshotMutex {
   static readonly #all = new WeakMap<Host, Map<number, SnapshotMutex>>();
-  /** The highest stamp of an idle run, which stores it only on its target. */
-  highestStamp: Stamp | undefined;
   readonly #inUse = new Set<readonly SnapshotRef[]>();
   readonly #mutex = new KeyedMutex();
 
@@ -22,10 +20,6 @@ export class SnapshotMutex {
 
   take<T>(work: () => Promise<T>): Promise<T> {
     return this.#mutex.run("source", work);
-  }
-
-  noteStamp(stamp: Stamp): void {
-    if (stamp.run !== this.highestStamp?.run || stamp.sequence > this.highestStamp.sequence) this.highestStamp = stamp;
   }
 
   /** Protects snapshots that are about to be sent from pruning. @returns a function that ends the protection */
