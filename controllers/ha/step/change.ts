@@ -99,6 +99,7 @@ export function recordAfter(record: GuestRecord, change: Change, now: Millisecon
   }
   if (to !== undefined) {
     delete after.queued;
+    delete after.awaitsHolderSince;
     // Forget why a live migration was blocked once the guest stops running or changes node.
     const isUp = to === "Started" || to === "Migrate";
     if (!isUp || after.node !== record.node) delete after.moveBlockedBy;

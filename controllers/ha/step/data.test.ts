@@ -61,8 +61,10 @@ describe("a guest whose node is lost", () => {
   it("waits two minutes for the agent of a member that has all its writes", () => {
     const stateOf = (n2, since) => {
       const nodes = { n2: node({ agentAlive: false }) };
-      return after({ dataTimes: { n1: Infinity, n2, n3: minute } }, { nodes, record: { state: "Recovery", since } })
-        .state;
+      return after(
+        { dataTimes: { n1: Infinity, n2, n3: minute } },
+        { nodes, record: { state: "Recovery", since, awaitsHolderSince: since } },
+      ).state;
     };
     assert.equal(stateOf(Infinity, -60_000), "Recovery");
     assert.equal(stateOf(Infinity, -130_000), "Started");
@@ -71,8 +73,10 @@ describe("a guest whose node is lost", () => {
 
   it("waits two minutes for a synchronous target that shows no copy, but not for its failed storage", () => {
     const stateOf = (n2, since) =>
-      after({ dataTimes: { n1: Infinity, n2, n3: hour }, syncTarget: "n2" }, { record: { state: "Recovery", since } })
-        .state;
+      after(
+        { dataTimes: { n1: Infinity, n2, n3: hour }, syncTarget: "n2" },
+        { record: { state: "Recovery", since, awaitsHolderSince: since } },
+      ).state;
     assert.equal(stateOf(0, -60_000), "Recovery");
     assert.equal(stateOf(0, -130_000), "Started");
     for (const n2 of ["StorageFailed", minute]) assert.equal(stateOf(n2, -5_000), "Started");
@@ -83,6 +87,7 @@ describe("a guest whose node is lost", () => {
       const record = {
         state: "Recovery",
         since,
+        awaitsHolderSince: since,
         forwarding: { failover: { from: "n3" }, holder: "n1", target: "n2", attempts },
       };
       const given = { dataTimes: { n1, n2: minute, n3: Infinity }, ranOn: "n3", unfitNodes };
@@ -94,6 +99,13 @@ describe("a guest whose node is lost", () => {
     assert.equal(next("Sealed", 2, -30_000), "Relocate n1");
     assert.equal(next("Sealed", 2, -5_000, []), "Started n1");
     assert.equal(next("Sealed", 6, -130_000), "Started n2");
+  });
+
+  it("counts that wait from when an older copy becomes usable", () => {
+    const given = { dataTimes: { n1: Infinity, n2: 0, n3: hour }, syncTarget: "n2" };
+    const { state, awaitsHolderSince } = after(given, { record: { state: "Recovery", since: -600_000 } });
+    assert.equal(state, "Recovery");
+    assert.ok(awaitsHolderSince >= 0);
   });
 
   it("goes where a person forces it, whatever the age is there", () => {

@@ -70,8 +70,10 @@ export function recover(guest: Case, world: World): Change | undefined {
   if (node === undefined) return withoutNode(guest, world);
   const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
   const failover = forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
-  if (known === undefined && (best === undefined || awaitsHolder(guest, best, world)))
-    return forwardNewerCopy(guest, node, failover, world, false) ?? (best ? WAIT : withoutNode(guest, world));
+  if (known === undefined && (best === undefined || awaitsHolder(guest, best, world))) {
+    const waits = record.awaitsHolderSince === undefined ? { record: { awaitsHolderSince: world.now } } : WAIT;
+    return forwardNewerCopy(guest, node, failover, world, false) ?? (best ? waits : withoutNode(guest, world));
+  }
   const forwarded = known === undefined ? forwardNewerCopy(guest, node, failover, world) : undefined;
   if (forwarded !== undefined) return forwarded;
 
@@ -99,7 +101,7 @@ const HOLDER_GRACE = 120_000;
 function awaitsHolder({ id, record, view }: Case, target: string, world: World): boolean {
   const { forcedTo, requested, syncTarget, ranOn = record.node, data = {} } = view;
   if (forcedTo !== undefined || requested !== "Started" || hasNewest(id, target, world)) return false;
-  if (world.now - record.since >= HOLDER_GRACE) return false;
+  if (world.now - (record.awaitsHolderSince ?? world.now) >= HOLDER_GRACE) return false;
   return Object.entries(data).some(([node, copy]) => {
     if (node === ranOn || !isOnline(world, node)) return false;
     if (node === syncTarget && (copy.is === "NoCopy" || !named(world.view.nodes, node)?.agentAlive)) return true;
@@ -133,7 +135,8 @@ function viaNodeWithNewestData({ id, record, view }: Case, best: string | undefi
 
 function withoutNode({ id, record, view }: Case, world: World): Change {
   const events = [haEvent("guest.recover.no-target", id, { node: record.node })];
-  if (view.requested !== "Disabled") return { events };
+  if (view.requested !== "Disabled")
+    return record.awaitsHolderSince === undefined ? { events } : { events, record: { awaitsHolderSince: undefined } };
   // Prefer `Guest.status.nodeName` to the CRM's state: an earlier CRM may have rebound the guest and then crashed.
   const node = world.policy.heedsBindings ? world.owner(id) : undefined;
   return { events, to: "Stopped", record: { node: node ?? record.node } };

@@ -129,6 +129,8 @@ export interface GuestRecord {
   readonly balancedAt?: Milliseconds;
   /** The node that the guest last failed over from. `fencedAt` is absent if that node was up but lacked the data. */
   readonly failover?: { readonly from: string; readonly fencedAt?: Milliseconds };
+  /** Since when `Recovery` could use an older copy, and waits for a node with newer data. Not persisted. */
+  readonly awaitsHolderSince?: Milliseconds;
   /** The failover in progress, while the newest copy is sent to the node that may run the guest. Not persisted. */
   readonly forwarding?: {
     readonly failover: NonNullable<GuestRecord["failover"]>;
