@@ -269,9 +269,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.unused/,
     because: "its synchronous target is up without a usable copy, and gets two minutes to report one",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: ({ subject: name, details: { state, lateMs }, world: { api, disks, nodes }, health }) => {
+    applies: ({ subject: name, details: { state, lateMs }, world: { api, disks, nodes, recorder, time }, health }) => {
       const target = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.synchronous?.targetNodeName ?? "";
-      if (state !== "Recovery" || !nodes.get(target)?.power || Number(lateMs) >= GRACE_MS) return false;
+      const recovered = recorder.events.findLast(({ kind, subject }) => kind === "service.recover" && subject === name);
+      const isStarting = time.now - (recovered?.t ?? -Infinity) * 1000 < KNOWN_MS;
+      if ((state !== "Recovery" && !isStarting) || !nodes.get(target)?.power || Number(lateMs) >= GRACE_MS)
+        return false;
       return health.hasPool(target, 0) && !disks.at(target).startable(disks.writers.get(name)?.volumes ?? []);
     },
   },
@@ -308,7 +311,7 @@ function hasOtherProof({ details: { unfenced }, world: { api, fenceDevices } }: 
 
 function waitsInStartOrder({ subject, details, world: { recorder } }: Case): boolean {
   const wait = recorder.events.findLast(
-    (event) => event.subject === subject && ["boot.waits", "start.begin"].includes(event.kind),
+    (event) => event.subject === subject && ["boot.waits", "data.start"].includes(event.kind),
   );
   if (wait?.kind !== "boot.waits" || details.state !== "Started") return false;
   const passed = recorder.events.slice(wait.i).filter(({ kind, at }) => kind === "boot.passed-over" && at === wait.at);
@@ -334,8 +337,9 @@ function isUnguarded({ subject, details, world, health }: Case): boolean {
   const statusOf = (name: string) => world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status;
   const isUnconfirmed = (guest: string) => !health.guards.has(guest) && statusOf(guest)?.guarded !== true;
   if (Array.isArray(details.guests)) return details.guests.every(isUnconfirmed);
-  const { nodeName = "", result } = statusOf(subject) ?? {};
-  return world.nodes.get(nodeName)?.power === false && result === undefined && isUnconfirmed(subject);
+  const { nodeName = "", command, result } = statusOf(subject) ?? {};
+  const isAnswered = result !== undefined && result.uid === command?.uid;
+  return world.nodes.get(nodeName)?.power === false && !isAnswered && isUnconfirmed(subject);
 }
 
 function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: readonly Op[]): boolean {

@@ -41,6 +41,8 @@ const RESOLUTION = 1_000;
 const LAST_DIFFERENCE_MS = 60_000;
 /** The time allowed from an isolated host's last replication run until the CRM has taken its Lease. */
 const RELEASE_MS = 5_000;
+/** The time allowed from the new membership until an isolated host that reaches no target has released its Lease. */
+const GIVE_UP_MS = 8_000;
 
 /** How long a host without quorum tries to stop its guests before it lets its watchdog expire. */
 const UNSTOPPABLE_MS = 120_000;
@@ -140,7 +142,8 @@ export class LateFence {
         continue;
       }
       const isSilence = majority?.hears === true && this.#reportsContact(host);
-      const bound = untimed + (isSilence ? bySilence : Math.max(bySilence, byMembership));
+      const byRelease = this.#speaks(host) ? (timings?.membershipChange?.milliseconds ?? 0) + GIVE_UP_MS : 0;
+      const bound = untimed + Math.max(bySilence, isSilence ? byRelease : byMembership);
       const { boots } = host;
       const isInterrupted = () => host.boots !== boots || (isSilence && !majority.stillHears());
       const next = hasRestarted
