@@ -108,6 +108,12 @@ describe("a guest whose node is lost", () => {
     assert.ok(awaitsHolderSince >= 0);
   });
 
+  it("uses the newest copy although it has crashed on that node before", () => {
+    const record = { state: "Recovery", since: -5_000, crashed: true, triedNodes: ["n2"] };
+    const { state, node } = after({ dataTimes: { n1: Infinity, n2: "Sealed", n3: minute } }, { record });
+    assert.deepEqual([state, node], ["Started", "n2"]);
+  });
+
   it("goes where a person forces it, whatever the age is there", () => {
     const dataTimes = { n1: Infinity, n2: minute, n3: hour };
     assert.equal(after({ dataTimes, oldestData: hour, forcedTo: "n2" }).node, "n2");

@@ -165,7 +165,9 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   // Do not move a guest back to a preferred node on which it has recently crashed.
   const avoidsCrashes = record.crashed === true && (purpose === "stay" || purpose === "start");
   if (node !== record.node && avoidsCrashes && record.triedNodes.includes(node)) return "FailedThere";
-  if (isFailover(purpose) && record.triedNodes.includes(node) && !hasNewest(id, node, world)) return "FailedThere";
+  // A failover avoids the nodes of failed starts. An earlier crash is no reason to prefer older data.
+  const avoidsTried = isFailover(purpose) && (record.forwarding !== undefined || !record.crashed);
+  if (avoidsTried && record.triedNodes.includes(node) && !hasNewest(id, node, world)) return "FailedThere";
   if (isFailover(purpose) && forcedTo !== undefined && node !== forcedTo) return "ForcedElsewhere";
   const data = dataOn(id, node, world);
   if (data === undefined || data.is === "Newest") return undefined;
