@@ -120,7 +120,8 @@ export class LateFence {
 
   #compare(): void {
     const { nodes, time, api } = this.#world;
-    const timings = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.status?.timings;
+    const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
+    const timings = cluster?.status?.timings;
     const majority = this.#majority();
     this.#noteRings();
     const untimed = this.#ringsSince === time.now ? 0 : UNTIMED_MS;
@@ -142,7 +143,8 @@ export class LateFence {
         continue;
       }
       const isSilence = majority?.hears === true && this.#reportsContact(host);
-      const byRelease = this.#speaks(host) ? (timings?.membershipChange?.milliseconds ?? 0) + GIVE_UP_MS : 0;
+      const givesUp = this.#speaks(host) && cluster?.spec.ha.isolation === "GiveUp";
+      const byRelease = givesUp ? (timings?.membershipChange?.milliseconds ?? 0) + GIVE_UP_MS : 0;
       const bound = untimed + Math.max(bySilence, isSilence ? byRelease : byMembership);
       const { boots } = host;
       const isInterrupted = () => host.boots !== boots || (isSilence && !majority.stillHears());
