@@ -10,6 +10,7 @@ import {
   inspectVolumes,
   jobOfSnapshot,
   nextStamp,
+  idleStamp,
   ownerId,
   type Snapshot,
   type SnapshotOwner,
@@ -85,10 +86,11 @@ export class ConsistentSets {
         throw new QuorateError("DataMissing", `the guest's own disk "${id.volume}" is not on this node; start it once`);
     const taken = new Set(before.flatMap(({ versions }) => versions.map((snapshot) => snapshot.name)));
     const name = snapshotName(owner, clock.wallMs(), taken);
+    const after = await idleStamp(host, refs[0]?.vmid ?? 0);
     await named?.(name);
     try {
       // A failover judges a copy's age by the stamp of its newest snapshot, so this snapshot needs a stamp too.
-      const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
+      const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs(), after });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
       // Replication sends this snapshot only if it has a hold (`zfs hold`), so add holds once it is on all volumes.
       for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);

@@ -6,7 +6,6 @@
 export { forward } from "./forward.ts";
 export { gridSpanMs, keptUntilNow } from "./grid.ts";
 export { type HandoverRecord, readHandover, recoverHandover } from "./handover-disks.ts";
-export { forgetIdleStamp } from "./idle-stamps.ts";
 export { FREEZES_FROM_SECONDS, retentionOf } from "./job-executor.ts";
 export { copyOnTarget, targetOf } from "./job-status.ts";
 export { NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";

@@ -8,6 +8,8 @@ import {
   isUserId,
   jobVmid,
   nextStamp,
+  idleStamp,
+  rememberIdleStamp,
   type OtherNodes,
   type Stamp,
   type StorageDriver,
@@ -18,7 +20,6 @@ import {
 } from "../../storage/drivers/index.ts";
 import type { Retention } from "./cleanup-plan.ts";
 import { conflictsToSetAside } from "./conflicting-copies.ts";
-import { idleStamp, rememberIdleStamp } from "./idle-stamps.ts";
 import { type ConflictReason, epochOn, newestCompleteSet, planVolume, type VolumePlan } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";

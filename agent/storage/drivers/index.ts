@@ -65,3 +65,4 @@ export { byStorage, inspectVolumes, Storages } from "./storages.ts";
 export { TRIAL_REMEDY, tryStorage } from "./trial.ts";
 export { StorageTrials } from "./trials.ts";
 export { latestSet, usableSet } from "./usable-set.ts";
+export { forgetIdleStamp, idleStamp, rememberIdleStamp } from "./idle-stamps.ts";

@@ -4,7 +4,7 @@
  */
 import type { Host } from "../../host/index.ts";
 import { number, PATHS, record, StateFile } from "../../runtime/index.ts";
-import type { Stamp } from "../../storage/drivers/index.ts";
+import type { Stamp } from "./stamp.ts";
 
 const FILE = new StateFile<Stamp>(record({ run: number, sequence: number }), { use: undefined });
 
