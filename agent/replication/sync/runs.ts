@@ -1,8 +1,16 @@
 /** The snapshot transfers that synchronous replication needs, and the source's checks before it detaches a target. */
 import { addAbortListener } from "node:events";
-import { bytesOf, type Guest, isSealed, type ReplicationJob, syncInForce, syncJobOf } from "../../../crds/index.ts";
+import {
+  bytesOf,
+  type Guest,
+  isRemovedVolume,
+  isSealed,
+  type ReplicationJob,
+  syncInForce,
+  syncJobOf,
+} from "../../../crds/index.ts";
 import type { GuestLock } from "../../runtime/index.ts";
-import { afterSession, restamp } from "../../storage/drivers/index.ts";
+import { afterSession, restamp, type Stamp } from "../../storage/drivers/index.ts";
 import { targetOf } from "../jobs/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
@@ -56,18 +64,25 @@ export async function runBeforeMove(parts: SyncParts, name: string, signal: Abor
  * and counts as included.
  * @param abandoned a session whose clones were never complete. It takes no place among the included ones
  */
-export function stampSession(
+export async function stampSession(
   { storages }: SyncParts,
   guest: Guest,
   id: string | undefined,
   abandoned?: string,
 ): Promise<void> {
-  return restamp(storages, storages.localVolumes(guest), (stamp) => {
+  const change = (stamp: Stamp | undefined) => {
     if (stamp?.sequence !== 0 || stamp.sessionId === id || isSealed(stamp)) return undefined;
     if (id !== undefined && stamp.run !== guest.status?.run?.number) return undefined;
     const { sessionId, ...rest } = stamp;
     return { ...rest, ...(sessionId !== abandoned && afterSession(stamp)), ...(id && { sessionId: id }) };
-  });
+  };
+  await restamp(storages, storages.localVolumes(guest), change);
+  // A removed volume can return within this run, and must not bring back an old session. Its pool may be gone.
+  const { vmid = 0, volumes = [] } = guest.status ?? {};
+  const removed = volumes.flatMap(({ name: volume, storageName: storage }) =>
+    storage && isRemovedVolume(guest, volume) ? { vmid, volume, storage } : [],
+  );
+  await restamp(storages, removed, change).catch(() => undefined);
 }
 
 /** Whether the named volumes (default: all replicated ones) are readable, or writable, on this node. */
