@@ -9,7 +9,9 @@ export function migrationText(migration: Migration): string {
   // The byte counts cover disks and memory together. Without this label, they would seem to cover only this phase.
   const scope = phase === "Disks" || phase === "Memory" ? " (disks and memory)" : "";
   const detail =
-    progress === undefined ? findCondition(migration, "Succeeded")?.message : progressText(settled(progress, phase !== undefined)) + scope;
+    progress === undefined
+      ? findCondition(migration, "Succeeded")?.message
+      : progressText(settled(progress, phase !== undefined)) + scope;
   return `${phase ?? state}${detail === undefined ? "" : `: ${detail}`}`;
 }
 

@@ -160,6 +160,20 @@ if (LONG) {
     }
   });
 
+  test("a failover keeps the clones' writes beside a new volume that was copied within their session", async () => {
+    const guest = {
+      hot_plug: true,
+      jobs: { node0: { schedule: "daily" }, node2: { interval: 30, synchronous: "Continue" } },
+    };
+    const slow = [
+      { ...link(true), seconds: 40, only_full: true },
+      { ...link(false), node: "node0" },
+    ];
+    const steps = { 25: slow, 30: { op: "volume.add", service }, 140: power("node1") };
+    const { start, claims } = await play(steps, 170, { guest, nodes: { node0: { power: true, network: true } } });
+    assert.deepEqual([start, claims], [["node2", 0], [true]]);
+  });
+
   test("clones do not hold up the deletion of a job that once had their copy", async () => {
     const jobs = { node2: { interval: 10 }, node3: { schedule: "daily", synchronous: "Continue" } };
     const run = async (scenario) => {

@@ -1,5 +1,5 @@
 /** Stamps a guest's disks with its run number, which shows which node has the newest data. */
-import { currentRun, type DiskReport, type Guest, isNewestOn } from "../../../crds/index.ts";
+import { currentRun, type DiskReport, type Guest, isNewestOn, rankOf } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
 import { mapSettled } from "../../runtime/index.ts";
@@ -67,21 +67,26 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
  * Converts stale disks, left from when the guest last ran on this node, into a copy of their last state. The guest can
  * then start from them as from any copy, and newer data on other nodes become recovery points. Safe to interrupt and
  * repeat.
- * @param copyOf the replication job that owns the copy. Defaults to the id used for moves without a job.
+ * @param how.copyOf the replication job that owns the copy. Defaults to the id used for moves without a job.
+ * @param how.pending volumes that the guest has not attached, and that have no bearing on the age of its data
  */
 export async function turnIntoCopy(
   disks: readonly (readonly [GuestVolume, VolumeState])[],
   { clock, storages }: Parts,
-  copyOf?: JobId,
+  { copyOf, pending }: { readonly copyOf?: JobId; readonly pending?: ReadonlySet<string> },
 ): Promise<void> {
   const states = disks.map(([, state]) => state);
   const job = `${disks[0]?.[0].vmid}-0`;
   const taken = new Set(states.flatMap(({ versions }) => versions.map(({ name }) => name)));
   const name = snapshotName(job, clock.wallMs(), taken);
-  const made = nextStamp(states, { atRest: true, wallMs: clock.wallMs() });
+  const used = states.filter(({ id }) => !pending?.has(id.volume));
+  const stampOf = (some: readonly VolumeState[]) => nextStamp(some, { atRest: true, wallMs: clock.wallMs() });
+  // If the disks disagree, claim the least. A start would roll an unstamped snapshot back as an interrupted transfer.
+  const [least] = used.flatMap((one) => stampOf([one]) ?? []).sort((a, b) => rankOf(a) - rankOf(b));
+  const made = stampOf(used) ?? (copyOf === undefined ? least : undefined);
   // These disks are stale, so the new snapshot's stamp must not date their data to now. Reuse the last known time.
-  const last = states[0]?.versions.at(-1)?.stamp;
-  const known = last?.run === made?.run ? last : states[0]?.stamp;
+  const last = used[0]?.versions.at(-1)?.stamp;
+  const known = last?.run === made?.run ? last : used[0]?.stamp;
   const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };
   const driverOf = ({ storage }: GuestVolume) => {
     const driver = storages.of(storage);

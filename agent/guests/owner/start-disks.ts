@@ -8,6 +8,7 @@ import {
   newVolumes,
   nodeOfDisk,
   PROVISIONED_ANNOTATION,
+  pendingVolumes,
   stateVolumes,
   volumesOf,
 } from "../../../crds/index.ts";
@@ -116,7 +117,7 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
     const disks = (await fromElsewhere(guest, options)).flatMap((state) =>
       refOf(state).map((ref) => [ref, state] as const),
     );
-    await turnIntoCopy(disks, options);
+    await turnIntoCopy(disks, options, { pending: pendingVolumes(guest) });
     replicas = await fromElsewhere(guest, options);
   }
   const own = replicas.find(({ replicaOf }) => replicaOf === undefined);

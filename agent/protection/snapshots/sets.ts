@@ -7,10 +7,10 @@ import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import {
   ANY_NODE,
   type GuestVolume,
+  idleStamp,
   inspectVolumes,
   jobOfSnapshot,
   nextStamp,
-  idleStamp,
   ownerId,
   type Snapshot,
   type SnapshotOwner,

@@ -4,13 +4,13 @@ import { rfc3339 } from "../../../lib/kube/index.ts";
 import { takeSet } from "../../protection/snapshots/index.ts";
 import {
   type GuestVolume,
+  idleStamp,
   inspectVolumes,
   isUserId,
   jobVmid,
   nextStamp,
-  idleStamp,
-  rememberIdleStamp,
   type OtherNodes,
+  rememberIdleStamp,
   type Stamp,
   type StorageDriver,
   snapshotName,

@@ -49,7 +49,7 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
     return turnIntoCopy(
       own.map(({ volume, state }) => [volume, state] as const),
       parts,
-      ownerId(own[0]?.volume.vmid ?? 0, "mirror"),
+      { copyOf: ownerId(own[0]?.volume.vmid ?? 0, "mirror") },
     );
   for (const { volume, replication, newest } of ends)
     await replication.becomeCopy(volume, ownerId(volume.vmid, "mirror"), newest);

@@ -13,6 +13,7 @@ export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } f
 export { discardDuplicates, seemsDuplicated } from "./duplicates.ts";
 export { copyAcross, differingBytes, type FileSystem, NEW_ROOT_MARK, requireOwners } from "./file-system.ts";
 export { requireGuest } from "./guest-mark.ts";
+export { forgetIdleStamp, idleStamp, rememberIdleStamp } from "./idle-stamps.ts";
 export type { IncomingCopies } from "./incoming.ts";
 export { mirrorEpochOn } from "./mirror-epoch.ts";
 export {
@@ -65,4 +66,3 @@ export { byStorage, inspectVolumes, Storages } from "./storages.ts";
 export { TRIAL_REMEDY, tryStorage } from "./trial.ts";
 export { StorageTrials } from "./trials.ts";
 export { latestSet, usableSet } from "./usable-set.ts";
-export { forgetIdleStamp, idleStamp, rememberIdleStamp } from "./idle-stamps.ts";
