@@ -821,6 +821,9 @@ describe("a node that leaves", () => {
       /^False Needed: replication job web2.n3 to n3: other nodes get/,
     );
     assert.deepEqual(waits.jobsToRemove, []);
+    const pausing = [{ ...jobs[0], spec: { ...owned.spec, mode: "Synchronous", onTargetFailure: "Pause" } }];
+    const forcedOut = node(3, { removalPolicy: "Force" }, runs(1), leaving);
+    assert.deepEqual(without({ jobs: pausing }, forcedOut).jobsToRemove, []);
     const reversed = jobs.map((each) => ({ ...each, status: { targetNodeName: "n1" } }));
     const lagging = without({ jobs: reversed }, node(3, {}, runs(1), leaving));
     assert.deepEqual([lagging.jobsToRemove, found(lagging, "Removable", "n3")], [[], found(waits, "Removable", "n3")]);

@@ -47,7 +47,10 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   // The status of a reversed job follows its guest with a delay, so either target counts.
   const bySpec = jobsByTarget(jobs).get(name) ?? [];
   const byStatus = policyJobsByCopy(jobs).get(name) ?? [];
-  const ofPolicies = drains ? [...new Set([...bySpec.filter(isOfPolicy), ...byStatus])] : [];
+  // `Force` spares only the jobs with `Pause`, whose guests would write alone until their next copy is complete.
+  const isSpared = ({ spec }: ReplicationJob) =>
+    drains || (spec.mode === "Synchronous" && spec.onTargetFailure === "Pause");
+  const ofPolicies = [...new Set([...bySpec.filter(isOfPolicy), ...byStatus])].filter(isSpared);
   const toHere = bySpec.filter((job) => !ofPolicies.includes(job));
   const statusOf = ({ spec }: ReplicationJob) => guestsByName(input.guests).get(spec.guestName)?.status ?? {};
   // The copy of a synchronous job may be the only one with the guest's last writes.

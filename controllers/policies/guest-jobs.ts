@@ -10,6 +10,7 @@ import {
   REPLICATION_JOBS,
   type ReplicationJob,
   type ReplicationPolicy,
+  syncJobOf,
   UNSELECTED_ANNOTATION,
 } from "../../crds/index.ts";
 import { patch, remove } from "../../lib/kube/index.ts";
@@ -43,6 +44,8 @@ export interface GuestJobs {
   readonly isStale: boolean;
   /** The guest has surplus ReplicationJobs, which are kept until their replacements have complete copies. */
   readonly isReplacing: boolean;
+  /** A user's job that holds the guest's synchronous session, and lacks the policy's `Pause`. */
+  readonly weakerJob?: string | undefined;
 }
 
 /** Plans a guest's ReplicationJobs to match its policy. @param jobs all its jobs, including those that users created */
@@ -94,6 +97,7 @@ export function planGuestJobs(
     copies: wanted.filter((each) => copyTimeOf(each) !== undefined).length,
     isStale: wanted.some((each) => isOlder(each, maxDataAgeSeconds, wallMs)),
     isReplacing: replaced.length < surplus.length,
+    weakerJob: weakerJob(syncJobOf(name, jobs), policy),
   };
 }
 
@@ -107,7 +111,7 @@ function handOverSession(
   replaceable: readonly Copying[],
   upToDate: readonly Copying[],
 ): Work[] | undefined {
-  const successors = upToDate.filter(isSynchronous);
+  const successors = upToDate.filter(({ job }) => isAsStrict(job, policy.spec));
   if (policy.spec.mode !== "Synchronous" || successors.some(({ job }) => hasJoined(job))) return undefined;
   return surplus.flatMap((each) => {
     const mode = successors.length > 0 && replaceable.includes(each) ? "Asynchronous" : "Synchronous";
@@ -115,8 +119,17 @@ function handOverSession(
   });
 }
 
-function isSynchronous({ job: { spec } }: Copying): boolean {
-  return spec.mode === "Synchronous" && !spec.suspend;
+/** Whether the job gives all that a synchronous policy promises. */
+function isAsStrict({ spec }: ReplicationJob, { onTargetFailure }: ReplicationPolicy["spec"]): boolean {
+  return (
+    spec.mode === "Synchronous" && !spec.suspend && (onTargetFailure !== "Pause" || spec.onTargetFailure === "Pause")
+  );
+}
+
+function weakerJob(job: ReplicationJob | undefined, { spec }: ReplicationPolicy): string | undefined {
+  return job && spec.mode === "Synchronous" && !isManaged(job) && !isAsStrict(job, spec)
+    ? job.metadata.name
+    : undefined;
 }
 
 interface Present {
@@ -142,8 +155,7 @@ function targetsFor(
     if (!fits || storageProblem(guest, name, cluster) !== undefined) return [];
     return [{ node: name, place: placeOf(name), isOnline: isOnline(node) }];
   });
-  // An asynchronous job does not replace a synchronous one.
-  const needsOwn = spec.mode === "Synchronous" && !byHand.some(isSynchronous);
+  const needsOwn = spec.mode === "Synchronous" && !byHand.some(({ job }) => isAsStrict(job, spec));
   const chosen = chooseTargets({
     count: Math.max(count - byHand.length, needsOwn ? 1 : 0),
     candidates,

@@ -48,6 +48,11 @@ function ready({ metadata, spec }: ReplicationPolicy, { guests, overlaps }: Prog
     const message = `fewer nodes than spec.targets asks for can have a copy of ${namesOf(lacking)}; add nodes, or change spec.targets`;
     return finding("False", "TooFewNodes", message);
   }
+  const weaker = guests.find(({ weakerJob }) => weakerJob)?.weakerJob;
+  if (weaker !== undefined) {
+    const message = `ReplicationJob "${weaker}" has its guest's synchronous copy, so Pause does not apply; set onTargetFailure: Pause there, or delete it`;
+    return finding("False", "WeakerJob", message);
+  }
   const waiting = guests.filter(({ copies }) => copies < count);
   if (waiting.length === 0)
     return finding("True", "Covered", `every guest has copies on ${counted(count, "other node")}`);

@@ -90,6 +90,17 @@ describe("a ReplicationPolicy", () => {
     assert.equal(world.get<ReplicationJob>("ReplicationJob", "web1.n3").spec.schedule, "*/1");
   });
 
+  it("reports a job with Continue that keeps its Pause from applying", () => {
+    const world = new World();
+    world.guest("web1", "n1", { tier: "web" });
+    world.apply("ReplicationJob", "web1.n3", { guestName: "web1", targetNodeName: "n3", mode: "Synchronous" });
+    world.wallMs += 60_000;
+    world.apply(KIND, "all", { guestSelector: {}, mode: "Synchronous", onTargetFailure: "Pause" });
+    world.settle();
+    assert.deepEqual(world.names("ReplicationJob"), ["web1.n3", "web1.n2"]);
+    assert.match(world.says(KIND, "all"), /"web1.n3" .* Pause does not apply/);
+  });
+
   it("does not count an asynchronous job as its synchronous copy", () => {
     const world = new World();
     world.guest("web1", "n1", { tier: "web" });
