@@ -21,7 +21,17 @@ const jobs = Object.entries(copies).map(([nodeName, time]) => {
 });
 
 /** A guest whose node was a member until 10:55. */
-function web1({ limit, accepted, wallMs = at(55) }: { wallMs?: number; limit?: number; accepted?: string } = {}) {
+function web1({
+  limit,
+  accepted,
+  wallMs = at(55),
+  status,
+}: {
+  status?: object;
+  wallMs?: number;
+  limit?: number;
+  accepted?: string;
+} = {}) {
   const annotations = accepted === undefined ? {} : { [DATA_LOSS_ANNOTATION]: accepted };
   const resource = {
     metadata: { name: "web1", namespace: "lab", annotations },
@@ -31,7 +41,7 @@ function web1({ limit, accepted, wallMs = at(55) }: { wallMs?: number; limit?: n
   const guest = {
     metadata: { name: "web1" },
     spec: { volumes: [{ name: "root", storageName: "tank", replicate: true }] },
-    status: { lastNodeName: "n1", volumes: [{ name: "root" }] },
+    status: { lastNodeName: "n1", volumes: [{ name: "root" }], ...status },
   } as unknown as Guest;
   const until = (node: string) => (node === "n1" ? at(55) : 0);
   return {
@@ -44,6 +54,14 @@ describe("the data of a guest", () => {
   it("may be of any age, or as old as was allowed when its node was lost", () => {
     assert.equal(web1().data.oldestData, undefined);
     assert.equal(web1({ limit: 600 }).data.oldestData, at(45));
+  });
+
+  it("must be from its current run while a volume that was added again may date the copies", () => {
+    const status = { startTime: new Date(at(30)).toISOString(), volumes: [{ name: "root", lastNodeName: "n1" }] };
+    assert.deepEqual(
+      [web1({ status }).data.oldestData, web1({ status, limit: 600 }).data.oldestData],
+      [at(30), at(45)],
+    );
   });
 
   it("is the oldest of all where a clock that was ahead has stamped it", () => {

@@ -32,7 +32,7 @@ export const FRESH = "Fresh";
 type Data = Pick<
   GuestView,
   "data" | "oldestData" | "wroteUntil" | "leftBehind" | "ranOn" | "syncTarget" | "isLimitedByPause"
->;
+> & { readonly returnedVolume?: string };
 
 /** The cluster-wide inputs for locating guests' disk data. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
@@ -81,7 +81,21 @@ export function dataOf(
   // A job can be deleted or edited after its source has failed. Sources of 0.2.0 do not write the status field.
   if (guest.status?.pausesWithoutTarget || pausesWithoutTarget(guest, jobs, sources.cluster))
     return { ...known, ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
-  return { ...known, ...(byAge === undefined ? limitByPeer(mirror, guest, jobs) : { oldestData: byAge }) };
+  const limit = byAge === undefined ? limitByPeer(mirror, guest, jobs) : { oldestData: byAge };
+  return { ...known, ...limit, ...limitByReturn(guest, sources, limit.oldestData) };
+}
+
+/**
+ * Until a volume that was added again is replicated, the snapshot that all volumes share predates its removal. So data
+ * from before the guest's start need consent.
+ */
+function limitByReturn(guest: Guest, { cluster }: DataPlaces, otherLimit = 0): Data {
+  const { volumes, startTime = "" } = guest.status ?? {};
+  const returned = volumes?.find(
+    ({ name, lastNodeName }) => lastNodeName && requiredVolumes(cluster, guest).some((each) => each.name === name),
+  );
+  const oldestData = returned ? Date.parse(startTime) : 0;
+  return returned && oldestData > otherLimit ? { returnedVolume: returned.name, oldestData } : {};
 }
 
 const volumesLeftBehind = new Memo<Data["leftBehind"]>();
@@ -184,11 +198,12 @@ const copiesIn = onceForEach((data: LocatedData) =>
 export function freshness(
   { metadata: { name, namespace }, spec }: HAResource,
   { state, node: bound, forwarding }: GuestRecord,
-  { data, oldestData = 0, leftBehind, isLimitedByPause, ranOn = bound }: Data,
+  limits: Data,
   isOnline: (node: string) => boolean,
   updated: readonly string[],
   maySend = isOnline,
 ): Finding | undefined {
+  const { data, oldestData = 0, leftBehind, isLimitedByPause, ranOn = bound } = limits;
   if (data === undefined) return undefined;
   const node = forwarding ? ranOn : bound;
   const isOther = (other: string) => other !== node && isOnline(other);
@@ -233,10 +248,7 @@ export function freshness(
     time === UNKNOWN_TIME
       ? "was stamped by a clock that was ahead, so it may be"
       : `dates from ${rfc3339(time)}, which is`;
-  const isByPeer = !isLimitedByPause && spec.maxDataAgeSeconds === undefined && oldestData < Infinity;
-  const limit = isByPeer
-    ? "much older than the copy at the second site (unless a clock was set back), where it can be promoted"
-    : `older than ${isLimitedByPause ? "onTargetFailure: Pause" : "spec.maxDataAgeSeconds"} allows`;
+  const limit = exceededLimit(spec, limits);
   const old = `the newest copy, on ${where}, ${age} ${limit}`;
   const consent = `kubectl quorate consent ${name} -n ${namespace}`;
   return isLost
@@ -246,6 +258,15 @@ export function freshness(
         `${node} is lost or lacks its data, and ${old}. It waits for ${node}, or for your consent to lose what it wrote since: ${consent}`,
       )
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
+}
+
+function exceededLimit(spec: HAResource["spec"], { oldestData, isLimitedByPause, returnedVolume }: Data): string {
+  if (returnedVolume)
+    return `before the guest's start, as volume "${returnedVolume}" was added again and is not copied yet`;
+  if (isLimitedByPause) return "older than onTargetFailure: Pause allows";
+  if (spec.maxDataAgeSeconds !== undefined || oldestData === Infinity)
+    return "older than spec.maxDataAgeSeconds allows";
+  return "much older than the copy at the second site (unless a clock was set back), where it can be promoted";
 }
 
 function hasStorages(found: LocatedData[string] | undefined): boolean {
