@@ -52,7 +52,7 @@ export function forward(
     if (name === undefined || here.some(({ replicaOf }) => replicaOf === undefined)) return 0;
     if (isStandby && here.some(({ id, replicaOf }) => replicaOf !== job || jobOfSnapshot(id, name) !== job)) return 0;
     const there = await parts.target.describe(volumes);
-    if (there.some((copy, i) => (isStandby ? isStandbyAhead : isAhead)(copy, here[i]))) return 0;
+    if (isStandby ? there.some((copy, i) => isStandbyAhead(copy, here[i])) : isAhead(there, here)) return 0;
     const tidy: (() => Promise<unknown>)[] = [];
     let bytes = 0;
     for (const [i, ref] of volumes.entries()) {
@@ -96,13 +96,16 @@ export function forward(
   }, signal);
 }
 
-/** Whether the other node has later data than this node's copy. A disk that the guest ran on has its whole run. */
-function isAhead(other: VolumeState, copy: VolumeState | undefined): boolean {
-  const { replicaOf, stamp, versions } = other;
-  const [last, ours] = [versions.at(-1)?.stamp, copy?.versions.at(-1)?.stamp];
-  if (precedesSealed(last, ours)) return false;
-  const theirs = replicaOf === undefined && stamp ? { run: stamp.run, final: true } : last;
-  return rankOf(theirs ?? {}) > rankOf(ours ?? {});
+/** Whether the guest would start from later data on the other node. A disk that it ran on has its whole run. */
+function isAhead(there: readonly VolumeState[], here: readonly VolumeState[]): boolean {
+  const stampOf = (volumes: readonly VolumeState[]) => {
+    const own = volumes.find(({ replicaOf, stamp }) => replicaOf === undefined && stamp)?.stamp;
+    if (own !== undefined) return own.sequence === 0 ? { run: own.run, final: true } : own;
+    const name = newestCompleteSet(volumes)?.name;
+    return volumes[0]?.versions.find((snapshot) => snapshot.name === name)?.stamp;
+  };
+  const [theirs, ours] = [stampOf(there), stampOf(here)];
+  return !precedesSealed(theirs, ours) && rankOf(theirs ?? {}) > rankOf(ours ?? {});
 }
 
 /**
