@@ -27,6 +27,7 @@ import {
 import { newestCompleteSet } from "../jobs/index.ts";
 import {
   afterReading,
+  covers,
   isAddedSince,
   isIncludedIn,
   isInUse,
@@ -173,7 +174,11 @@ export class Target {
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
     // An interrupted start may have left a copy under a temporary name.
-    for (const ref of before.use === "Start" ? before.volumes : [])
+    const cached = caches.guest(name);
+    const added = (cached ? storages.replicatedVolumes(cached) : []).filter(
+      (ref) => !covers(before, ref.volume, ref.storage),
+    );
+    for (const ref of before.use === "Start" ? [...before.volumes, ...added] : [])
       await storages.of(ref.storage)?.replication?.finishRecoveryPoint(ref);
     // Report the copy as usable again after a lack of space, so that HA retries the start.
     const isRetryDue = clock.elapsedMs() - (syncCopies.noSpaceAt.get(name) ?? Infinity) >= AFTER_NO_SPACE_MS;

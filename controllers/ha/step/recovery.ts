@@ -106,7 +106,7 @@ function awaitsHolder({ id, record, view }: Case, target: string, world: World):
     if (node === ranOn || !isOnline(world, node)) return false;
     if (node === syncTarget && (copy.is === "NoCopy" || !named(world.view.nodes, node)?.agentAlive)) return true;
     if (copy.is !== "Older") return copy.is === "Newest";
-    return copy.rank > rankOn(id, target, world) && copy.includedSessionIds !== undefined;
+    return copy.rank > rankOn(id, target, world) && (syncTarget ?? copy.includedSessionIds) !== undefined;
   });
 }
 
