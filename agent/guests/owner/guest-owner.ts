@@ -234,13 +234,15 @@ export class GuestOwner {
 
   /** Sends this node's copy to the node on which the guest is to fail over. The guest's run number does not change. */
   async forwardCopy(name: string, target: string, chosen: ChosenData, signal: AbortSignal): Promise<void> {
-    const { locks, checks, replication, sync } = this.#options;
+    const { host, namespace, locks, checks, replication, sync } = this.#options;
     using _lock = await locks.acquire(name, { operation: "Start" }, signal);
     const guest = this.#owned(name);
     await checks.beforeDisks(guest);
     await replication.abortReceives(vmidOf(guest));
     await sync.applyClones(name);
     await checks.beforeTakeOver(guest, chosen);
+    // A failed start has left writable disks. Without its mark, `takeOver` turns them into copies again.
+    await removeTakeOver(host, namespace, name);
     const present = await withoutUnusedGaps(guest, this.#options);
     if (await takeOver(present, this.#options, true)) await replication.forwardCopy(present, target, signal);
   }
