@@ -21,17 +21,10 @@ const jobs = Object.entries(copies).map(([nodeName, time]) => {
 });
 
 /** A guest whose node was a member until 10:55. */
-function web1({
-  limit,
-  accepted,
-  wallMs = at(55),
-  status,
-}: {
-  status?: object;
-  wallMs?: number;
-  limit?: number;
-  accepted?: string;
-} = {}) {
+function web1(
+  { limit, accepted, wallMs = at(55) }: { wallMs?: number; limit?: number; accepted?: string } = {},
+  own = jobs,
+) {
   const annotations = accepted === undefined ? {} : { [DATA_LOSS_ANNOTATION]: accepted };
   const resource = {
     metadata: { name: "web1", namespace: "lab", annotations },
@@ -41,12 +34,12 @@ function web1({
   const guest = {
     metadata: { name: "web1" },
     spec: { volumes: [{ name: "root", storageName: "tank", replicate: true }] },
-    status: { lastNodeName: "n1", volumes: [{ name: "root" }], ...status },
+    status: { lastNodeName: "n1", volumes: [{ name: "root" }] },
   } as unknown as Guest;
   const until = (node: string) => (node === "n1" ? at(55) : 0);
   return {
     resource,
-    data: dataOf(resource, guest, jobs, { cluster, inventories: [], nodes, ranUntil: until, wallMs }),
+    data: dataOf(resource, guest, own, { cluster, inventories: [], nodes, ranUntil: until, wallMs }),
   };
 }
 
@@ -56,11 +49,11 @@ describe("the data of a guest", () => {
     assert.equal(web1({ limit: 600 }).data.oldestData, at(45));
   });
 
-  it("must be from its current run while a volume that was added again may date the copies", () => {
-    const status = { startTime: new Date(at(30)).toISOString(), volumes: [{ name: "root", lastNodeName: "n1" }] };
+  it("must not predate the last run that lacked a volume which was added again", () => {
+    const without = [{ ...jobs[0], status: { copies: [{ ...jobs[0].status.copies[0], volumeNames: ["other"] }] } }];
     assert.deepEqual(
-      [web1({ status }).data.oldestData, web1({ status, limit: 600 }).data.oldestData],
-      [at(30), at(45)],
+      [web1({}, without).data.oldestData, web1({ limit: 60 }, without).data.oldestData],
+      [at(49), at(54)],
     );
   });
 
