@@ -6,6 +6,7 @@ import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
 import {
   ADOPT_ANNOTATION,
   CLUSTER_NODES,
+  findCondition,
   GUESTS,
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
@@ -121,6 +122,17 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     isHarmful: true,
     applies: ({ subject, details, world, ops }) =>
       [...world.guests.nodesOf(subject), String(details.node)].some((node) => hasOutlivedFence(node, world, ops)),
+  },
+  "reset-failed": {
+    rules: /^data\.unused/,
+    because: "its host's watchdog did not fire, so the host starts nothing and cannot be fenced until it reboots",
+    see: "concepts/fencing.md#assumptions",
+    applies: ({ subject, details, world: { api, nodes } }) => {
+      const name = api.peek(GUESTS, { namespace: NAMESPACE, name: subject })?.status?.nodeName ?? "";
+      const { reason } = findCondition(api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name }), "WatchdogArmed") ?? {};
+      const isBroken = nodes.get(name)?.power === true && nodes.get(name)?.device.brokeInThisBoot === true;
+      return isBroken && reason === "WatchdogDidNotFire" && details.state === "Started";
+    },
   },
   "false-confirmation": {
     rules: /^guest\.runs-twice/,
