@@ -8,3 +8,12 @@ test("an unstamped snapshot precedes the last session's data, whatever its time"
   assert.equal(precedesSealed(unstamped, sealed, true), true);
   assert.equal(precedesSealed(unstamped, sealed, false), false);
 });
+
+test("sealed data precede those of a session that includes them, whatever their sequences", () => {
+  const first = { run: 1, sequence: 90, sessionId: "a", includedSessionIds: ["a"] };
+  const second = { run: 1, sequence: 80, sessionId: "b", includedSessionIds: ["a", "b"] };
+  assert.deepEqual(
+    [precedesSealed(first, second), precedesSealed(second, first), precedesSealed(first, first)],
+    [true, false, false],
+  );
+});

@@ -48,7 +48,14 @@ export function precedesSealed(
   isLast = false,
 ): boolean {
   const { sessionId, includedSessionIds, run, final, dataTime = "" } = snapshot;
-  if (!isSealed(sealed) || isSealed(snapshot) || final) return false;
+  if (!isSealed(sealed) || final) return false;
+  // The sequence of clones that 0.2.0 made comes from a clock, and can exceed that of the next session.
+  if (isSealed(snapshot))
+    return (
+      sessionId !== sealed.sessionId &&
+      run === sealed.run &&
+      sealed.includedSessionIds?.includes(sessionId ?? "") === true
+    );
   if (sessionId ?? includedSessionIds) return sessionId === sealed.sessionId;
   // An interrupted transfer leaves no stamp, and neither does an agent of 0.1.0, whose snapshot may be the later one.
   if (run === undefined) return isLast;

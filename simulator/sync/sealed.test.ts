@@ -65,8 +65,8 @@ test("sealed clones outrank another node's snapshot from within their session", 
 });
 
 if (LONG) {
-  for (const isSealed of [false, true])
-    test(`a snapshot that arrived without its stamp does not hide ${isSealed ? "sealed" : "open"} clones`, async (t) => {
+  for (const kind of ["open", "sealed", "0.2.0's"])
+    test(`a snapshot that arrived without its stamp does not hide ${kind} clones`, async (t) => {
       const { receive } = MemoryReplication.prototype;
       let unstamped = 0;
       // ZFS keeps the snapshot if the transfer ends before its metadata are stored.
@@ -79,8 +79,17 @@ if (LONG) {
         };
         return { ...receiving, commit };
       }
-      const acts = { 20: () => t.mock.method(MemoryReplication.prototype, "receive", interrupted) };
-      const steps = { 22: { ...runThird, target: "node2" }, ...(isSealed && { 28: link(false) }), 33: destroy };
+      const isOld = kind === "0.2.0's";
+      const acts = {
+        20: () => t.mock.method(MemoryReplication.prototype, "receive", interrupted),
+        ...(isOld && { 21: asOfRelease }),
+      };
+      const run = { ...runThird, target: "node2" };
+      const steps = {
+        ...(isOld ? { ...upgrade, 27: run } : { 22: run }),
+        ...(kind === "sealed" && { 28: link(false) }),
+        33: destroy,
+      };
       assertStartsFromClones(await observe(steps, 60, { acts, guest: { volumes: 1 } }));
       assert.ok(unstamped > 0);
     });
@@ -97,6 +106,24 @@ if (LONG) {
     const steps = { 20: drain("node2"), 22: runThird, 28: link(false), 33: [...destroy, link(true)] };
     const { start } = await play(steps, 75, { guest });
     assert.ok(start[0] === "node3" && start[1] <= 2, `${start}`);
+  });
+
+  test("sealed clones are forwarded after a start that failed before its launch", async (t) => {
+    const { activate } = MemoryStorage.prototype;
+    let activated = 0;
+    const fails = (world) =>
+      t.mock.method(MemoryStorage.prototype, "activate", async function (...args) {
+        const disk = await activate.apply(this, args);
+        if (world.api.all(GUESTS)[0].status.nodeName !== "node2" || world.disks.sync.clones.size > 0) return disk;
+        activated++;
+        throw new QuorateError("CommandFailed", "the start fails");
+      });
+    const guest = { ...withThird("Continue", { schedule: "daily" }), volumes: 1 };
+    const { start } = await observe({ 28: link(false), 33: [...destroy, link(true)] }, 100, {
+      guest,
+      acts: { 34: fails },
+    });
+    assert.ok(activated > 0 && start[0] === "node3" && start[1] <= 2, `${start}`);
   });
 
   test("a guest that is started on a target in maintenance takes its unconfirmed clones along", async () => {

@@ -70,6 +70,8 @@ export class NodeSync {
     const { caches, syncCopies } = this.#parts;
     const copy = await syncCopies.ofVmid(vmid);
     if (copy && syncInForce(caches.guest(copy.guest))?.id !== copy.id) await this.#target.reconcile(copy.guest);
+    // This needs the API server, and runs must continue without it.
+    else if (copy && !copy.isStamped) await this.#target.stampSnapshots(copy.guest).catch(() => undefined);
   }
 
   /** Before a guest starts here, turns its synchronous copy into its disks, if it is newer than the snapshots. */

@@ -118,6 +118,19 @@ export class Target {
     return (await this.#session(name)) !== undefined;
   }
 
+  /** Names an open session of 0.2.0 in its snapshots, so that the next one cannot hide the clones by lacking a stamp. */
+  stampSnapshots(name: string): Promise<void> {
+    return this.#with(name, async ({ guest, copy }) => {
+      for (const ref of copy.isConfirmed && syncInForce(guest)?.id === copy.id ? copy.volumes : []) {
+        const last = (await this.#inspect([ref]))[0]?.versions.at(-1);
+        if (last?.stamp?.run !== copy.run || last.stamp.final || last.stamp.sessionId) continue;
+        await this.#parts.storages
+          .of(ref.storage)
+          ?.replication?.stamp(ref, { ...last.stamp, sessionId: copy.id }, last);
+      }
+    });
+  }
+
   /** Ends synchronous replication to this node, even if InSync. Writes that may be needed become recovery points. */
   save(name: string): Promise<void> {
     return this.#with(name, (found) => this.#retire(found));
