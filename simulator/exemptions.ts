@@ -126,13 +126,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "reset-failed": {
     rules: /^data\.unused/,
     because: "its host's watchdog did not fire, so the host starts nothing and cannot be fenced until it reboots",
-    see: "concepts/fencing.md#assumptions",
-    applies: ({ subject, details, world: { api, nodes } }) => {
-      const name = api.peek(GUESTS, { namespace: NAMESPACE, name: subject })?.status?.nodeName ?? "";
-      const { reason } = findCondition(api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name }), "WatchdogArmed") ?? {};
-      const isBroken = nodes.get(name)?.power === true && nodes.get(name)?.device.brokeInThisBoot === true;
-      return isBroken && reason === "WatchdogDidNotFire" && details.state === "Started";
-    },
+    see: "troubleshooting.md#the-watchdog-is-not-armed",
+    applies: awaitsReset,
   },
   "false-confirmation": {
     rules: /^guest\.runs-twice/,
@@ -328,6 +323,15 @@ function waitsInStartOrder({ subject, details, world: { recorder } }: Case): boo
   if (wait?.kind !== "boot.waits" || details.state !== "Started") return false;
   const passed = recorder.events.slice(wait.i).filter(({ kind, at }) => kind === "boot.passed-over" && at === wait.at);
   return Number(details.lateMs) < (new Set(passed.map(({ t }) => t)).size + 1) * GRACE_MS;
+}
+
+/** Whether the guest's start was ordered on such a host before that could report it. */
+function awaitsReset({ subject, world: { api, nodes } }: Case): boolean {
+  const { status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: subject }) ?? {};
+  const name = status?.nodeName ?? "";
+  const armed = findCondition(api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name }), "WatchdogArmed");
+  const isBroken = nodes.get(name)?.device.brokeInThisBoot === true && armed?.reason === "WatchdogDidNotFire";
+  return isBroken && Date.parse(status?.lastTransitionTime ?? "") <= Date.parse(armed.lastTransitionTime ?? "");
 }
 
 function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {

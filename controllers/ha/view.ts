@@ -174,7 +174,8 @@ function leaves(node: ClusterNode, { cluster, nodes }: ClusterObjects): boolean 
 /** Why the node's watchdog cannot be armed, as reported by its agent, which keeps retrying. */
 function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdogProblem"> {
   const armed = node?.status?.conditions?.find(({ type }) => type === "WatchdogArmed");
-  return armed?.reason === "WatchdogUnavailable" ? { watchdogProblem: armed.message } : {};
+  const isUnusable = armed?.reason === "WatchdogUnavailable" || armed?.reason === "WatchdogDidNotFire";
+  return isUnusable ? { watchdogProblem: armed.message } : {};
 }
 
 /** The part of a guest's view that only a change of objects affects. */

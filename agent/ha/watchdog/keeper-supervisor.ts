@@ -279,10 +279,10 @@ export class KeeperSupervisor {
 
   #isLasting({ class: kind, reason }: QuorateError): boolean {
     if (reason !== "KeeperUnreachable") return kind !== "transient" && isDeviceProblem(reason);
-    // An unreachable keeper is no fault before its first installation ends, which takes minutes on a slow disk.
-    if (this.#program === undefined && this.#problem === undefined) return false;
     const now = this.#options.clock.elapsedMs();
     this.#unreachableSince ??= now;
+    // An unreachable keeper is no fault before its first installation ends, which takes minutes on a slow disk.
+    if (this.#program === undefined && this.#problem === undefined) return false;
     return now - this.#unreachableSince >= UNREACHABLE_MS;
   }
 
