@@ -12,7 +12,6 @@ import {
   isGuestOf,
   isHalted,
   isOnSharedStorage,
-  newVolumes,
   nodeOfDisk,
   pausesWithoutTarget,
   predatesRestore,
@@ -26,6 +25,7 @@ import { Memo, onceForEach } from "../../lib/memo.ts";
 import { longestPause, parseSchedule } from "../../lib/schedule/index.ts";
 import type { Finding } from "../conditions.ts";
 import { dataLocator, type LocatedData } from "./located-data.ts";
+import { limitByReturn } from "./returned-volumes.ts";
 import type { GuestRecord, GuestView } from "./step/index.ts";
 
 export const FRESH = "Fresh";
@@ -83,29 +83,8 @@ export function dataOf(
   if (guest.status?.pausesWithoutTarget || pausesWithoutTarget(guest, jobs, sources.cluster))
     return { ...known, ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
   const limit = byAge === undefined ? limitByPeer(mirror, guest, jobs) : { oldestData: byAge };
-  return { ...known, ...limit, ...limitByReturn(guest, jobs, sources, limit.oldestData) };
-}
-
-/** How far the time in a node's report may lag behind that in the job's status. */
-const REPORT_LAG_MS = 60_000;
-
-/**
- * Until a volume that was added again is replicated, the snapshot that all volumes share predates its removal. So data
- * from before the last run without that volume need consent.
- */
-function limitByReturn(guest: Guest, jobs: readonly ReplicationJob[], { cluster }: DataPlaces, otherLimit = 0): Data {
-  const isRequired = (volume: string) => requiredVolumes(cluster, guest).some(({ name }) => name === volume);
-  let limit: Data = {};
-  for (const { volumeNames, creationTime } of jobs.flatMap(({ status }) => status?.copies ?? [])) {
-    const lacking = volumesOf(guest).filter(
-      ({ name, replicate }) => replicate && volumeNames?.includes(name) === false,
-    );
-    const returned = lacking.find(({ name }) => !newVolumes(guest).has(name) && isRequired(name));
-    const oldestData = returned ? Date.parse(creationTime) - REPORT_LAG_MS : 0;
-    if (returned && oldestData > (limit.oldestData ?? otherLimit))
-      limit = { returnedVolume: returned.name, oldestData };
-  }
-  return limit;
+  const byReturn = limitByReturn(guest, jobs, found, sources.cluster);
+  return { ...known, ...(byReturn && byReturn.oldestData > (limit.oldestData ?? 0) ? byReturn : limit) };
 }
 
 const volumesLeftBehind = new Memo<Data["leftBehind"]>();
@@ -271,8 +250,7 @@ export function freshness(
 }
 
 function exceededLimit(spec: HAResource["spec"], { oldestData, isLimitedByPause, returnedVolume }: Data): string {
-  if (returnedVolume)
-    return `before the last replication run, as volume "${returnedVolume}" was added again and is not copied yet`;
+  if (returnedVolume) return `outdated, because the newer data lack volume "${returnedVolume}"`;
   if (isLimitedByPause) return "older than onTargetFailure: Pause allows";
   if (spec.maxDataAgeSeconds !== undefined || oldestData === Infinity)
     return "older than spec.maxDataAgeSeconds allows";

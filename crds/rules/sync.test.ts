@@ -7,6 +7,7 @@ test("an unstamped snapshot precedes the last session's data, whatever its time"
   const unstamped = { dataTime: "2026-01-02T00:00:00Z" };
   assert.equal(precedesSealed(unstamped, sealed, true), true);
   assert.equal(precedesSealed(unstamped, sealed, false), false);
+  assert.equal(precedesSealed({ dataTime: "2026-01-01T00:01:00Z" }, sealed, false), true);
 });
 
 test("sealed data precede those of a session that includes them, whatever their sequences", () => {

@@ -38,6 +38,9 @@ export function isSealed(data: Pick<DiskReport, "sessionId" | "includedSessionId
   return data?.sessionId !== undefined && data.includedSessionIds?.includes(data.sessionId) === true;
 }
 
+/** How far the time of sealed data can lag behind their last write. It is that of the target's last trusted read. */
+const SEALED_LAG_MS = 65_000;
+
 /**
  * Whether a snapshot is older than the sealed data of a synchronous session, whatever their sequences.
  * @param isLast the guest is known to have written nothing after that session
@@ -58,7 +61,7 @@ export function precedesSealed(
     );
   if (sessionId ?? includedSessionIds) return sessionId === sealed.sessionId;
   // An interrupted transfer leaves no stamp, and neither does an agent of 0.1.0, whose snapshot may be the later one.
-  if (run === undefined) return isLast;
+  if (run === undefined) return isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? "") + SEALED_LAG_MS;
   // An agent of 0.2.0 drops the sessions from the stamps that it receives.
   return run === sealed.run && (isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? ""));
 }

@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { limitByReturn } from "./returned-volumes.ts";
+
+test("while a synchronous copy lacks a returned volume, only data of the last session need no consent", () => {
+  const volumes = [{ name: "data", storageName: "tank", replicate: true }];
+  const status = { lastNodeName: "n1", volumes, synchronous: { id: "s", targetNodeName: "n2" } };
+  const guest = { metadata: {}, spec: { volumes }, status };
+  const limit = (volumeNames, copy) => {
+    const jobs = [{ status: { copies: [{ nodeName: "n2", volumeNames }] } }];
+    return limitByReturn(guest, jobs, { n3: { is: "Older", time: 5, ...copy } }, { spec: {} })?.oldestData;
+  };
+  assert.deepEqual([limit([], {}), limit([], { sessionId: "s" }), limit(["data"], {})], [Infinity, 5, undefined]);
+});

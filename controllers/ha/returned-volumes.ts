@@ -1,0 +1,50 @@
+/**
+ * Until a volume that was added again is replicated, the snapshot that all volumes share predates its removal. A
+ * failover to it would set the other volumes back too, and so needs consent. Pure.
+ */
+import {
+  type DataSources,
+  type Guest,
+  newVolumes,
+  type ReplicationJob,
+  requiredVolumes,
+  volumesOf,
+} from "../../crds/index.ts";
+import type { LocatedData } from "./located-data.ts";
+
+/** How far the time in a node's report may lag behind that in the job's status. */
+const REPORT_LAG_MS = 60_000;
+
+/** The oldest data that are as new as the copies without such a volume. Undefined if no copy lacks one. */
+export function limitByReturn(
+  guest: Guest,
+  jobs: readonly ReplicationJob[],
+  data: LocatedData,
+  cluster: DataSources["cluster"],
+): { readonly returnedVolume: string; readonly oldestData: number } | undefined {
+  const { id, targetNodeName } = guest.status?.synchronous ?? {};
+  const isUsed = (volume: string) =>
+    !newVolumes(guest).has(volume) && requiredVolumes(cluster, guest).some(({ name }) => name === volume);
+  const limits = jobs
+    .flatMap(({ status }) => status?.copies ?? [])
+    .flatMap(({ nodeName, volumeNames, creationTime }) => {
+      const returned = volumesOf(guest).find(
+        ({ name, replicate }) => replicate && volumeNames?.includes(name) === false && isUsed(name),
+      );
+      if (returned === undefined) return [];
+      const oldestData =
+        id !== undefined && nodeName === targetNodeName
+          ? timeOfSession(id, data)
+          : Date.parse(creationTime) - REPORT_LAG_MS;
+      return { returnedVolume: returned.name, oldestData };
+    });
+  return limits.sort((a, b) => b.oldestData - a.oldestData)[0];
+}
+
+/** The time of the oldest copy from within or after a synchronous session. Infinity if there is none. */
+function timeOfSession(id: string, data: LocatedData): number {
+  const times = Object.values(data).flatMap((copy) =>
+    copy.is === "Older" && (copy.sessionId === id || copy.includedSessionIds?.includes(id)) ? copy.time : [],
+  );
+  return Math.min(...times);
+}
