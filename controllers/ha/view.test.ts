@@ -143,3 +143,12 @@ test("a move that waits for a restart requests one, unless it is cancelled or a 
   assert.equal(requestOf("WaitingForRestart", "tank"), undefined);
   assert.equal(requestOf("WaitingForRestart", "fast", { "quorate.dev/request": "Stop/1" })?.action, "Stop");
 });
+
+test("a node whose watchdog is unavailable or did not fire cannot guard guests", () => {
+  const problemOf = (reason) => {
+    const status = { conditions: [{ type: "WatchdogArmed", status: "False", reason, message: reason }] };
+    return view([], [], [{ ...object("ClusterNode", "n1", {}), status }]).nodes.n1.watchdogProblem;
+  };
+  for (const reason of ["WatchdogUnavailable", "WatchdogDidNotFire"]) assert.equal(problemOf(reason), reason);
+  assert.equal(problemOf("NotArmed"), undefined);
+});
