@@ -226,6 +226,8 @@ export class Invariants {
     if (!resource) return;
     const here = `${id}@${event.at}`;
     if (event.kind === "start.ok" || event.kind === "start.give-up") this.#failedHere.delete(here);
+    // The CRM's next command is a relocation, even to the same node, and has its own restarts.
+    if (event.kind === "service.start-failed") this.#failedHere.delete(`${id}@${event.node}`);
     if (event.kind === "start.fail") this.#countFailure(here, id, resource.spec.maxRestarts + 1, event.at);
   }
 
