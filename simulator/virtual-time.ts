@@ -1,3 +1,5 @@
+import { pendingEncryption } from "../lib/corosync/key/index.ts";
+
 /**
  * Virtual time and the single run queue of a simulation. Time advances only when no promise callback is pending.
  * Simultaneous events run in the order in which they were scheduled, so a simulation is deterministic.
@@ -55,6 +57,8 @@ export class VirtualTime {
       this.now = next;
       while (this.#heap[0]?.at === next) this.#pop()?.ring?.();
       await atRest();
+      // Web Crypto needs the real event loop, which a simulation otherwise never enters.
+      while (pendingEncryption !== undefined) await pendingEncryption.then(atRest);
       afterEach?.();
     }
     if (!this.#isStopped) this.now = Math.max(this.now, end);

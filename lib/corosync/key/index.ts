@@ -4,8 +4,18 @@ import type { Recipient } from "./hpke.ts";
 
 export type { Recipient } from "./hpke.ts";
 
-/** Loads the encryption library on demand. It is needed only to recover a lost corosync key. */
-const hpke = () => import("./hpke.ts");
+/** Settles when the queued encryption has ended. The simulator stops its clock meanwhile. */
+export let pendingEncryption: Promise<unknown> | undefined;
+
+/** Loads the encryption library on demand, since only a lost corosync key needs it. Calls take turns. */
+function withHpke<T>(work: (hpke: typeof import("./hpke.ts")) => Promise<T>): Promise<T> {
+  const result = Promise.resolve(pendingEncryption).then(async () => work(await import("./hpke.ts")));
+  const ended: Promise<void> = Promise.allSettled([result]).then(() => {
+    if (pendingEncryption === ended) pendingEncryption = undefined;
+  });
+  pendingEncryption = ended;
+  return result;
+}
 
 export function makeRecipient(): Recipient {
   const { publicKey, privateKey } = generateKeyPairSync("x25519");
@@ -24,12 +34,12 @@ export function fingerprintOf(key: Uint8Array): string {
  * @returns base64, for `ClusterNode.status.corosync.sealedKey`
  */
 export async function sealKey(key: Uint8Array, namespace: string, recipient: string): Promise<string> {
-  return (await hpke()).seal(key, recipient, contextOf(namespace));
+  return withHpke((hpke) => hpke.seal(key, recipient, contextOf(namespace)));
 }
 
 /** Decrypts a corosync key. Undefined if it was encrypted to another recipient, or for another cluster. */
 export async function openKey(sealed: string, namespace: string, recipient: Recipient): Promise<Buffer | undefined> {
-  return (await hpke()).open(sealed, recipient, contextOf(namespace));
+  return withHpke((hpke) => hpke.open(sealed, recipient, contextOf(namespace)));
 }
 
 const contextOf = (namespace: string) => ({ info: "quorate: key of corosync", aad: namespace });
