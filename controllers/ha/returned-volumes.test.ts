@@ -10,5 +10,8 @@ test("while a synchronous copy lacks a returned volume, only data of the last se
     const jobs = [{ status: { copies: [{ nodeName: "n2", volumeNames }] } }];
     return limitByReturn(guest, jobs, { n3: { is: "Older", time: 5, ...copy } }, { spec: {} })?.oldestData;
   };
-  assert.deepEqual([limit([], {}), limit([], { sessionId: "s" }), limit(["data"], {})], [Infinity, 5, undefined]);
+  assert.deepEqual(
+    [limit([], { sessionId: "s" }), limit([], { includedSessionIds: ["s"] }), limit(["data"], {})],
+    [Infinity, 5, undefined],
+  );
 });

@@ -41,10 +41,10 @@ export function limitByReturn(
   return limits.sort((a, b) => b.oldestData - a.oldestData)[0];
 }
 
-/** The time of the oldest copy from within or after a synchronous session. Infinity if there is none. */
+/** The time of the oldest copy with all writes of a synchronous session. Infinity if there is none. */
 function timeOfSession(id: string, data: LocatedData): number {
   const times = Object.values(data).flatMap((copy) =>
-    copy.is === "Older" && (copy.sessionId === id || copy.includedSessionIds?.includes(id)) ? copy.time : [],
+    copy.is === "Older" && copy.includedSessionIds?.includes(id) ? copy.time : [],
   );
   return Math.min(...times);
 }

@@ -86,7 +86,7 @@ export async function turnIntoCopy(
   const made = stampOf(used) ?? (copyOf === undefined ? least : undefined);
   // These disks are stale, so the new snapshot's stamp must not date their data to now. Reuse the last known time.
   const last = used[0]?.versions.at(-1)?.stamp;
-  const known = last?.run === made?.run ? last : used[0]?.stamp;
+  const known = used[0]?.stamp?.sequence === 0 && last?.run === made?.run ? last : used[0]?.stamp;
   const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };
   const driverOf = ({ storage }: GuestVolume) => {
     const driver = storages.of(storage);

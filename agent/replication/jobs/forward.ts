@@ -105,7 +105,8 @@ function isAhead(there: readonly VolumeState[], here: readonly VolumeState[]): b
     return volumes[0]?.versions.find((snapshot) => snapshot.name === name)?.stamp;
   };
   const [theirs, ours] = [stampOf(there), stampOf(here)];
-  return !precedesSealed(theirs, ours) && rankOf(theirs ?? {}) > rankOf(ours ?? {});
+  // If the stamps do not order the two, the CRM's choice of this sender stands.
+  return !precedesSealed(theirs, ours, true) && rankOf(theirs ?? {}) > rankOf(ours ?? {});
 }
 
 /**
