@@ -250,7 +250,8 @@ export function freshness(
 }
 
 function exceededLimit(spec: HAResource["spec"], { oldestData, isLimitedByPause, returnedVolume }: Data): string {
-  if (returnedVolume) return `outdated, because the newer data lack volume "${returnedVolume}"`;
+  if (returnedVolume)
+    return `outdated, because the newer data lack volume "${returnedVolume}"; to use them, remove it from the spec`;
   if (isLimitedByPause) return "older than onTargetFailure: Pause allows";
   if (spec.maxDataAgeSeconds !== undefined || oldestData === Infinity)
     return "older than spec.maxDataAgeSeconds allows";

@@ -15,3 +15,14 @@ test("while a synchronous copy lacks a returned volume, only data of the last se
     [Infinity, 5, undefined],
   );
 });
+
+test("older data need consent if only the storage of an empty volume bars the synchronous target", () => {
+  const [root, added] = [
+    { name: "root", storageName: "tank" },
+    { name: "new", storageName: "fast" },
+  ];
+  const status = { lastNodeName: "n1", volumes: [root], synchronous: { id: "s", targetNodeName: "n2" } };
+  const guest = { metadata: {}, spec: { volumes: [root, added] }, status };
+  const limit = (is, volume) => limitByReturn(guest, [], { n2: { is, volume } }, { spec: {} })?.oldestData;
+  assert.deepEqual([limit("NoStorage", added), limit("StorageFailed", root)], [Infinity, undefined]);
+});

@@ -38,6 +38,13 @@ export function limitByReturn(
           : Date.parse(creationTime) - REPORT_LAG_MS;
       return { returnedVolume: returned.name, oldestData };
     });
+  // The storage of a volume without data can bar the synchronous target, which then offers no copy either.
+  const target = data[targetNodeName ?? ""];
+  const barring = target?.is === "NoStorage" || target?.is === "StorageFailed" ? target.volume : undefined;
+  const hasData = (storage: string) =>
+    volumesOf(guest).some(({ name, storageName }) => storageName === storage && isUsed(name));
+  if (id !== undefined && barring !== undefined && !hasData(barring.storageName))
+    limits.push({ returnedVolume: barring.name, oldestData: timeOfSession(id, data) });
   return limits.sort((a, b) => b.oldestData - a.oldestData)[0];
 }
 
