@@ -1,7 +1,7 @@
 /** Rebuilds the CRM's in-memory state from the API objects, for a new leader or after a failed write. Pure. */
 
 import { type HAResource, resourcesOf } from "../../crds/index.ts";
-import { isEarlierVersion } from "../../lib/kube/index.ts";
+import { isEarlierVersion, type KubeObject } from "../../lib/kube/index.ts";
 import { disarmOf } from "./cluster-status.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { guestRecordOf, nodeStateOf } from "./records.ts";
@@ -61,4 +61,26 @@ export function isOverwritten(begun: InitialCommands, resources: readonly HAReso
     if (before === undefined || uid === undefined || uid === before.command || uid.startsWith(`${own}.`)) return false;
     return isEarlierVersion(before.version, metadata.resourceVersion);
   });
+}
+
+type Cached = Pick<ClusterObjects, "cluster" | "guests" | "resources">;
+
+/**
+ * Whether a cached object has gone back to an earlier version, which only an etcd restore causes. A leader that has
+ * outlived it would otherwise write its own state over some of the restored objects, and leave them inconsistent.
+ */
+export function hasGoneBack(before: Cached, after: Cached): boolean {
+  const isEarlier = (old: readonly KubeObject[], current: readonly KubeObject[]) => {
+    if (old === current) return false;
+    const versions = new Map(old.map(({ metadata }) => [metadata.name, metadata.resourceVersion]));
+    return current.some(
+      ({ metadata }, i) =>
+        current[i] !== old[i] && isEarlierVersion(metadata.resourceVersion, versions.get(metadata.name)),
+    );
+  };
+  return (
+    isEarlier([before.cluster], [after.cluster]) ||
+    isEarlier(before.guests, after.guests) ||
+    isEarlier(before.resources, after.resources)
+  );
 }

@@ -8,6 +8,7 @@ import { type Leadership, type Moment, wallAt } from "../runtime/index.ts";
 import { type ApplyContext, applyCrmEffects } from "./apply.ts";
 import { BackgroundWriter } from "./background-writer.ts";
 import {
+  hasGoneBack,
   type InitialCommands,
   initialCommands,
   isOverwritten,
@@ -89,6 +90,7 @@ export class ClusterCrm {
   readonly #fences = new Map<string, ProvenFence>();
   #fenceOrders: FenceOrders;
   #state: CrmState | undefined;
+  #lastCached: ClusterObjects | undefined;
   #remembered: VolatileState = {};
   #incarnation = "";
   /** The prefix of this leader's command UIDs. It changes whenever the state is rebuilt. */
@@ -172,6 +174,8 @@ export class ClusterCrm {
       for (let step = 0; step < STEPS_A_ROUND; step += 1) {
         const stored = this.#options.objects();
         if (stored && isOverwritten(this.#begun, resourcesOf(stored), this.#beginning)) this.#state = undefined;
+        if (stored && this.#lastCached && hasGoneBack(this.#lastCached, stored)) this.#state = undefined;
+        this.#lastCached = stored ?? this.#lastCached;
         if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
         const read = await this.#reread(leadership);
         // After a fence, reread the DiskInventories: the cache may lack the fenced host's last replication run.
