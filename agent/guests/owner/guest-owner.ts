@@ -24,7 +24,7 @@ import type { Departures } from "./departures.ts";
 import { finalizePromoted, stampRun, unstamped } from "./lineage.ts";
 import type { GuestMedia } from "./media.ts";
 import type { StartChecks, StartPermit } from "./start-checks.ts";
-import { activateAll, prepareDisks, type StartDisksOptions, takeOver } from "./start-disks.ts";
+import { activateAll, prepareDisks, prepareForward, type StartDisksOptions, takeOver } from "./start-disks.ts";
 import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./stopped-guests.ts";
 import type { GuestStops } from "./stops.ts";
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
@@ -234,17 +234,15 @@ export class GuestOwner {
 
   /** Sends this node's copy to the node on which the guest is to fail over. The guest's run number does not change. */
   async forwardCopy(name: string, target: string, chosen: ChosenData, signal: AbortSignal): Promise<void> {
-    const { host, namespace, locks, checks, replication, sync } = this.#options;
+    const { locks, checks, replication, sync } = this.#options;
     using _lock = await locks.acquire(name, { operation: "Start" }, signal);
     const guest = this.#owned(name);
     await checks.beforeDisks(guest);
     await replication.abortReceives(vmidOf(guest));
     await sync.applyClones(name);
     await checks.beforeTakeOver(guest, chosen);
-    // A failed start has left writable disks. Without its mark, `takeOver` turns them into copies again.
-    await removeTakeOver(host, namespace, name);
     const present = await withoutUnusedGaps(guest, this.#options);
-    if (await takeOver(present, this.#options, true)) await replication.forwardCopy(present, target, signal);
+    if (await prepareForward(present, this.#options)) await replication.forwardCopy(present, target, signal);
   }
 
   /** Kills a guest that is about to start on another node, then replicates its last writes to all reachable copies. */

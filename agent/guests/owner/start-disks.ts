@@ -20,7 +20,7 @@ import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/i
 import { type Guests, guestDefinition, vmidOf } from "../drivers/index.ts";
 import { rollBackCopies } from "./common-snapshot.ts";
 import { turnIntoCopy } from "./lineage.ts";
-import { isTakenOver, markReplaced, readTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
+import { isTakenOver, markReplaced, readTakeOver, removeTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
 
 export interface StartDisksOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
@@ -147,6 +147,16 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   });
   await writeTakeOver(host, namespace, takeOverOf(guest, set.name, taken));
   return true;
+}
+
+/** Turns the data that a start here would use into copies, which can be forwarded. @returns whether there are any */
+export async function prepareForward(guest: Guest, options: StartDisksOptions): Promise<boolean> {
+  const [{ host, namespace }, { name, uid }] = [options, guest.metadata];
+  if (!(await takeOver(guest, options, true))) return false;
+  await recoverHandover(options, vmidOf(guest), uid, () => markReplaced(host, namespace, name));
+  // That, or a failed start, leaves writable disks. Without the mark, `takeOver` turns them into copies again.
+  await removeTakeOver(host, namespace, name);
+  return takeOver(guest, options, true);
 }
 
 /** Turns copies into the guest's writable disks. Each gets the stamp of its newest snapshot. */
