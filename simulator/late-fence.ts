@@ -224,7 +224,9 @@ export class LateFence {
     if (!lease || !this.#holdsLease(host) || Object.values(this.#obstacles(host)).includes(true)) return undefined;
     // `wokeUp` counts how often the host resumed from a freeze. Each time restarts the CRM's deadline for fencing it,
     // because the host may briefly report that it is still a corosync member.
-    return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${this.#speaks(host)}`;
+    // So does a recreated ClusterNode, which the CRM observes from the beginning.
+    const { uid } = this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name })?.metadata ?? {};
+    return `${majority.ground} ${uid} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${this.#speaks(host)}`;
   }
 
   /** Whether the host holds its Lease, from this boot or an earlier one. */
