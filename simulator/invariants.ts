@@ -226,8 +226,9 @@ export class Invariants {
     if (!resource) return;
     const here = `${id}@${event.at}`;
     if (event.kind === "start.ok" || event.kind === "start.give-up") this.#failedHere.delete(here);
-    // The CRM's next command is a relocation, even to the same node, and has its own restarts.
-    if (event.kind === "service.start-failed") this.#failedHere.delete(`${id}@${event.node}`);
+    // The CRM's next command counts as a relocation, even to the same node.
+    if (event.kind === "service.start-failed")
+      this.#failedHere.delete(`${id}@${event.node ?? resource.status?.nodeName}`);
     if (event.kind === "start.fail") this.#countFailure(here, id, resource.spec.maxRestarts + 1, event.at);
   }
 

@@ -174,8 +174,6 @@ export class ClusterCrm {
       for (let step = 0; step < STEPS_A_ROUND; step += 1) {
         const stored = this.#options.objects();
         if (stored && isOverwritten(this.#begun, resourcesOf(stored), this.#beginning)) this.#state = undefined;
-        if (stored && this.#lastCached && hasGoneBack(this.#lastCached, stored)) this.#state = undefined;
-        this.#lastCached = stored ?? this.#lastCached;
         if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
         const read = await this.#reread(leadership);
         // After a fence, reread the DiskInventories: the cache may lack the fenced host's last replication run.
@@ -185,6 +183,12 @@ export class ClusterCrm {
         const cached = this.#options.objects();
         if (cached === undefined) this.#listensSince = this.#options.clock.elapsedMs();
         if (cached === undefined || leadership.signal.aborted || !leadership.mayAct()) return;
+        const isRestored = hasGoneBack(this.#lastCached ?? cached, cached);
+        this.#lastCached = cached;
+        if (isRestored) {
+          this.#state = undefined;
+          continue;
+        }
         // Compute the fencing delays from the API server's reply: the watch cache may lack the last leader's writes.
         if (read !== undefined) this.#watch.takeTimings(read.cluster, read.nodes);
         steps += 1;

@@ -5,6 +5,7 @@
 import {
   type DataSources,
   type Guest,
+  isOnSharedStorage,
   newVolumes,
   type ReplicationJob,
   requiredVolumes,
@@ -43,7 +44,12 @@ export function limitByReturn(
   const barring = target?.is === "NoStorage" || target?.is === "StorageFailed" ? target.volume : undefined;
   const hasData = (storage: string) =>
     volumesOf(guest).some(({ name, storageName }) => storageName === storage && isUsed(name));
-  if (id !== undefined && barring !== undefined && !hasData(barring.storageName))
+  if (
+    id !== undefined &&
+    barring !== undefined &&
+    !isOnSharedStorage(cluster, barring) &&
+    !hasData(barring.storageName)
+  )
     limits.push({ returnedVolume: barring.name, oldestData: timeOfSession(id, data) });
   return limits.sort((a, b) => b.oldestData - a.oldestData)[0];
 }

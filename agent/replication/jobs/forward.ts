@@ -105,6 +105,7 @@ function isAhead(there: readonly VolumeState[], here: readonly VolumeState[]): b
     return volumes[0]?.versions.find((snapshot) => snapshot.name === name)?.stamp;
   };
   const [theirs, ours] = [stampOf(there), stampOf(here)];
+  if (precedesSealed(ours, theirs)) return true;
   // If the stamps do not order the two, the CRM's choice of this sender stands.
   return !precedesSealed(theirs, ours, true) && rankOf(theirs ?? {}) > rankOf(ours ?? {});
 }
