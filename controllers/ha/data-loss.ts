@@ -24,8 +24,8 @@ import { rfc3339 } from "../../lib/kube/index.ts";
 import { Memo, onceForEach } from "../../lib/memo.ts";
 import { longestPause, parseSchedule } from "../../lib/schedule/index.ts";
 import type { Finding } from "../conditions.ts";
+import { limitByHiddenData } from "./hidden-data.ts";
 import { dataLocator, type LocatedData } from "./located-data.ts";
-import { limitByReturn } from "./returned-volumes.ts";
 import type { GuestRecord, GuestView } from "./step/index.ts";
 
 export const FRESH = "Fresh";
@@ -33,7 +33,7 @@ export const FRESH = "Fresh";
 type Data = Pick<
   GuestView,
   "data" | "oldestData" | "wroteUntil" | "leftBehind" | "ranOn" | "syncTarget" | "isLimitedByPause"
-> & { readonly returnedVolume?: string };
+> & { readonly hidingVolume?: string };
 
 /** The cluster-wide inputs for locating guests' disk data. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
@@ -83,8 +83,8 @@ export function dataOf(
   if (guest.status?.pausesWithoutTarget || pausesWithoutTarget(guest, jobs, sources.cluster))
     return { ...known, ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
   const limit = byAge === undefined ? limitByPeer(mirror, guest, jobs) : { oldestData: byAge };
-  const byReturn = limitByReturn(guest, jobs, found, sources.cluster);
-  return { ...known, ...(byReturn && byReturn.oldestData > (limit.oldestData ?? 0) ? byReturn : limit) };
+  const byHidden = limitByHiddenData(guest, found, { ...sources, jobs });
+  return { ...known, ...(byHidden && byHidden.oldestData > (limit.oldestData ?? 0) ? byHidden : limit) };
 }
 
 const volumesLeftBehind = new Memo<Data["leftBehind"]>();
@@ -249,9 +249,9 @@ export function freshness(
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
 }
 
-function exceededLimit(spec: HAResource["spec"], { oldestData, isLimitedByPause, returnedVolume }: Data): string {
-  if (returnedVolume)
-    return `outdated, because the newer data lack volume "${returnedVolume}"; to use them, remove it from the spec`;
+function exceededLimit(spec: HAResource["spec"], { oldestData, isLimitedByPause, hidingVolume }: Data): string {
+  if (hidingVolume)
+    return `outdated, because the newer data lack volume "${hidingVolume}"; to use them, undo the last change of that volume`;
   if (isLimitedByPause) return "older than onTargetFailure: Pause allows";
   if (spec.maxDataAgeSeconds !== undefined || oldestData === Infinity)
     return "older than spec.maxDataAgeSeconds allows";

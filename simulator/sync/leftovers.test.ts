@@ -54,7 +54,8 @@ const setAside = (count) =>
   });
 
 test("clones become recovery points before their copies are set aside", async () => {
-  const { kept, start } = await play({ ...fullRun(600), 30: sourceIsDestroyed }, 55, { ...third, run: setAside(2) });
+  // The failover first waits two minutes for the target.
+  const { kept, start } = await play({ ...fullRun(600), 30: sourceIsDestroyed }, 175, { ...third, run: setAside(2) });
   assert.deepEqual([start[0], ofClones(kept)], ["node3", 2]);
 });
 

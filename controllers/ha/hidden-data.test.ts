@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { limitByHiddenData } from "./hidden-data.ts";
+
+const volumes = [{ name: "root", storageName: "tank", replicate: true }];
+const status = { vmid: 100, lastNodeName: "n1", volumes, synchronous: { id: "s", targetNodeName: "n2" } };
+const [within, including] = [{ sessionId: "s" }, { includedSessionIds: ["s"] }];
+
+function limit(third, sources) {
+  const data = { n2: { is: "NoStorage", volume: { name: "new" } }, n3: { is: "Older", time: 5, rank: 20, ...third } };
+  const all = { cluster: { spec: {} }, jobs: [], inventories: [], ...sources };
+  return limitByHiddenData({ metadata: {}, spec: { volumes }, status }, data, all)?.oldestData;
+}
+
+test("while a synchronous copy lacks a returned volume, only data with the last session need no consent", () => {
+  const copied = (...volumeNames) => ({ jobs: [{ status: { copies: [{ nodeName: "n2", volumeNames }] } }] });
+  assert.equal(limit(within, copied()), Infinity);
+  assert.equal(limit(including, copied()), 5);
+  assert.equal(limit(within, copied("root")), undefined);
+});
+
+test("older data need consent if another volume makes intact synchronous writes unusable", () => {
+  const disks = [{ vmid: 100, volume: "root", storageName: "tank", role: "Copy", sequence: 10, ...including }];
+  const on = (state) => ({
+    inventories: [{ metadata: { name: "n2" }, status: { disks, storages: [{ name: "tank", state }] } }],
+  });
+  for (const older of [within, { rank: 9 }]) assert.equal(limit(older, on("Available")), Infinity);
+  for (const newer of [including, {}]) assert.equal(limit(newer, on("Available")), 5);
+  assert.equal(limit(within, on("Suspended")), undefined);
+});

@@ -1,0 +1,78 @@
+/**
+ * One volume can hide a node's newer data of all the others, because a guest starts only from a complete set. A failover
+ * to older data then needs consent. Pure.
+ */
+import {
+  type DataSources,
+  disksOf,
+  type Guest,
+  newVolumes,
+  rankOf,
+  requiredVolumes,
+  type UsableData,
+  volumesOf,
+} from "../../crds/index.ts";
+import type { LocatedData } from "./located-data.ts";
+
+/** How far the time in a node's report may lag behind that in the job's status. */
+const REPORT_LAG_MS = 60_000;
+
+interface Limit {
+  readonly hidingVolume: string;
+  /** The time of the oldest data that are as new as the hidden ones. */
+  readonly oldestData: number;
+}
+
+export function limitByHiddenData(guest: Guest, data: LocatedData, sources: DataSources): Limit | undefined {
+  const limits = [...ofReturnedVolumes(guest, data, sources), ...ofUnusableNodes(guest, data, sources)];
+  return limits.sort((a, b) => b.oldestData - a.oldestData)[0];
+}
+
+/** Until a volume that was added again is replicated, a node reports a snapshot from before its removal. */
+function ofReturnedVolumes(guest: Guest, data: LocatedData, { cluster, jobs }: DataSources): Limit[] {
+  const { id, targetNodeName } = guest.status?.synchronous ?? {};
+  const isUsed = (volume: string) =>
+    !newVolumes(guest).has(volume) && requiredVolumes(cluster, guest).some(({ name }) => name === volume);
+  return jobs
+    .flatMap(({ status }) => status?.copies ?? [])
+    .flatMap(({ nodeName, volumeNames, creationTime }) => {
+      const returned = volumesOf(guest).find(
+        ({ name, replicate }) => replicate && volumeNames?.includes(name) === false && isUsed(name),
+      );
+      if (returned === undefined) return [];
+      const isSynchronous = id !== undefined && nodeName === targetNodeName;
+      const oldestData = isSynchronous
+        ? oldestWith(data, (copy) => includes(copy, id))
+        : Date.parse(creationTime) - REPORT_LAG_MS;
+      return { hidingVolume: returned.name, oldestData };
+    });
+}
+
+/** A node reports synchronous writes on a working storage, but lacks another volume or its storage. */
+function ofUnusableNodes(guest: Guest, data: LocatedData, { inventories }: DataSources): Limit[] {
+  if (guest.status?.synchronous === undefined) return [];
+  return inventories.flatMap(({ metadata, status }) => {
+    const found = data[metadata.name];
+    if (found === undefined || "rank" in found) return [];
+    return disksOf(guest, status?.disks ?? []).flatMap((disk) => {
+      const id = disk.includedSessionIds?.at(-1);
+      const { state } = status?.storages?.find(({ name }) => name === disk.storageName) ?? {};
+      if (id === undefined || state !== "Available" || disk.role === "Incomplete") return [];
+      // Stamps name only the last few sessions.
+      const isLater = (copy: UsableData) => copy.sessionId !== id && copy.rank > rankOf(disk);
+      return {
+        hidingVolume: found.volume.name,
+        oldestData: oldestWith(data, (copy) => includes(copy, id) || isLater(copy)),
+      };
+    });
+  });
+}
+
+function includes({ includedSessionIds = [] }: UsableData, session: string): boolean {
+  return includedSessionIds.includes(session);
+}
+
+/** The time of the oldest copy that passes the test. Infinity if there is none. */
+function oldestWith(data: LocatedData, test: (copy: UsableData) => boolean): number {
+  return Math.min(...Object.values(data).flatMap((copy) => (copy.is === "Older" && test(copy) ? copy.time : [])));
+}
