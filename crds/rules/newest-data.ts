@@ -36,6 +36,8 @@ interface NoData {
   readonly volume: GuestVolume;
   /** The storage is full but intact, so a guest that allocates no new space keeps working. */
   readonly isFull?: true;
+  /** The node has examined its copy, and reports that no guest can start from it. */
+  readonly isIncomplete?: true;
 }
 
 export type NodeData = UsableData | NoData;
@@ -143,6 +145,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
     const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";
     if (isLast && !isSuperseded(disk, unknownRun)) continue;
     isOutdated ||= isLast;
+    if (disk?.role === "Incomplete") return { is: "NoCopy", volume, isIncomplete: true };
     // All volumes must be from the same moment, or the guest would start from inconsistent disks.
     if (disk === undefined || !isUsable(disk) || !isSameMoment(disk, older[0] ?? disk)) return { is: "NoCopy", volume };
     older.push(disk);

@@ -104,7 +104,8 @@ function awaitsHolder({ id, record, view }: Case, target: string, world: World):
   if (world.now - (record.awaitsHolderSince ?? world.now) >= HOLDER_GRACE) return false;
   return Object.entries(data).some(([node, copy]) => {
     if (node === ranOn || !isOnline(world, node)) return false;
-    if (node === syncTarget && (copy.is === "NoCopy" || !named(world.view.nodes, node)?.agentAlive)) return true;
+    const isUnread = copy.is === "NoCopy" && !copy.isIncomplete;
+    if (node === syncTarget && (isUnread || !named(world.view.nodes, node)?.agentAlive)) return true;
     if (copy.is !== "Older") return copy.is === "Newest";
     return copy.rank > rankOn(id, target, world) && (syncTarget ?? copy.includedSessionIds) !== undefined;
   });
