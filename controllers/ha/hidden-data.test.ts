@@ -20,11 +20,13 @@ test("while a synchronous copy lacks a returned volume, only data with the last 
 });
 
 test("older data need consent if another volume makes intact synchronous writes unusable", () => {
-  const disks = [{ vmid: 100, volume: "root", storageName: "tank", role: "Copy", sequence: 10, ...including }];
+  const disks = [
+    { vmid: 100, volume: "root", storageName: "tank", role: "Copy", sequence: 10, ...within, ...including },
+  ];
   const on = (state) => ({
     inventories: [{ metadata: { name: "n2" }, status: { disks, storages: [{ name: "tank", state }] } }],
   });
-  for (const older of [within, { rank: 9 }]) assert.equal(limit(older, on("Available")), Infinity);
-  for (const newer of [including, {}]) assert.equal(limit(newer, on("Available")), 5);
+  for (const older of [within, {}]) assert.equal(limit(older, on("Available")), Infinity);
+  for (const newer of [including, { includedSessionIds: ["later"] }]) assert.equal(limit(newer, on("Available")), 5);
   assert.equal(limit(within, on("Suspended")), undefined);
 });

@@ -6,7 +6,9 @@ import {
   type DataSources,
   disksOf,
   type Guest,
+  type GuestVolume,
   newVolumes,
+  precedesSealed,
   rankOf,
   requiredVolumes,
   type UsableData,
@@ -31,13 +33,14 @@ export function limitByHiddenData(guest: Guest, data: LocatedData, sources: Data
 /** Until a volume that was added again is replicated, a node reports a snapshot from before its removal. */
 function ofReturnedVolumes(guest: Guest, data: LocatedData, { cluster, jobs }: DataSources): Limit[] {
   const { id, targetNodeName } = guest.status?.synchronous ?? {};
-  const isUsed = (volume: string) =>
-    !newVolumes(guest).has(volume) && requiredVolumes(cluster, guest).some(({ name }) => name === volume);
   return jobs
     .flatMap(({ status }) => status?.copies ?? [])
     .flatMap(({ nodeName, volumeNames, creationTime }) => {
       const returned = volumesOf(guest).find(
-        ({ name, replicate }) => replicate && volumeNames?.includes(name) === false && isUsed(name),
+        ({ name, replicate }) =>
+          replicate &&
+          volumeNames?.includes(name) === false &&
+          withData(guest, cluster).some((each) => each.name === name),
       );
       if (returned === undefined) return [];
       const isSynchronous = id !== undefined && nodeName === targetNodeName;
@@ -49,23 +52,31 @@ function ofReturnedVolumes(guest: Guest, data: LocatedData, { cluster, jobs }: D
 }
 
 /** A node reports synchronous writes on a working storage, but lacks another volume or its storage. */
-function ofUnusableNodes(guest: Guest, data: LocatedData, { inventories }: DataSources): Limit[] {
+function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories }: DataSources): Limit[] {
   if (guest.status?.synchronous === undefined) return [];
   return inventories.flatMap(({ metadata, status }) => {
     const found = data[metadata.name];
     if (found === undefined || "rank" in found) return [];
+    // If a storage with a part of the data has failed, the rest is of no use.
+    const holdsData = withData(guest, cluster).some(({ storageName }) => storageName === found.volume.storageName);
+    if (found.is === "StorageFailed" && holdsData) return [];
     return disksOf(guest, status?.disks ?? []).flatMap((disk) => {
       const id = disk.includedSessionIds?.at(-1);
       const { state } = status?.storages?.find(({ name }) => name === disk.storageName) ?? {};
       if (id === undefined || state !== "Available" || disk.role === "Incomplete") return [];
       // Stamps name only the last few sessions.
-      const isLater = (copy: UsableData) => copy.sessionId !== id && copy.rank > rankOf(disk);
+      const isLater = (copy: UsableData) =>
+        copy.rank > rankOf(disk) && !precedesSealed({ ...copy, ...copy.chosen }, disk, true);
       return {
         hidingVolume: found.volume.name,
         oldestData: oldestWith(data, (copy) => includes(copy, id) || isLater(copy)),
       };
     });
   });
+}
+
+function withData(guest: Guest, cluster: DataSources["cluster"]): GuestVolume[] {
+  return requiredVolumes(cluster, guest).filter(({ name }) => !newVolumes(guest).has(name));
 }
 
 function includes({ includedSessionIds = [] }: UsableData, session: string): boolean {

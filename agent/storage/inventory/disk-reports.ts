@@ -1,5 +1,5 @@
 /** Turns the states of a guest's volumes on this node into the entries of its DiskInventory. Pure. */
-import { type DiskReport, type Guest, nodeOfDisk, pendingVolumes, volumesOf } from "../../../crds/index.ts";
+import { type DiskReport, type Guest, isSealed, nodeOfDisk, pendingVolumes, volumesOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { type HandoverRecord, newestCompleteSet } from "../../replication/jobs/index.ts";
 import { isInterim, latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
@@ -107,7 +107,9 @@ function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   // A guest start resets `sequence` to 0. A higher one marks a former copy on which the guest has not run yet.
   if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
-  return { run: stamp.run, final: true, dataTime };
+  // Promoted clones stay recognizable until the guest has started from them.
+  const { sessionId = "", includedSessionIds = [] } = stamp;
+  return { run: stamp.run, final: true, dataTime, ...(isSealed(stamp) && { sessionId, includedSessionIds }) };
 }
 
 function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, interim: _flag, ...stamp }: Stamp): Lineage {
