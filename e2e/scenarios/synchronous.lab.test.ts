@@ -167,12 +167,13 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
       assert.ok(missing === 0 || !lossless);
     });
 
-  it("keeps its session while both agents are killed, and then upgraded", async () => {
+  it("keeps its session while both agents are upgraded, and then killed", async () => {
     const { id, source, target } = await untilInSync();
     client.slowestMs = 0;
+    // New pods have no restart back-off from earlier power cuts, which could outlast the target's 30 s of trust.
+    await upgradeToCheckout(scene().lab);
     for (const host of [source, target]) await host.kill("/quorate.mjs agent/");
     await client.writesOn();
-    await upgradeToCheckout(scene().lab);
     // A run needs both agents.
     await until(
       "a run",
