@@ -4229,6 +4229,10 @@ export interface SyncRecord {
    */
   reservedRun?: number;
   /**
+   * The last session that was in sync. A later join that fails does not change it.
+   */
+  lastInSyncId?: string;
+  /**
    * The last session that was in sync, if the guest has been paused since its end.
    */
   pausedAfterId?: string;

@@ -3,11 +3,19 @@ import { test } from "node:test";
 import { limitByHiddenData } from "./hidden-data.ts";
 
 const volumes = [{ name: "root", storageName: "tank", replicate: true }];
-const status = { vmid: 100, lastNodeName: "n1", volumes, synchronous: { id: "s", targetNodeName: "n2" } };
+const status = {
+  vmid: 100,
+  lastNodeName: "n1",
+  volumes,
+  synchronous: { id: "joining", lastInSyncId: "s", targetNodeName: "n2" },
+};
 const [within, including] = [{ sessionId: "s" }, { includedSessionIds: ["s"] }];
 
 function limit(third, sources) {
-  const data = { n2: { is: "NoStorage", volume: { name: "new" } }, n3: { is: "Older", time: 5, rank: 20, ...third } };
+  const data = {
+    n2: { is: "NoStorage", volume: { name: "new" } },
+    n3: { is: "Older", time: 5, chosen: { sequence: 20 }, ...third },
+  };
   const all = { cluster: { spec: {} }, jobs: [], inventories: [], ...sources };
   return limitByHiddenData({ metadata: {}, spec: { volumes }, status }, data, all)?.oldestData;
 }

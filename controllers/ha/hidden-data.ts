@@ -32,7 +32,7 @@ export function limitByHiddenData(guest: Guest, data: LocatedData, sources: Data
 
 /** Until a volume that was added again is replicated, a node reports a snapshot from before its removal. */
 function ofReturnedVolumes(guest: Guest, data: LocatedData, { cluster, jobs }: DataSources): Limit[] {
-  const { id, targetNodeName } = guest.status?.synchronous ?? {};
+  const { lastInSyncId: id, targetNodeName } = guest.status?.synchronous ?? {};
   return jobs
     .flatMap(({ status }) => status?.copies ?? [])
     .flatMap(({ nodeName, volumeNames, creationTime }) => {
@@ -66,7 +66,7 @@ function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories
       if (id === undefined || state !== "Available" || disk.role === "Incomplete") return [];
       // Stamps name only the last few sessions.
       const isLater = (copy: UsableData) =>
-        copy.rank > rankOf(disk) && !precedesSealed({ ...copy, ...copy.chosen }, disk, true);
+        rankOf(copy.chosen) > rankOf(disk) && !precedesSealed({ ...copy, ...copy.chosen }, disk, true);
       return {
         hidingVolume: found.volume.name,
         oldestData: oldestWith(data, (copy) => includes(copy, id) || isLater(copy)),

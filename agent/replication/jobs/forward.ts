@@ -107,7 +107,7 @@ function isAhead(there: readonly VolumeState[], here: readonly VolumeState[]): b
   const [theirs, ours] = [stampOf(there), stampOf(here)];
   if (precedesSealed(ours, theirs)) return true;
   // If the stamps do not order the two, the CRM's choice of this sender stands.
-  return !precedesSealed(theirs, ours, true) && rankOf(theirs ?? {}) > rankOf(ours ?? {});
+  return ours !== undefined && !precedesSealed(theirs, ours, true) && rankOf(theirs ?? {}) > rankOf(ours);
 }
 
 /**

@@ -252,6 +252,7 @@ export class Source {
     }
     await writeRecord(this.#parts, guest, {
       state: "InSync",
+      lastInSyncId: seen.id,
       pausedAfterId: null,
       message: seen.storages.warning ?? null,
     });

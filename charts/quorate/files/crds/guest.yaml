@@ -2790,6 +2790,10 @@ spec:
                       type: integer
                       format: int64
                       description: The record is void once status.reservedRun differs. 0 stands for none.
+                    lastInSyncId:
+                      type: string
+                      maxLength: 64
+                      description: The last session that was in sync. A later join that fails does not change it.
                     pausedAfterId:
                       type: string
                       maxLength: 64
