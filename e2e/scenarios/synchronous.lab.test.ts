@@ -315,7 +315,8 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
     await inGuest("test ! -b /dev/vdc");
     await losesNothing();
     await inGuest("test -b /dev/vdc");
-    await installed.patch("replicationjob", `${GUEST}.n3`, { suspend: true });
+    // The job cannot reach its target, so its deletion must not wait for the removal of a copy.
+    await installed.patch("replicationjob", `${GUEST}.n3`, { suspend: true, removalPolicy: "Keep" });
   });
 
   it("starts a run when the TPM's state changes, and fails over with it", async () => {
