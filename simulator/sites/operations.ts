@@ -51,6 +51,8 @@ export function operate(op: Op, sites: Sites): void {
   if (takesMirroredVmid(op, cluster, sites)) return;
   if (op.only_starts === true) for (const guest of mirroredGuests(sites)) startIfNeeded(sites.primaryOf(guest), guest);
   else if (op.op === "repair") repair(op, sites);
+  // A promotion may have come between the lock and its removal.
+  else if (op.op === "service.unlock") for (const each of sites.clusters.values()) each.inject(op);
   else if (operation === undefined) cluster.inject(op);
   else {
     if (op.op !== "during") cluster.env("inject", { class: "input", cmd: op });
