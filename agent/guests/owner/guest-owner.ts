@@ -114,18 +114,11 @@ export class GuestOwner {
     if (await runsHere(drivers, guestDefinition(guest, namespace))) return;
     checks.beforeRecords(name);
     const known = await guestRecords.complete(guest, false);
-    await checks.beforeDisks(known);
-    await this.#options.sync.beforeStart(known);
-    const media = await this.#options.media.of(known, signal);
     const storage = (of: string) => storages.of(of);
-    await this.#options.replication.abortReceives(vmidOf(guest));
-    await reassignAdoptedDisks(known, storage);
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
-    await this.#options.sync.applyClones(name).catch(async (error: unknown) => {
-      // If the storage is too full to apply the synchronous copy's writes, this node lacks the data for which the CRM
-      // chose it. The reason WrongData makes the CRM choose a node again.
-      if (data && classify(error).reason === "NoSpace") throw new QuorateError("WrongData", classify(error).message);
-      await data?.verify();
+    const media = await this.#gather(known, data !== undefined, signal).catch(async (error: unknown) => {
+      // A lost storage can fail any step. It must lead to a wait or a failover, and not use up the start attempts.
+      if (!(error instanceof StartRefused)) await data?.verify();
       throw error;
     });
     await data?.verify();
@@ -158,6 +151,23 @@ export class GuestOwner {
       permit.ended(name);
     }
     await removeTakeOver(host, namespace, name);
+  }
+
+  /** Checks that the guest may use its disks, and completes the data on this node. @returns the guest's media */
+  async #gather(guest: Guest, isChosen: boolean, signal: AbortSignal) {
+    const { checks, sync, replication, storages } = this.#options;
+    await checks.beforeDisks(guest);
+    await sync.beforeStart(guest);
+    const media = await this.#options.media.of(guest, signal);
+    await replication.abortReceives(vmidOf(guest));
+    await reassignAdoptedDisks(guest, (storage) => storages.of(storage));
+    await sync.applyClones(guest.metadata.name).catch((error: unknown) => {
+      // If the storage is too full to apply the synchronous copy's writes, this node lacks the data for which the CRM
+      // chose it. The reason WrongData makes the CRM choose a node again.
+      const { reason, message } = classify(error);
+      throw isChosen && reason === "NoSpace" ? new QuorateError("WrongData", message) : error;
+    });
+    return media;
   }
 
   /** Stops the guest, then replicates its last writes to all reachable copies. */
