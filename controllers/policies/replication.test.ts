@@ -45,6 +45,19 @@ describe("a ReplicationPolicy", () => {
     assert.deepEqual(world.written, [], "at rest nothing is written");
   });
 
+  it("chooses a declared node only once it has had an agent", () => {
+    const world = new World();
+    const agent = (reason) => ({ conditions: [{ type: "AgentReady", status: "False", reason, message: "" }] });
+    world.status("ClusterNode", "n2", agent("NoAgent"));
+    world.guest("web1", "n1", { tier: "web" });
+    world.apply(KIND, "web", { guestSelector: WEB, targets: { count: 2 } });
+    world.settle();
+    assert.deepEqual(world.names("ReplicationJob"), ["web1.n3"]);
+    world.status("ClusterNode", "n2", agent("Fenced"));
+    world.settle();
+    assert.deepEqual(world.names("ReplicationJob").sort(), ["web1.n2", "web1.n3"]);
+  });
+
   it("with an interval replaces a copy between two writes of the new job's status", () => {
     const world = started({ intervalSeconds: 5, targets: { count: 2 } });
     assert.equal(world.jobs()[0]?.spec.intervalSeconds, 5);
