@@ -9,6 +9,7 @@ import {
   UNKNOWN_TIME,
 } from "../../crds/index.ts";
 import { dataOf, freshness } from "./data-loss.ts";
+import { limitTo } from "./limit-to.ts";
 import type { GuestRecord } from "./step/index.ts";
 
 const at = (minute: number) => Date.parse(`2026-12-24T10:${minute}:00Z`);
@@ -50,11 +51,15 @@ describe("the data of a guest", () => {
   });
 
   it("must not predate the last run that lacked a volume which was added again", () => {
-    const without = [{ ...jobs[0], status: { copies: [{ ...jobs[0].status.copies[0], volumeNames: ["other"] }] } }];
-    assert.deepEqual(
-      [web1({}, without).data.oldestData, web1({ limit: 60 }, without).data.oldestData],
-      [at(49), at(54)],
-    );
+    const without = [{ ...jobs[0], status: { copies: [{ ...jobs[0].status.copies[0], nodeName: "n4", volumeNames: ["other"] }] } }];
+    const limits = [{}, { limit: 60 }].map((spec) => web1(spec, [...without, ...jobs]).data.oldestData);
+    assert.deepEqual(limits, [at(50), at(54)]);
+  });
+
+  it("admit no rejected copy whose time equals that of an accepted one", () => {
+    const copy = (rank) => ({ is: "Older", rank, time: at(50), chosen: {} });
+    const { data, oldestData } = limitTo({ n2: copy(2), n3: copy(1) }, ({ rank }) => rank === 2);
+    assert.deepEqual([data.n2.time >= oldestData, data.n3.time >= oldestData], [true, false]);
   });
 
   it("is the oldest of all where a clock that was ahead has stamped it", () => {

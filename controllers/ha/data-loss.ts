@@ -25,6 +25,7 @@ import { Memo, onceForEach } from "../../lib/memo.ts";
 import { longestPause, parseSchedule } from "../../lib/schedule/index.ts";
 import type { Finding } from "../conditions.ts";
 import { limitByHiddenData } from "./hidden-data.ts";
+import { includesSession, limitTo } from "./limit-to.ts";
 import { dataLocator, type LocatedData } from "./located-data.ts";
 import type { GuestRecord, GuestView } from "./step/index.ts";
 
@@ -84,7 +85,8 @@ export function dataOf(
     return { ...known, ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
   const limit = byAge === undefined ? limitByPeer(mirror, guest, jobs) : { oldestData: byAge };
   const byHidden = limitByHiddenData(guest, found, { ...sources, jobs });
-  return { ...known, ...(byHidden && byHidden.oldestData > (limit.oldestData ?? 0) ? byHidden : limit) };
+  if (byHidden === undefined) return { ...known, ...limit };
+  return { ...known, data: byHidden.data, ...(byHidden.oldestData > (limit.oldestData ?? 0) ? byHidden : limit) };
 }
 
 const volumesLeftBehind = new Memo<Data["leftBehind"]>();
@@ -93,22 +95,15 @@ const volumesLeftBehind = new Memo<Data["leftBehind"]>();
  * With `onTargetFailure: Pause`, older data need consent. The target's data are exempt if they include the last session,
  * and the guest has not written since: they count as older only because the target cannot confirm them.
  */
-function limitByPause(guest: Guest, data: NonNullable<Data["data"]>, { cluster }: DataPlaces, byAge = 0): Data {
+function limitByPause(guest: Guest, data: LocatedData, { cluster }: DataPlaces, byAge = 0): Data {
   const { state, id, pausedAfterId, run, targetNodeName = "" } = guest.status?.synchronous ?? {};
   const [last = "", target] = [state === "InSync" ? id : pausedAfterId, data[targetNodeName]];
-  if (run !== currentRun(guest) || target?.is !== "Older" || !target.includedSessionIds?.includes(last))
+  if (run !== currentRun(guest) || target?.is !== "Older" || !includesSession(target, last))
     return { oldestData: Infinity };
   // An etcd restore can bring the record back after the guest has written alone. The age limit covers an undetected one.
   if (predatesRestore(cluster, target.chosen.dataTime) || (state === "InSync" && target.time < byAge))
     return { oldestData: Infinity };
-  // Another node's copy must not pass the limit by its time alone.
-  const ordered = Object.entries(data).map(([node, each]) => [
-    node,
-    each.is === "Older" && !each.includedSessionIds?.includes(last)
-      ? { ...each, time: Math.min(each.time, target.time - 1) }
-      : each,
-  ]);
-  return { data: Object.fromEntries(ordered), oldestData: target.time };
+  return limitTo(data, (copy) => includesSession(copy, last) && copy.time >= target.time);
 }
 
 /**

@@ -14,24 +14,33 @@ import {
   type UsableData,
   volumesOf,
 } from "../../crds/index.ts";
+import { includesSession, limitTo } from "./limit-to.ts";
 import type { LocatedData } from "./located-data.ts";
 
 /** How far the time in a node's report may lag behind that in the job's status. */
 const REPORT_LAG_MS = 60_000;
 
-interface Limit {
+interface Requirement {
   readonly hidingVolume: string;
-  /** The time of the oldest data that are as new as the hidden ones. */
-  readonly oldestData: number;
+  /** Whether the copy is as new as the hidden data. */
+  readonly accepts: (copy: UsableData) => boolean;
 }
 
+type Limit = ReturnType<typeof limitTo> & { readonly hidingVolume: string };
+
 export function limitByHiddenData(guest: Guest, data: LocatedData, sources: DataSources): Limit | undefined {
-  const limits = [...ofReturnedVolumes(guest, data, sources), ...ofUnusableNodes(guest, data, sources)];
-  return limits.sort((a, b) => b.oldestData - a.oldestData)[0];
+  const unmet = [...ofReturnedVolumes(guest, sources), ...ofUnusableNodes(guest, data, sources)].filter(({ accepts }) =>
+    Object.values(data).some((copy) => copy.is === "Older" && !accepts(copy)),
+  );
+  if (unmet[0] === undefined) return undefined;
+  return {
+    ...limitTo(data, (copy) => unmet.every(({ accepts }) => accepts(copy))),
+    hidingVolume: unmet[0].hidingVolume,
+  };
 }
 
 /** Until a volume that was added again is replicated, a node reports a snapshot from before its removal. */
-function ofReturnedVolumes(guest: Guest, data: LocatedData, { cluster, jobs }: DataSources): Limit[] {
+function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requirement[] {
   const { lastInSyncId: id, targetNodeName } = guest.status?.synchronous ?? {};
   return jobs
     .flatMap(({ status }) => status?.copies ?? [])
@@ -44,15 +53,18 @@ function ofReturnedVolumes(guest: Guest, data: LocatedData, { cluster, jobs }: D
       );
       if (returned === undefined) return [];
       const isSynchronous = id !== undefined && nodeName === targetNodeName;
-      const oldestData = isSynchronous
-        ? oldestWith(data, (copy) => includes(copy, id))
-        : Date.parse(creationTime) - REPORT_LAG_MS;
-      return { hidingVolume: returned.name, oldestData };
+      // Both times are uncorrected readings of the source's clock.
+      const isRecent = ({ chosen }: UsableData) =>
+        Date.parse(chosen.dataTime ?? "") >= Date.parse(creationTime) - REPORT_LAG_MS;
+      return {
+        hidingVolume: returned.name,
+        accepts: (copy) => (isSynchronous ? includesSession(copy, id) : isRecent(copy)),
+      };
     });
 }
 
 /** A node reports synchronous writes on a working storage, but lacks another volume or its storage. */
-function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories }: DataSources): Limit[] {
+function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories }: DataSources): Requirement[] {
   if (guest.status?.synchronous === undefined) return [];
   return inventories.flatMap(({ metadata, status }) => {
     const found = data[metadata.name];
@@ -69,7 +81,7 @@ function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories
         rankOf(copy.chosen) > rankOf(disk) && !precedesSealed({ ...copy, ...copy.chosen }, disk, true);
       return {
         hidingVolume: found.volume.name,
-        oldestData: oldestWith(data, (copy) => includes(copy, id) || isLater(copy)),
+        accepts: (copy) => includesSession(copy, id) || isLater(copy),
       };
     });
   });
@@ -77,13 +89,4 @@ function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories
 
 function withData(guest: Guest, cluster: DataSources["cluster"]): GuestVolume[] {
   return requiredVolumes(cluster, guest).filter(({ name }) => !newVolumes(guest).has(name));
-}
-
-function includes({ includedSessionIds = [] }: UsableData, session: string): boolean {
-  return includedSessionIds.includes(session);
-}
-
-/** The time of the oldest copy that passes the test. Infinity if there is none. */
-function oldestWith(data: LocatedData, test: (copy: UsableData) => boolean): number {
-  return Math.min(...Object.values(data).flatMap((copy) => (copy.is === "Older" && test(copy) ? copy.time : [])));
 }

@@ -63,7 +63,8 @@ export function recover(guest: Case, world: World): Change | undefined {
   const known = running ?? boundElsewhere(guest, world);
   const { forwarding, ...rest } = record;
   const anywhere = { ...rest, triedNodes: [] };
-  const best = place(id, record, "recover", world).node ?? place(id, anywhere, "recover", world).node;
+  const untried = forwarding || record.triedNodes.length > 0 ? place(id, record, "recover", world).node : undefined;
+  const best = untried ?? place(id, anywhere, "recover", world).node;
   const node = known ?? best ?? place(id, anywhere, "receive", world).node;
   const detour = known === undefined ? viaNodeWithNewestData(guest, node, world) : undefined;
   if (detour !== undefined) return detour;
