@@ -29,7 +29,7 @@ export async function promote(
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
   const { name, uid } = known.metadata;
   const { volume } = stored.volume;
-  const replace = async () => {
+  const check = async () => {
     const key = { namespace, name };
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
     const placed = storageOfVolume({ stored, guest });
@@ -50,10 +50,19 @@ export async function promote(
       throw refused(
         `${resource ? "HA is to keep" : "Quorate is to keep"} ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,
       );
+    return { storage, points: storage.recoveryPoints };
+  };
+  const replace = async () => {
+    const { storage, points } = await check();
     const source = await keeper.recoveryPoints.open(stored.name);
     await storage.activate(stored.volume, uid);
-    await storage.recoveryPoints.replace(stored.volume, source.path, clock.wallMs());
+    await points.replace(stored.volume, source.path, clock.wallMs());
   };
-  await stopped.whileStopped(name, { name: `of recovery point ${stored.name}`, confirm }, replace, signal);
+  // A refusal must come before `whileStopped` marks the guest's copies as outdated.
+  const admit = async () => {
+    await confirm();
+    await check();
+  };
+  await stopped.whileStopped(name, { name: `of recovery point ${stored.name}`, confirm: admit }, replace, signal);
   await parts.finalSync(known, signal);
 }
