@@ -2,7 +2,7 @@
  * The cases in which a violated invariant is a documented limit and not a bug. Each covers only the affected host or
  * guest, and names its section of the manual. Try to fix the product before widening one.
  */
-import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
+
 import {
   ADOPT_ANNOTATION,
   CLUSTER_NODES,
@@ -16,6 +16,7 @@ import {
 import { LEASES, leaseHolder, NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
+import { eligibleNodes } from "./eligible-nodes.ts";
 import { START_MS } from "./host/guest-units.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
@@ -128,6 +129,18 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "its host's watchdog did not fire, so the host starts nothing and cannot be fenced until it reboots",
     see: "troubleshooting.md#the-watchdog-is-not-armed",
     applies: awaitsReset,
+  },
+  "witness-not-reset": {
+    rules: /^data\.unused/,
+    because: "the proof that its host is off needs the vote of a fenced host whose watchdog did not fire",
+    see: "concepts/fencing.md#assumptions",
+    applies: (failure) => {
+      const { details, world, ops } = failure;
+      const members = world.names.filter((name) => world.isMember(name));
+      const witnesses = members.filter((name) => !hasOutlivedFence(name, world, ops));
+      const areTooFew = witnesses.length < members.length && !world.corosync.isMajority(witnesses, members);
+      return details.unfenced !== undefined && areTooFew && !hasOtherProof(failure);
+    },
   },
   "false-confirmation": {
     rules: /^guest\.runs-twice/,
@@ -290,7 +303,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "its rules leave it no node as the others are placed",
     see: "how-to/ha.md#rules",
     isHarmful: true,
-    applies: ({ subject, world }) => !hasEligibleNode(subject, world),
+    applies: ({ subject, world }) => eligibleNodes(subject, world).length === 0,
   },
 };
 
@@ -369,21 +382,4 @@ function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: readonly Op[
     else if (op.op === "store.restore" || deletes(op, "ClusterNode", node)) needsDevice = false;
     return isBroken && !needsDevice;
   });
-}
-
-/** Whether HARules and HAGroups allow the guest on any powered host, with every other guest left where it is. */
-function hasEligibleNode(guest: string, { scenario, api, nodes }: Stage): boolean {
-  const resources = new Map(api.all(HA_RESOURCES).map((resource) => [resource.metadata.name, resource]));
-  const groupOf = new Map(
-    [...resources].flatMap(([each, { spec }]) => (spec.groupName ? [[each, spec.groupName]] : [])),
-  );
-  const { compiled } = compileRules(scenario.rules as readonly Rule[], nodes.size, scenario.groups, groupOf);
-  const preference = compiled.preference.get(guest);
-  const partners = (compiled.apart.get(guest) ?? []).map((partner) => resources.get(partner)?.status);
-  return [...nodes.values()].some(
-    ({ name, power }) =>
-      power &&
-      (preference?.strict !== true || name in preference.nodes) &&
-      !partners.some((status) => status?.nodeName === name || status?.targetNodeName === name),
-  );
 }

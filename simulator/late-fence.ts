@@ -22,10 +22,12 @@ import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";
 import type { Disks, Writer } from "./disks/disks.ts";
+import { eligibleNodes } from "./eligible-nodes.ts";
 import type { Details } from "./exemptions.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Judge } from "./judge.ts";
+import type { Scenario } from "./scenario.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 /**
@@ -48,6 +50,7 @@ const GIVE_UP_MS = 8_000;
 const UNSTOPPABLE_MS = 120_000;
 
 export interface WatchedWorld {
+  readonly scenario: Scenario;
   readonly time: VirtualTime;
   readonly api: MemoryApi;
   readonly corosync: Corosync;
@@ -251,15 +254,18 @@ export class LateFence {
     };
   }
 
-  /** Whether none of the node's running guests has usable data on another host. An isolated node then keeps them up. */
+  /** Whether no other host has the data of a running guest and may take it. An isolated node then keeps its guests up. */
   #hasOnlyData(node: string): boolean {
-    const { api, disks, guests, nodes } = this.#world;
-    const others = [...nodes.values()].filter(
-      (host) => host.name !== node && this.#speaks(host) && !host.isInMaintenance(api),
-    );
-    const pools = others.flatMap(({ name }) => (disks.pool(name).state === "Available" ? disks.at(name) : []));
+    const { api, disks, guests } = this.#world;
+    const canTake = (host: SimulatedNode, { volumes }: Writer) =>
+      host.name !== node &&
+      this.#speaks(host) &&
+      !host.isInMaintenance(api) &&
+      disks.pool(host.name).state === "Available" &&
+      disks.at(host.name).startable(volumes) !== undefined;
     const running = [...guests.runningOn(node)].map((name) => disks.writers.get(name));
-    const isOnlyHere = (guest: Writer | undefined) => guest && !pools.some((pool) => pool.startable(guest.volumes));
+    const isOnlyHere = (guest: Writer | undefined) =>
+      guest && !eligibleNodes(guest.name, this.#world).some((host) => canTake(host, guest));
     return running.length > 0 && running.every(isOnlyHere);
   }
 
