@@ -11,9 +11,11 @@ import {
   precedesSealed,
   rankOf,
   requiredVolumes,
+  UNKNOWN_TIME,
   type UsableData,
   volumesOf,
 } from "../../crds/index.ts";
+import { Memo } from "../../lib/memo.ts";
 import { includesSession, limitTo } from "./limit-to.ts";
 import type { LocatedData } from "./located-data.ts";
 
@@ -28,7 +30,14 @@ interface Requirement {
 
 type Limit = ReturnType<typeof limitTo> & { readonly hidingVolume: string };
 
+const limits = new Memo<Limit | undefined>();
+
+/** @param data the result of `dataLocator`, whose identity changes with everything that matters in `sources` */
 export function limitByHiddenData(guest: Guest, data: LocatedData, sources: DataSources): Limit | undefined {
+  return limits.get(guest, [data], () => limitOf(guest, data, sources));
+}
+
+function limitOf(guest: Guest, data: LocatedData, sources: DataSources): Limit | undefined {
   const unmet = [...ofReturnedVolumes(guest, sources), ...ofUnusableNodes(guest, data, sources)].filter(({ accepts }) =>
     Object.values(data).some((copy) => copy.is === "Older" && !accepts(copy)),
   );
@@ -54,8 +63,8 @@ function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requir
       if (returned === undefined) return [];
       const isSynchronous = id !== undefined && nodeName === targetNodeName;
       // Both times are uncorrected readings of the source's clock.
-      const isRecent = ({ chosen }: UsableData) =>
-        Date.parse(chosen.dataTime ?? "") >= Date.parse(creationTime) - REPORT_LAG_MS;
+      const isRecent = ({ chosen, time }: UsableData) =>
+        time !== UNKNOWN_TIME && Date.parse(chosen.dataTime ?? "") >= Date.parse(creationTime) - REPORT_LAG_MS;
       return {
         hidingVolume: returned.name,
         accepts: (copy) => (isSynchronous ? includesSession(copy, id) : isRecent(copy)),
@@ -65,13 +74,12 @@ function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requir
 
 /** A node reports synchronous writes on a working storage, but lacks another volume or its storage. */
 function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories }: DataSources): Requirement[] {
-  if (guest.status?.synchronous === undefined) return [];
   return inventories.flatMap(({ metadata, status }) => {
     const found = data[metadata.name];
     if (found === undefined || "rank" in found) return [];
     // If a storage with a part of the data has failed, the rest is of no use.
-    const holdsData = withData(guest, cluster).some(({ storageName }) => storageName === found.volume.storageName);
-    if (found.is === "StorageFailed" && holdsData) return [];
+    const isOnIt = ({ storageName }: GuestVolume) => storageName === found.volume.storageName;
+    if (found.is === "StorageFailed" && withData(guest, cluster).some(isOnIt)) return [];
     return disksOf(guest, status?.disks ?? []).flatMap((disk) => {
       const id = disk.includedSessionIds?.at(-1);
       const { state } = status?.storages?.find(({ name }) => name === disk.storageName) ?? {};

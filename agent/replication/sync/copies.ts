@@ -10,7 +10,13 @@ import {
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
 import { boolean, list, number, PATHS, record, StateFile, text } from "../../runtime/index.ts";
-import { afterSession, type GuestVolume, type Stamp, stampOfSalvaged } from "../../storage/drivers/index.ts";
+import {
+  afterSession,
+  type GuestVolume,
+  type Stamp,
+  stampOfSalvaged,
+  type VolumeState,
+} from "../../storage/drivers/index.ts";
 import type { Session } from "./mechanics/index.ts";
 
 export const READ_EVERY_MS = 5_000;
@@ -164,12 +170,23 @@ export class SyncCopies {
     else this.#all.set(guest, copy);
   }
 
+  /** Returns a test for a copy that has neither one of the guest's complete clones nor a snapshot from their session. */
+  async outsideSession(vmid: number): Promise<(copy: VolumeState) => boolean> {
+    const { id: session, isStamped, wasInSync, volumes = [] } = (await this.ofVmid(vmid)) ?? {};
+    if (!isStamped || !wasInSync) return () => false;
+    return ({ id, versions }) =>
+      !volumes.some(({ volume }) => volume === id.volume) &&
+      !versions.some(({ stamp }) => stamp?.sessionId === session);
+  }
+
   /** Amends a guest's DiskInventory entries to show its synchronous copy, which is newer than the last snapshot. */
   async shownIn(reports: readonly DiskReport[], guest: Guest): Promise<readonly DiskReport[]> {
     const copy = await this.ofVmid(guest.status?.vmid ?? 0);
     if (copy === undefined) return reports;
     const isCovered = ({ volume, storageName }: DiskReport) => covers(copy, volume, storageName);
-    const isAdded = ({ volume }: DiskReport) => isAddedSince(copy, guest, volume);
+    const isAdded = ({ volume, snapshotName }: DiskReport) =>
+      isAddedSince(copy, guest, volume) &&
+      reports.some((each) => isCovered(each) && each.snapshotName === snapshotName);
     const cloned = reports.filter((report) => report.role === "Copy" && (isCovered(report) || isAdded(report)));
     const stamp = stampOfClones(
       copy,
