@@ -57,7 +57,7 @@ export function isOnline(node: ClusterNode | undefined): boolean {
 
 /** A ClusterNode may be declared long before its host exists. */
 export function hasHadAgent(node: ClusterNode | undefined): boolean {
-  return (findCondition(node, "AgentReady")?.reason ?? "NoAgent") !== "NoAgent";
+  return isOnline(node) || ["AgentLost", "Fenced"].includes(findCondition(node, "AgentReady")?.reason ?? "");
 }
 
 /** Whether a synchronous job is in sync, or its guest can only be replicated asynchronously. */

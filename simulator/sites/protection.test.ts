@@ -64,6 +64,18 @@ describe("a promoted guest", () => {
 });
 
 if (LONG)
+  it("a mirrored guest waits for a pool that is imported late", async () => {
+    using sites = await TwoSites.mirrored();
+    await edit(sites.a, HA_RESOURCES, GUEST, { spec: { state: "Stopped" } });
+    await sites.until("the stop", () => resourceAt(sites.a)?.status?.state === "Stopped");
+    sites.disks.setPool("a1", "Missing");
+    await edit(sites.a, HA_RESOURCES, GUEST, { spec: { state: "Started" } });
+    await sites.run(30);
+    sites.disks.setPool("a1", "Available");
+    await sites.until("the start", () => sites.runsAt === "a", 30);
+  });
+
+if (LONG)
   it("a standby host that returns with its copy replaces a receiver without one", async () => {
     using sites = await TwoSites.mirrored({ hosts: 3, copies: 1 });
     const { b } = sites;

@@ -118,7 +118,7 @@ export class GuestOwner {
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
     const media = await this.#gather(known, data !== undefined, signal).catch(async (error: unknown) => {
       // A lost storage can fail any step. It must lead to a wait or a failover, and not use up the start attempts.
-      if (!(error instanceof StartRefused)) await data?.verify();
+      if (!(error instanceof StartRefused) && classify(error).reason !== "WrongData") await data?.verify();
       throw error;
     });
     await data?.verify();

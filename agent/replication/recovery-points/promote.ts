@@ -50,11 +50,10 @@ export async function promote(
       throw refused(
         `${resource ? "HA is to keep" : "Quorate is to keep"} ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,
       );
-    return { storage, points: storage.recoveryPoints };
+    return { storage, points: storage.recoveryPoints, source: await keeper.recoveryPoints.open(stored.name) };
   };
   const replace = async () => {
-    const { storage, points } = await check();
-    const source = await keeper.recoveryPoints.open(stored.name);
+    const { storage, points, source } = await check();
     await storage.activate(stored.volume, uid);
     await points.replace(stored.volume, source.path, clock.wallMs());
   };
