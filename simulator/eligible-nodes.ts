@@ -3,10 +3,14 @@ import { HA_RESOURCES } from "../crds/index.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Stage } from "./stage.ts";
 
-/** The powered hosts on which HARules and HAGroups allow the guest, with every other guest left where it is. */
+/**
+ * The powered hosts on which HARules and HAGroups allow the guest, with every other guest left where it is.
+ * @param onlyStarted ignore guests that should not run
+ */
 export function eligibleNodes(
   guest: string,
   { scenario, api, nodes }: Pick<Stage, "scenario" | "api" | "nodes">,
+  onlyStarted = false,
 ): SimulatedNode[] {
   const resources = new Map(api.all(HA_RESOURCES).map((resource) => [resource.metadata.name, resource]));
   const groupOf = new Map(
@@ -14,7 +18,10 @@ export function eligibleNodes(
   );
   const { compiled } = compileRules(scenario.rules as readonly Rule[], nodes.size, scenario.groups, groupOf);
   const preference = compiled.preference.get(guest);
-  const partners = (compiled.apart.get(guest) ?? []).map((partner) => resources.get(partner)?.status);
+  const partners = (compiled.apart.get(guest) ?? [])
+    .map((partner) => resources.get(partner))
+    .filter((partner) => !onlyStarted || partner?.spec.state === "Started")
+    .map((partner) => partner?.status);
   return [...nodes.values()].filter(
     ({ name, power }) =>
       power &&

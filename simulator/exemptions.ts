@@ -137,8 +137,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: (failure) => {
       const { details, world, ops } = failure;
       const members = world.names.filter((name) => world.isMember(name));
-      const witnesses = members.filter((name) => !hasOutlivedFence(name, world, ops));
-      const areTooFew = witnesses.length < members.length && !world.corosync.isMajority(witnesses, members);
+      const wasFenced = (node: string) =>
+        world.recorder.events.some(({ kind, subject }) => kind === "fence.acknowledged" && subject === node);
+      const witnesses = members.filter((name) => !(hasOutlivedFence(name, world, ops) && wasFenced(name)));
+      const areTooFew = world.corosync.isMajority(members, members) && !world.corosync.isMajority(witnesses, members);
       return details.unfenced !== undefined && areTooFew && !hasOtherProof(failure);
     },
   },

@@ -254,19 +254,22 @@ export class LateFence {
     };
   }
 
-  /** Whether no other host has the data of a running guest and may take it. An isolated node then keeps its guests up. */
+  /** Whether each running guest lacks a copy, or a host that may take it. An isolated node then keeps its guests up. */
   #hasOnlyData(node: string): boolean {
-    const { api, disks, guests } = this.#world;
-    const canTake = (host: SimulatedNode, { volumes }: Writer) =>
-      host.name !== node &&
-      this.#speaks(host) &&
-      !host.isInMaintenance(api) &&
-      disks.pool(host.name).state === "Available" &&
-      disks.at(host.name).startable(volumes) !== undefined;
+    const { api, disks, guests, nodes } = this.#world;
+    const others = [...nodes.values()].filter(
+      (host) =>
+        host.name !== node &&
+        this.#speaks(host) &&
+        !host.isInMaintenance(api) &&
+        disks.pool(host.name).state === "Available",
+    );
+    const canFailOver = ({ name, volumes }: Writer) => {
+      const eligible = eligibleNodes(name, this.#world, true).filter((host) => others.includes(host));
+      return eligible.length > 0 && others.some((host) => disks.at(host.name).startable(volumes));
+    };
     const running = [...guests.runningOn(node)].map((name) => disks.writers.get(name));
-    const isOnlyHere = (guest: Writer | undefined) =>
-      guest && !eligibleNodes(guest.name, this.#world).some((host) => canTake(host, guest));
-    return running.length > 0 && running.every(isOnlyHere);
+    return running.length > 0 && running.every((guest) => guest && !canFailOver(guest));
   }
 
   #reportsContact(host: SimulatedNode): boolean {

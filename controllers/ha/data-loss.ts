@@ -209,7 +209,11 @@ export function freshness(
   const [newest] = copies;
   if (newest === undefined) {
     const waits = isLost ? `it waits for ${node}` : `if ${node} is lost, it waits until ${node} is back`;
-    const why = unreplicatedVolume(data, isOther);
+    const why =
+      unreplicatedVolume(data, isOther) ||
+      (limits.hidingVolume
+        ? `. Its newest copy lacks volume "${limits.hidingVolume}"; to use it, undo the last change of that volume`
+        : "");
     const copy = unusableCopies(data, node, `kubectl quorate why ${name} -n ${namespace}`);
     const message = `no other node that may take it now has a copy of its data: ${waits}${why}${copy}`;
     return finding("False", "NoCopy", message);

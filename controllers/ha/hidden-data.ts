@@ -38,9 +38,10 @@ export function limitByHiddenData(guest: Guest, data: LocatedData, sources: Data
 }
 
 function limitOf(guest: Guest, data: LocatedData, sources: DataSources): Limit | undefined {
-  const unmet = [...ofReturnedVolumes(guest, sources), ...ofUnusableNodes(guest, data, sources)].filter(({ accepts }) =>
-    Object.values(data).some((copy) => copy.is === "Older" && !accepts(copy)),
-  );
+  const older = Object.values(data).filter((copy): copy is UsableData => copy.is === "Older");
+  const all = [...ofReturnedVolumes(guest, sources), ...ofUnusableNodes(guest, data, sources)];
+  // Without any usable copy, the limit still names the volume for the condition `Fresh`.
+  const unmet = all.filter(({ accepts }) => older.length === 0 || !older.every(accepts));
   if (unmet[0] === undefined) return undefined;
   return {
     ...limitTo(data, (copy) => unmet.every(({ accepts }) => accepts(copy))),
@@ -48,12 +49,11 @@ function limitOf(guest: Guest, data: LocatedData, sources: DataSources): Limit |
   };
 }
 
-/** Until a volume that was added again is replicated, a node reports a snapshot from before its removal. */
+/** Until a volume that was added again is replicated, an asynchronous copy shows a snapshot from before its removal. */
 function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requirement[] {
-  const { lastInSyncId: id, targetNodeName } = guest.status?.synchronous ?? {};
   return jobs
     .flatMap(({ status }) => status?.copies ?? [])
-    .flatMap(({ nodeName, volumeNames, creationTime }) => {
+    .flatMap(({ volumeNames, creationTime }) => {
       const returned = volumesOf(guest).find(
         ({ name, replicate }) =>
           replicate &&
@@ -61,14 +61,10 @@ function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requir
           withData(guest, cluster).some((each) => each.name === name),
       );
       if (returned === undefined) return [];
-      const isSynchronous = id !== undefined && nodeName === targetNodeName;
       // Both times are uncorrected readings of the source's clock.
-      const isRecent = ({ chosen, time }: UsableData) =>
+      const accepts = ({ chosen, time }: UsableData) =>
         time !== UNKNOWN_TIME && Date.parse(chosen.dataTime ?? "") >= Date.parse(creationTime) - REPORT_LAG_MS;
-      return {
-        hidingVolume: returned.name,
-        accepts: (copy) => (isSynchronous ? includesSession(copy, id) : isRecent(copy)),
-      };
+      return { hidingVolume: returned.name, accepts };
     });
 }
 

@@ -302,24 +302,20 @@ if (LONG) {
       if (node === "node1") assert.deepEqual([state, kept.length, records.at(-1).t > 120], ["InSync", 2, true]);
     });
 
-  test("a returned volume does not let an older copy start, even if the synchronous job is deleted", async () => {
-    const guest = { ...withThird("Continue", { schedule: "daily" }), volumes: 2, hot_plug: false };
-    const without = { 15: { ...link(false), node: "node3" }, 18: want("stopped"), 25: remove, 45: want("started") };
-    const lost = {
-      80: power("node1"),
-      82: [
-        { ...add, name: "disk2" },
-        { ...link(true), node: "node3" },
-      ],
-    };
-    const drop = (world) => {
-      const { name } = world.api.all(REPLICATION_JOBS).find(({ spec }) => spec.mode === "Synchronous").metadata;
-      change(world, REPLICATION_JOBS, name, { spec: { removalPolicy: "Keep" } });
-      deleteObject(world, REPLICATION_JOBS, name);
-    };
-    const { events, start } = await observe({ ...without, ...lost, 150: remove }, 230, { guest, acts: { 85: drop } });
-    assert.deepEqual([start[0], of(events, "data.start").filter(({ t }) => t > 80 && t < 150)], ["node2", []]);
-  });
+  for (const [holder, end] of Object.entries({ clones: {}, "a final snapshot": { 70: want("stopped") } }))
+    test(`a returned volume does not hide ${holder}, even if the synchronous job is deleted`, async () => {
+      const guest = { ...withThird("Continue", { schedule: "daily" }), hot_plug: false };
+      const before = { 12: { op: "snapshot.take", service }, 20: { ...link(false), node: "node3" } };
+      const without = { 22: want("stopped"), 35: remove, 45: want("started"), ...end };
+      const lost = { 90: power("node1"), 92: [{ ...add, name: "disk2" }, want("started")], 180: remove };
+      const drop = (world) => {
+        const { name } = world.api.all(REPLICATION_JOBS).find(({ spec }) => spec.mode === "Synchronous").metadata;
+        change(world, REPLICATION_JOBS, name, { spec: { removalPolicy: "Keep" } });
+        deleteObject(world, REPLICATION_JOBS, name);
+      };
+      const { events, start } = await observe({ ...before, ...without, ...lost }, 260, { guest, acts: { 95: drop } });
+      assert.deepEqual([start, of(events, "data.start").filter(({ t }) => t > 90 && t < 180)], [["node2", 0], []]);
+    });
 
   test("a volume that is added again waits for its copy", async () => {
     const steps = { 20: remove, 40: { ...link(true), seconds: 40 }, 45: { ...add, name: "disk2" }, 75: power("node1") };

@@ -14,7 +14,7 @@ import {
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
-import { newestCompleteSet, recoverHandover } from "../../replication/jobs/index.ts";
+import { newestCompleteSet, outsideLastRun, recoverHandover } from "../../replication/jobs/index.ts";
 import { mapSettled } from "../../runtime/index.ts";
 import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/index.ts";
 import { type Guests, guestDefinition, vmidOf } from "../drivers/index.ts";
@@ -131,6 +131,12 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   }
   const job = replicas.at(-1)?.replicaOf;
   if (job === undefined) return true;
+  const [returned] = outsideLastRun(replicas);
+  if (returned !== undefined)
+    throw new QuorateError(
+      "DataMissing",
+      `the newest copy of Guest "${name}" on ${node} lacks volume "${returned}"; remove that volume from the spec to start from it`,
+    );
   const set = newestCompleteSet(replicas);
   if (set === undefined) {
     throw new QuorateError(

@@ -12,6 +12,7 @@ export { NodeReplication, type NodeReplicationOptions } from "./node-replication
 export { epochOn, newestCompleteSet } from "./planner.ts";
 export { ProgressReporter } from "./progress-reporter.ts";
 export type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
+export { outsideLastRun } from "./returned-volumes.ts";
 export { replicate } from "./run.ts";
 export { SnapshotMutex } from "./snapshot-mutex.ts";
 export type { ReplicationTarget, VolumeStream } from "./target.ts";

@@ -4,6 +4,7 @@ import { rfc3339 } from "../../../lib/kube/index.ts";
 import { takeSet } from "../../protection/snapshots/index.ts";
 import {
   type GuestVolume,
+  hasSessions,
   idleStamp,
   inspectVolumes,
   isUserId,
@@ -196,7 +197,7 @@ class Run {
     const atRest = (await this.#parts.isAtRest?.()) === true;
     const wallMs = observedMs ?? this.#clock.wallMs();
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs, after }), this.#request];
-    if (mirror === undefined) return stamp;
+    if (mirror === undefined) return stamp && hasSessions(stamp) ? { ...stamp, volumes: disks.length } : stamp;
     if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);

@@ -10,13 +10,7 @@ import {
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
 import { boolean, list, number, PATHS, record, StateFile, text } from "../../runtime/index.ts";
-import {
-  afterSession,
-  type GuestVolume,
-  type Stamp,
-  stampOfSalvaged,
-  type VolumeState,
-} from "../../storage/drivers/index.ts";
+import { afterSession, type GuestVolume, type Stamp, stampOfSalvaged } from "../../storage/drivers/index.ts";
 import type { Session } from "./mechanics/index.ts";
 
 export const READ_EVERY_MS = 5_000;
@@ -168,15 +162,6 @@ export class SyncCopies {
     await (copy === undefined ? host.removeFile(path) : FILE.write(host, path, copy));
     if (copy === undefined) this.#all.delete(guest);
     else this.#all.set(guest, copy);
-  }
-
-  /** Returns a test for a copy that has neither one of the guest's complete clones nor a snapshot from their session. */
-  async outsideSession(vmid: number): Promise<(copy: VolumeState) => boolean> {
-    const { id: session, isStamped, wasInSync, volumes = [] } = (await this.ofVmid(vmid)) ?? {};
-    if (!isStamped || !wasInSync) return () => false;
-    return ({ id, versions }) =>
-      !volumes.some(({ volume }) => volume === id.volume) &&
-      !versions.some(({ stamp }) => stamp?.sessionId === session);
   }
 
   /** Amends a guest's DiskInventory entries to show its synchronous copy, which is newer than the last snapshot. */

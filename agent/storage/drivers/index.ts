@@ -54,6 +54,7 @@ export { ANY_NODE, type CopyMark, isSnapshotId, type Snapshot, type SnapshotRef 
 export {
   afterSession,
   asStamp,
+  hasSessions,
   inheritedSessions,
   isInterim,
   nextStamp,

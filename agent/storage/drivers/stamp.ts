@@ -21,7 +21,7 @@ export interface Stamp {
   readonly continues?: number;
   /** For a mirror's snapshot: `GuestMirror.status.epoch` at the site that took it. */
   readonly epoch?: number;
-  /** For a mirror's snapshot: how many volumes the mirror run sends. If fewer have the snapshot, it is incomplete. */
+  /** With an epoch or sessions: how many volumes the run sends. If fewer have the snapshot, it is incomplete. */
   readonly volumes?: number;
   /** The session of synchronous replication during which the data were current. */
   readonly sessionId?: string;
@@ -40,6 +40,11 @@ const MAX_SESSIONS = 4;
 export function afterSession({ sessionId, includedSessionIds = [] }: Sessions = {}): Sessions {
   const ids = new Set(includedSessionIds.concat(sessionId ?? []));
   return ids.size === 0 ? {} : { includedSessionIds: [...ids].slice(-MAX_SESSIONS) };
+}
+
+/** Whether the data have synchronous writes. */
+export function hasSessions({ sessionId, includedSessionIds }: Sessions = {}): boolean {
+  return (sessionId ?? includedSessionIds) !== undefined;
 }
 
 /** The sessions that a new guest run includes if it starts from data with this stamp. */
@@ -122,12 +127,12 @@ export function asStamp(value: unknown): Stamp | undefined {
   if (!isWithin(run, 1, MAX_RUN) || !isWithin(sequence, 0, MAX_SEQUENCE) || Number.isNaN(time)) return undefined;
   const ofMirror = isWithin(epoch, 1, Number.MAX_SAFE_INTEGER) && {
     epoch,
-    ...(isWithin(volumes, 1, MAX_RUN) && { volumes }),
     ...(!Number.isNaN(sourceTime) && sourceTime !== time && { sourceDataTime: rfc3339(sourceTime) }),
   };
   const descent = { ...(isWithin(continues, 1, MAX_RUN) && { continues }), ...sessionsIn(fields) };
   const flags: Partial<Stamp> = { ...(final === true && { final }), ...(interim === true && { interim }) };
-  return { run, sequence, ...flags, dataTime: rfc3339(time), ...ofMirror, ...descent };
+  const count = (ofMirror || hasSessions(descent)) && isWithin(volumes, 1, MAX_RUN) && { volumes };
+  return { run, sequence, ...flags, dataTime: rfc3339(time), ...ofMirror, ...count, ...descent };
 }
 
 function timeOf(value: unknown): number {

@@ -1,7 +1,7 @@
 /** Turns the states of a guest's volumes on this node into the entries of its DiskInventory. Pure. */
 import { type DiskReport, type Guest, isSealed, nodeOfDisk, pendingVolumes, volumesOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import { type HandoverRecord, newestCompleteSet } from "../../replication/jobs/index.ts";
+import { type HandoverRecord, newestCompleteSet, outsideLastRun } from "../../replication/jobs/index.ts";
 import { isInterim, latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
 
 export interface HeldVolume {
@@ -13,17 +13,10 @@ export interface HeldVolume {
  * Builds the DiskInventory entries for `held`, which are all volumes of one vmid on this node.
  * @param guest the Guest with that vmid, if there is one
  * @param isStandby this site is the standby, so the Guest may list other volumes than the peer sends
- * @param lacksSession whether a copy had no part in the session of this node's synchronous clones
  */
-export function diskReports(
-  held: readonly HeldVolume[],
-  guest: Guest | undefined,
-  isStandby = false,
-  lacksSession: (copy: VolumeState) => boolean = () => false,
-): DiskReport[] {
+export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined, isStandby = false): DiskReport[] {
   const copies = held.map(({ state }) => state).filter(({ replicaOf }) => replicaOf !== undefined);
-  const together =
-    isStandby || guest === undefined ? (latestSet(copies)?.volumes ?? []) : startSet(held, guest, lacksSession);
+  const together = isStandby || guest === undefined ? (latestSet(copies)?.volumes ?? []) : startSet(held, guest);
   return held.map(({ storageName, state }) => {
     const { id, guest: uid, replicaOf } = state;
     const mirrorEpoch = mirrorEpochOn([state]);
@@ -44,20 +37,17 @@ export function diskReports(
 }
 
 /**
- * The copies from which the guest would start. A volume that awaits hot-plug, or lacks the clones' session, is included
- * only if it has the newest snapshot that the other volumes share. Otherwise it would hide their newer data.
+ * The copies from which the guest would start. A volume that awaits hot-plug, or was added again, is included only if it
+ * has the newest snapshot that the other volumes share. Otherwise it would hide their newer data.
  */
-function startSet(
-  held: readonly HeldVolume[],
-  guest: Guest,
-  lacksSession: (copy: VolumeState) => boolean,
-): VolumeState[] {
+function startSet(held: readonly HeldVolume[], guest: Guest): VolumeState[] {
   const isUsed = ({ storageName, state }: HeldVolume) =>
     volumesOf(guest).some((it) => it.replicate && it.name === state.id.volume && it.storageName === storageName);
   const replicated = held
     .filter((each) => each.state.replicaOf !== undefined && isUsed(each))
     .map(({ state }) => state);
-  const pending = new Set([...pendingVolumes(guest), ...replicated.filter(lacksSession).map(({ id }) => id.volume)]);
+  const all = held.map(({ state }) => state);
+  const pending = new Set([...pendingVolumes(guest), ...outsideLastRun(replicated, all)]);
   if (pending.size === 0) return replicated;
   const set = newestCompleteSet(replicated.filter(({ id }) => !pending.has(id.volume)));
   return replicated.filter(

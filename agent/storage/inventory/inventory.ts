@@ -32,7 +32,7 @@ import { StorageObserver } from "./storage-observer.ts";
 export interface InventoryOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "mirrorIdOf">;
   readonly requests: RequestGuard;
-  readonly syncCopies: Pick<SyncCopies, "shownIn" | "outsideSession">;
+  readonly syncCopies: Pick<SyncCopies, "shownIn">;
   /** The number of other members in this host's corosync membership. */
   readonly members: () => number;
   /** Whether a guest with this vmid may have a process, or disk clones for synchronous replication, on this host. */
@@ -285,8 +285,7 @@ export class Inventory {
     const found: DiskReport[] = [];
     for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
       const guest = byVmid.get(vmid);
-      const isStandby = guest && this.#options.locks.isHeld(guest.metadata.name, "Standby");
-      const plain = diskReports(all, guest, isStandby, await this.#options.syncCopies.outsideSession(vmid));
+      const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
       const reports = (guest && (await this.#options.syncCopies.shownIn(plain, guest))) ?? plain;
       const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
       // Ignore a damaged state file of an outgoing live migration here. Starting the guest reports that error.
