@@ -70,6 +70,18 @@ const HISTORIES = {
     ends: ["snapshot Available", "snapshot Destroyed"],
     starts: ["m101 node2"],
   },
+  "a backup whose pool is suspended leaves no open snapshot": {
+    steps: {
+      7: { op: "store.reach", seconds: 5 },
+      8: op("backup.take"),
+      10: { op: "pool.suspend", node: "node1" },
+      60: { op: "pool.mend", node: "node1" },
+    },
+    long: true,
+    end: 130,
+    ends: ["backup CommandTimeout"],
+    starts: [],
+  },
   "a backup continues after an orderly reboot of its node, and is listed once": {
     steps: {
       7: { op: "store.reach", seconds: 5 },

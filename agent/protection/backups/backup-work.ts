@@ -159,13 +159,9 @@ function trustedSinceMs(store: BackupStore): number | undefined {
   return repair === "Completed" ? Date.parse(lastVerificationAttemptTime) : Number.POSITIVE_INFINITY;
 }
 
-/** At agent startup, releases the snapshots that interrupted uploads left open for reading, even of deleted guests. */
-export async function closeLeftSnapshots({ caches, storages, log }: BackupParts): Promise<void> {
-  for (const { name } of caches.cluster()?.spec.storages ?? [])
-    await storages
-      .of(name)
-      ?.snapshots?.closeAll(USER)
-      .catch((err: unknown) => log.warn({ storage: name, err }, "snapshots of interrupted backups may still be open"));
+/** Closes the snapshots that interrupted uploads left open for reading, even of deleted guests. No upload may be running. */
+export async function closeLeftSnapshots({ storages }: BackupParts, storage: string): Promise<void> {
+  await storages.of(storage)?.snapshots?.closeAll(USER);
 }
 
 /** Destroys the guest's backup snapshots that no Backup needs. @throws QuorateError `Locked`: retry later */

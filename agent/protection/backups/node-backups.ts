@@ -111,7 +111,6 @@ export class NodeBackups {
       await removeLeftAccess(host);
       await removeLeftDownloads(this.#parts);
       await host.run("rm", ["-rf", "--", `${STATE}/staging`], { timeoutMs: 600_000 });
-      await closeLeftSnapshots(this.#parts);
     };
     this.#prepared ??= clean()
       .catch((error: unknown) => log.warn(`what earlier backups left stays: ${classify(error).message}`))
@@ -124,9 +123,22 @@ export class NodeBackups {
     if (this.#signal?.aborted !== false) return;
     if (this.#stores.list().length > 0) this.#prepare().catch(() => {});
     if (!this.#backups.synced || !this.#restores.synced) return;
-    this.#wanted = new Map([...this.#ofStores(), ...this.#ofBackups(), ...this.#ofRestores(), ...this.#ofGuests()]);
+    this.#wanted = new Map([
+      ...this.#ofStorages(),
+      ...this.#ofStores(),
+      ...this.#ofBackups(),
+      ...this.#ofRestores(),
+      ...this.#ofGuests(),
+    ]);
     const fingerprints = new Map([...this.#wanted].map(([key, { fingerprint }]) => [key, fingerprint]));
     this.#queue.sync(fingerprints, (key) => !this.#wanted.has(key));
+  }
+
+  #ofStorages(): [string, Task][] {
+    return (this.#parts.caches.cluster()?.spec.storages ?? []).map(({ name }) => [
+      `storage ${name}`,
+      { fingerprint: "", work: () => this.#mutex.run("upload", () => closeLeftSnapshots(this.#parts, name)) },
+    ]);
   }
 
   #ofStores(): [string, Task][] {
@@ -140,12 +152,19 @@ export class NodeBackups {
     return this.#mine(this.#backups).flatMap((backup) => {
       const phase = backup.status?.phase;
       if (phase === "Snapshotting") return [this.#step(BACKUPS, backup, (signal) => this.#snapshot(backup, signal))];
-      if (phase !== "Running") return [];
-      // One upload at a time limits the staging space and the load on the host.
-      return [
-        this.#step(BACKUPS, backup, (signal) => this.#mutex.run("upload", () => upload(this.#parts, backup, signal))),
-      ];
+      return phase === "Running" ? [this.#step(BACKUPS, backup, (signal) => this.#upload(backup, signal))] : [];
     });
+  }
+
+  /** One upload at a time limits the staging space and the load on the host. */
+  async #upload(backup: Backup, signal: AbortSignal): Promise<object> {
+    try {
+      return await this.#mutex.run("upload", () => upload(this.#parts, backup, signal));
+    } catch (error) {
+      // A failed pool may have kept the upload from closing its snapshots.
+      for (const [key] of this.#ofStorages()) this.#queue.add(key);
+      throw error;
+    }
   }
 
   /** Takes a Backup's snapshot. Then queues a snapshot cleanup, because the Backup may have been deleted meanwhile. */

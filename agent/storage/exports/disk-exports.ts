@@ -24,14 +24,17 @@ export class DiskExports {
   /** The volumes being exported. A reader can have only one snapshot of a volume open. */
   readonly #busy = new Set<string>();
   readonly #cleanups = new Map<string, Promise<unknown>>();
+  /** The storages on which a snapshot could not be closed. */
+  readonly #unclosed = new Set<string>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
   }
 
-  /** Closes the snapshots that an earlier agent process left open on a storage. Runs once, and never throws. */
+  /** Closes the snapshots that an earlier agent process, or a failed pool, left open on a storage. Never throws. */
   async cleanUp(storage: string): Promise<void> {
     const { log, storages } = this.#parts;
+    if (this.#busy.size === 0 && this.#unclosed.delete(storage)) this.#cleanups.delete(storage);
     const warn = (error: unknown) => log.warn({ storage }, `exports are not cleaned up: ${classify(error).message}`);
     const close = async () => storages.of(storage)?.snapshots?.closeAll(READER);
     if (!this.#cleanups.has(storage)) this.#cleanups.set(storage, close().catch(warn));
@@ -50,10 +53,15 @@ export class DiskExports {
     this.#busy.add(key);
     stack.defer(() => void this.#busy.delete(key));
     const lock = stack.use(await locks.acquire(name, { operation: "DiskExport", name: volume }, signal));
-    const { id, snapshots, version } = await this.#find(order);
+    const { id, storage, snapshots, version } = await this.#find(order);
     // `open` would return the snapshot of an earlier export that could not be closed.
     await snapshots.close(id, READER);
-    stack.defer(() => snapshots.close(id, READER));
+    stack.defer(() =>
+      snapshots.close(id, READER).catch((error: unknown) => {
+        this.#unclosed.add(storage);
+        throw error;
+      }),
+    );
     const disk = stack.use(await openSparseDisk(host, await snapshots.open(id, version, READER)));
     await sendSparseDisk(tunnel, disk, lock.signal);
     await stack.disposeAsync();
@@ -74,6 +82,6 @@ export class DiskExports {
     if (state?.isFileSystem)
       throw new QuorateError("NotSupported", `${what} is a file system, not a disk; use a backup instead`);
     await this.cleanUp(driver.name);
-    return { id, snapshots: driver.snapshots, version };
+    return { id, storage: driver.name, snapshots: driver.snapshots, version };
   }
 }
