@@ -218,7 +218,10 @@ function start({ site, record, entry }: Case): Progress {
     const { startTime: _, ...ended } = now(entry, "Completed", "Promoted", "it stays stopped, as it was at the peer");
     return { entry: ended };
   }
-  if (site.wallMs - Date.parse(entry.startTime ?? "") < START_MS) return { entry };
+  const startMs = Date.parse(entry.startTime ?? "");
+  const { state, lastTransitionTime = "" } = site.resources.get(entry.name)?.status ?? {};
+  const hasGivenUp = state === "Error" && Date.parse(lastTransitionTime) >= startMs;
+  if (!hasGivenUp && site.wallMs - startMs < START_MS) return { entry };
   return {
     entry: failed(
       entry,
