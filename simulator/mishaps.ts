@@ -11,7 +11,7 @@ import {
   nodeLeaseName,
 } from "../crds/index.ts";
 import { LEASES, leaseTerm, NAMESPACES } from "../lib/kube/index.ts";
-import { change, create, remove } from "./administration.ts";
+import { administer, change, create, remove } from "./administration.ts";
 import { CLUSTER, type Declared, declaredObjects, NAMESPACE, RELEASE } from "./cluster-objects.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
@@ -83,8 +83,13 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
   "store.backup": (_op, world) => {
     world.restore = world.api.backup();
   },
-  /** Restores etcd from the last backup, if there is one. */
-  "store.restore": (_op, world) => world.restore?.(),
+  /** Restores etcd from the last backup, if there is one. The administrator later removes each lock that it brings back. */
+  "store.restore": (_op, world) => {
+    const locked = world.lockedServices();
+    world.restore?.();
+    for (const service of world.lockedServices().filter((name) => !locked.includes(name)))
+      world.time.after(30_000, () => administer({ op: "service.unlock", service }, world));
+  },
   /** Deletes the namespace. Its objects disappear in random order, beginning with the kind `first` if given. */
   "namespace.delete": (op, world) => {
     const key = { name: NAMESPACE };
