@@ -334,7 +334,7 @@ export class World implements Stage {
     if (op.op === "store.restore" && this.restore) this.#health.storeRestored();
     if (![administer, mishap, operateOnDisks, operateOnProtection].some((operate) => operate(op, this)))
       befall(op, this);
-    if (op.op === "store.restore") this.activity.storeRestored();
+    if (op.op === "store.restore") for (const each of [this.activity, this.dataRules]) each.storeRestored();
     this.dataRules.check();
   }
 

@@ -217,6 +217,16 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.move-loses", guestName, has !== guest.newest && shown);
   }
 
+  /** Call it after an etcd restore. A volume that it erases from a spec counts as removed. */
+  storeRestored(): void {
+    const { api, disks } = this.#world;
+    for (const { metadata, spec } of api.all(GUESTS)) {
+      const used = disks.writers.get(metadata.name)?.volumes.map(({ volume }) => volume) ?? [];
+      const kept = used.filter((volume) => spec.volumes?.some(({ name }) => name === volume));
+      if (kept.length < used.length && !this.#world.isAtPeer(metadata.name)) disks.declared(metadata.name, used, kept);
+    }
+  }
+
   /** Checks that a host replicated its guests' last writes before it powers off in an orderly shutdown. */
   goesDown(node: string): void {
     for (const [guest, end] of this.#ends) if (end.node === node) this.#requireSent(guest, end);
