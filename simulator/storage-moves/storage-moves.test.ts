@@ -70,6 +70,13 @@ test("a guest that cannot switch disks moves when it is stopped, and loses nothi
   assert.equal(record, newest);
 });
 
+if (LONG)
+  test("the disks of a guest that was relocated while stopped move without a scheduled run", async () => {
+    const relocate = op("service.move", { target: "node3", mode: "restart" });
+    const of = await play({ 8: op("service.want", { state: "stopped" }), 18: relocate, 28: move() }, 60);
+    assert.deepEqual(moved(of), ["node3 fast", "node3 fast"]);
+  });
+
 test("a host that returns destroys its half-copied disks, although the move was completed elsewhere", async () => {
   const steps = { 8: [at("seed", power("$source", false)), move()], 45: op("job.delete", { target: "node3" }) };
   const of = await play({ ...steps, 65: power("node1", true) }, 100);

@@ -57,11 +57,14 @@ export class IntervalScheduler {
     if (hasNewVolume(guest, last) || this.#requested.has(metadata.uid)) return true;
     const changedAt = lastChange(guest);
     if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
-    if (spec.intervalSeconds === undefined) return false;
+    const sinceMs = this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity);
+    // The move of a stopped guest turns its job toward a node on which the job has no copy yet.
+    if (spec.intervalSeconds === undefined)
+      return status.lastSyncTime === undefined && status.failCount === 0 && sinceMs >= SHOWN_EVERY_SECONDS * 1000;
     if (last?.idle !== undefined) return last.beganAt < this.#round(spec.intervalSeconds).beganAt;
     // Back off after a failed replication run. The controller can request an earlier retry with `status.nextSyncTime`.
     const pauseMs = Math.max(spec.intervalSeconds, last?.hasFailed ? SHOWN_EVERY_SECONDS : 0) * 1000;
-    return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
+    return sinceMs >= pauseMs - EARLY_MS;
   }
 
   /** When the job became due, in Unix milliseconds. Computed locally for `intervalSeconds`, as the status lags. */
