@@ -214,7 +214,9 @@ export class DataRules implements DiskObserver {
     if (guest === undefined || !nodes.has(node)) return;
     const has = disks.at(node).startable(guest.volumes)?.content;
     const shown = { node, has: numberOf(has), newest: numberOf(guest.newest) };
-    this.#judge.check("data.move-loses", guestName, has !== guest.newest && shown);
+    // The received disks of a live migration have the writes before they replace the copies.
+    const isReceived = guest.volumes.every((id) => disks.at(node).find(id)?.incoming?.content === guest.newest);
+    this.#judge.check("data.move-loses", guestName, has !== guest.newest && !isReceived && shown);
   }
 
   /** Call it after an etcd restore. A volume that it erases from a spec counts as removed. */
