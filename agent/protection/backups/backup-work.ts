@@ -20,7 +20,7 @@ import {
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { type KubeObject, rfc3339 } from "../../../lib/kube/index.ts";
 import { guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
-import { patchStatus } from "../../runtime/index.ts";
+import { mapSettled, patchStatus } from "../../runtime/index.ts";
 import { changesBetween, type GuestVolume } from "../../storage/drivers/index.ts";
 import { requireNoRestore } from "../snapshots/index.ts";
 import { isResultOf } from "./catalog.ts";
@@ -160,8 +160,12 @@ function trustedSinceMs(store: BackupStore): number | undefined {
 }
 
 /** Closes the snapshots that interrupted uploads left open for reading, even of deleted guests. No upload may be running. */
-export async function closeLeftSnapshots({ storages }: BackupParts, storage: string): Promise<void> {
-  await storages.of(storage)?.snapshots?.closeAll(USER);
+export async function closeLeftSnapshots({ caches, storages }: BackupParts): Promise<void> {
+  if (!caches.isAdopted())
+    throw new QuorateError("ClusterNotFound", "the storages are unknown until the Cluster is adopted");
+  await mapSettled(caches.cluster()?.spec.storages ?? [], async ({ name }) =>
+    storages.of(name)?.snapshots?.closeAll(USER),
+  );
 }
 
 /** Destroys the guest's backup snapshots that no Backup needs. @throws QuorateError `Locked`: retry later */

@@ -51,6 +51,8 @@ const TRANSIENT = new Set([
   "TooManyRequests",
 ]);
 const TRIES = 13;
+/** The task that closes snapshots which an upload could not, because its agent or its storage was gone. */
+const CLOSING = "open snapshots";
 
 export class NodeBackups {
   /** Counts finished in-place Restores from backups, each of which may have created recovery points. */
@@ -124,7 +126,7 @@ export class NodeBackups {
     if (this.#stores.list().length > 0) this.#prepare().catch(() => {});
     if (!this.#backups.synced || !this.#restores.synced) return;
     this.#wanted = new Map([
-      ...this.#ofStorages(),
+      this.#closing(),
       ...this.#ofStores(),
       ...this.#ofBackups(),
       ...this.#ofRestores(),
@@ -134,11 +136,8 @@ export class NodeBackups {
     this.#queue.sync(fingerprints, (key) => !this.#wanted.has(key));
   }
 
-  #ofStorages(): [string, Task][] {
-    return (this.#parts.caches.cluster()?.spec.storages ?? []).map(({ name }) => [
-      `storage ${name}`,
-      { fingerprint: "", work: () => this.#mutex.run("upload", () => closeLeftSnapshots(this.#parts, name)) },
-    ]);
+  #closing(): [string, Task] {
+    return [CLOSING, { fingerprint: "", work: () => this.#mutex.run("upload", () => closeLeftSnapshots(this.#parts)) }];
   }
 
   #ofStores(): [string, Task][] {
@@ -157,14 +156,8 @@ export class NodeBackups {
   }
 
   /** One upload at a time limits the staging space and the load on the host. */
-  async #upload(backup: Backup, signal: AbortSignal): Promise<object> {
-    try {
-      return await this.#mutex.run("upload", () => upload(this.#parts, backup, signal));
-    } catch (error) {
-      // A failed pool may have kept the upload from closing its snapshots.
-      for (const [key] of this.#ofStorages()) this.#queue.add(key);
-      throw error;
-    }
+  #upload(backup: Backup, signal: AbortSignal): Promise<object> {
+    return this.#mutex.run("upload", () => upload(this.#parts, backup, signal)).finally(() => this.#queue.add(CLOSING));
   }
 
   /** Takes a Backup's snapshot. Then queues a snapshot cleanup, because the Backup may have been deleted meanwhile. */
