@@ -1,7 +1,7 @@
 /** Histories in which the objects or a clock misstate where the newest data are, or how old a copy is. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { findCondition, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
+import { CLUSTERS, findCondition, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { makeWorld } from "../make-world.ts";
 import { parseScenario } from "../scenario.ts";
@@ -215,4 +215,18 @@ if (LONG)
     };
     const { starts } = await play({ steps, until: 110 });
     assert.equal(starts[0]?.[0], "node2");
+  });
+
+if (LONG)
+  it("a restore is detected although its backup reports an earlier one as settled", async () => {
+    const steps = { 15: { op: "store.backup" }, 20: restore, 60: MOVED[22], 80: [controllersDie(15), restore] };
+    const world = await worldOf({ steps, until: 130 });
+    const backUp = () => {
+      if (findCondition(world.api.all(CLUSTERS)[0], "StoreWentBack")?.status !== "False") world.time.after(5, backUp);
+      else world.restore = world.api.backup();
+    };
+    world.time.at(20_000, backUp);
+    const events = await world.run();
+    assert.equal(events.filter(({ kind }) => kind === "store.settled").length, 2);
+    assert.deepEqual([world.recorder.violation, world.api.all(GUESTS)[0].status.nodeName], [undefined, "node2"]);
   });

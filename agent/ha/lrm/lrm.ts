@@ -192,7 +192,7 @@ export class Lrm {
     this.#listedEpoch = undefined;
     if (!inputs.quorate || lost !== undefined) return;
     await this.#attempt("resume after an etcd restore", async () => {
-      if (await mayResume(wentBackSince)) await lease.resume(this.#heartbeat.beat(inputs), signal);
+      if (await mayResume(wentBackSince)) await lease.resume(this.#heartbeat.beat(inputs), signal, wentBackSince);
       return false;
     });
   }

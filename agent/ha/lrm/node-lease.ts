@@ -94,6 +94,7 @@ export class NodeLease {
   #past: LeaseHistory | undefined;
   #isPastRead = false;
   #wentBackSince: string | undefined;
+  #wasBehindLedger = false;
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: NodeLeaseOptions) {
@@ -189,12 +190,13 @@ export class NodeLease {
   /**
    * Reacquires the Lease after an etcd restore, with a higher `leaseTransitions` than this host held before. Does
    * nothing while the CRM holds the Lease, or the host counts as fenced.
+   * @param since the restore that has been handled. The host keeps waiting if it has detected another one
    * @returns whether the Lease is held
    */
-  async resume(beat: Beat, signal?: AbortSignal): Promise<boolean> {
-    if (this.#wentBackSince === undefined) return false;
+  async resume(beat: Beat, signal?: AbortSignal, since = this.#wentBackSince): Promise<boolean> {
+    if (since === undefined) return false;
     await this.#write(async (lease, call) => {
-      if (this.#past?.lost !== undefined) return lease;
+      if (this.#past?.lost !== undefined || this.#wentBackSince !== since) return lease;
       const claim = this.#claim(beat, this.#nextEpoch);
       const { [STORE_WENT_BACK_ANNOTATION]: _since, ...annotations } = claim.annotations;
       if (lease === undefined) return createLease(this.#options.client, this.#key, { ...claim, annotations }, call);
@@ -204,7 +206,8 @@ export class NodeLease {
       const cleared = { ...lease, metadata: { ...lease.metadata, annotations: kept } };
       return takeLease(this.#options.client, cleared, { ...claim, annotations }, call);
     }, signal);
-    if (this.observation.holder !== "self" || this.observation.verdict !== "known") return false;
+    const { holder, verdict, wentBackSince } = this.observation;
+    if (holder !== "self" || verdict !== "known" || wentBackSince !== since) return false;
     this.#wentBackSince = undefined;
     return true;
   }
@@ -254,6 +257,9 @@ export class NodeLease {
     if (noted !== undefined) this.#wentBackSince ??= noted;
     const { ledger, clock } = this.#options;
     const isBehindLedger = lease !== undefined && ledger.observeLease(lease);
+    // Each restore gets its own time. That of an earlier one may still be pending, or may have come with the backup.
+    if (isBehindLedger && !this.#wasBehindLedger) this.#wentBackSince = undefined;
+    this.#wasBehindLedger = isBehindLedger;
     if (isBehindLedger || judgeLease(this.#past, this.#facts(lease)) === "wentBack")
       this.#wentBackSince ??= rfc3339(clock.wallMs());
     if (this.#wentBackSince !== undefined) ledger.setVerification(undefined, []);
