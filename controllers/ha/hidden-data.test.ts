@@ -9,8 +9,8 @@ const [within, including] = [{ sessionId: "s" }, { includedSessionIds: ["s"] }];
 function limit(third, sources) {
   const data = {
     n2: { is: "NoStorage", volume: { name: "new" } },
-    n3: { is: "Older", time: 5, chosen: { sequence: 20 }, ...third },
-    n4: { is: "Older", time: 5, chosen: { sequence: 1 } },
+    n3: { is: "Older", rank: 20, time: 5, chosen: { sequence: 20 }, ...third },
+    n4: { is: "Older", rank: 1, time: 5, chosen: { sequence: 1 } },
   };
   const all = { cluster: { spec: {} }, jobs: [], inventories: [], ...sources };
   return limitByHiddenData({ metadata: {}, spec: { volumes }, status }, data, all)?.oldestData;

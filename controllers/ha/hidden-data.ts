@@ -43,10 +43,8 @@ function limitOf(guest: Guest, data: LocatedData, sources: DataSources): Limit |
   // Without any usable copy, the limit still names the volume for the condition `Fresh`.
   const unmet = all.filter(({ accepts }) => older.length === 0 || !older.every(accepts));
   if (unmet[0] === undefined) return undefined;
-  return {
-    ...limitTo(data, (copy) => unmet.every(({ accepts }) => accepts(copy))),
-    hidingVolume: unmet[0].hidingVolume,
-  };
+  const lowest = Math.min(...older.flatMap((copy) => (unmet.every(({ accepts }) => accepts(copy)) ? copy.rank : [])));
+  return { ...limitTo(data, ({ rank }) => rank >= lowest), hidingVolume: unmet[0].hidingVolume };
 }
 
 /** Until a volume that was added again is replicated, an asynchronous copy shows a snapshot from before its removal. */
@@ -61,7 +59,7 @@ function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requir
           withData(guest, cluster).some((each) => each.name === name),
       );
       if (returned === undefined) return [];
-      // Both times are uncorrected readings of the source's clock.
+      // A snapshot's time and the job's are uncorrected readings of the source's clock.
       const accepts = ({ chosen, time }: UsableData) =>
         time !== UNKNOWN_TIME && Date.parse(chosen.dataTime ?? "") >= Date.parse(creationTime) - REPORT_LAG_MS;
       return { hidingVolume: returned.name, accepts };

@@ -197,7 +197,9 @@ class Run {
     const atRest = (await this.#parts.isAtRest?.()) === true;
     const wallMs = observedMs ?? this.#clock.wallMs();
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs, after }), this.#request];
-    if (mirror === undefined) return stamp && hasSessions(stamp) ? { ...stamp, volumes: disks.length } : stamp;
+    // A storage move sends two disks of a volume.
+    const volumes = new Set(disks.map(({ id }) => id.volume)).size;
+    if (mirror === undefined) return stamp && hasSessions(stamp) ? { ...stamp, volumes } : stamp;
     if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);

@@ -116,6 +116,8 @@ function confirmable(
     // For a mirror, read the run number from the local snapshot: the peer site's run numbers are not comparable.
     const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
     if (run !== stamp.run || disk?.writtenBytes || (mirror !== undefined && epoch !== mirror.epoch)) return undefined;
+    // A volume that has left the set has this snapshot too, and may have been written since.
+    if (mirror === undefined && disk?.versions[at]?.stamp?.volumes !== stamp.volumes && stamp.volumes) return undefined;
     current.push({ ref, last });
   }
   return current;

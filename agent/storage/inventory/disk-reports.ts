@@ -47,7 +47,8 @@ function startSet(held: readonly HeldVolume[], guest: Guest): VolumeState[] {
     .filter((each) => each.state.replicaOf !== undefined && isUsed(each))
     .map(({ state }) => state);
   const all = held.map(({ state }) => state);
-  const pending = new Set([...pendingVolumes(guest), ...outsideLastRun(replicated, all)]);
+  const attached = replicated.filter(({ id }) => !pendingVolumes(guest).has(id.volume));
+  const pending = new Set([...pendingVolumes(guest), ...outsideLastRun(attached, all)]);
   if (pending.size === 0) return replicated;
   const set = newestCompleteSet(replicated.filter(({ id }) => !pending.has(id.volume)));
   return replicated.filter(
