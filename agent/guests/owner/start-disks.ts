@@ -131,7 +131,8 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   }
   const job = replicas.at(-1)?.replicaOf;
   if (job === undefined) return true;
-  const [returned] = outsideLastRun(replicas);
+  const attached = replicas.filter(({ id }) => !pendingVolumes(guest).has(id.volume));
+  const [returned] = outsideLastRun(attached, replicas);
   if (returned !== undefined)
     throw new QuorateError(
       "DataMissing",

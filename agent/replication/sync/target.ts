@@ -24,7 +24,7 @@ import {
   type VolumeRef,
   type VolumeState,
 } from "../../storage/drivers/index.ts";
-import { newestCompleteSet } from "../jobs/index.ts";
+import { newestCompleteSet, outsideLastRun } from "../jobs/index.ts";
 import {
   afterReading,
   covers,
@@ -248,11 +248,18 @@ export class Target {
       added.push(ref);
       used.push(state);
     }
-    const snapshot = areCopies ? newestCompleteSet(used)?.name : undefined;
-    const stamps = used.flatMap(({ id: { volume }, versions }) =>
+    // A volume that the last complete run left out must not set the others back.
+    const outside = outsideLastRun(used, [...volumes, ...used]);
+    const set = used.filter(({ id }) => !outside.includes(id.volume));
+    const snapshot = areCopies ? newestCompleteSet(set)?.name : undefined;
+    const stamps = set.flatMap(({ id: { volume }, versions }) =>
       versions.flatMap(({ name, stamp }) => (name === snapshot && stamp ? { ...stamp, volume } : [])),
     );
-    return { stamp: stampOfClones(copy, stamps, guest), added, snapshot };
+    return {
+      stamp: stampOfClones(copy, stamps, guest),
+      added: added.filter(({ volume }) => !outside.includes(volume)),
+      snapshot,
+    };
   }
 
   /** Rolls copies without a clone back to `snapshot`, if an interrupted run has made them newer than the clones. */
