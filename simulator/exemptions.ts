@@ -138,7 +138,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       const { details, world, ops } = failure;
       const members = world.names.filter((name) => world.isMember(name));
       const wasFenced = (node: string) =>
-        world.recorder.events.some(({ kind, subject }) => kind === "fence.acknowledged" && subject === node);
+        world.recorder.events.some(
+          ({ kind, subject, t }) =>
+            kind === "fence.acknowledged" && subject === node && t * 1000 > (world.nodes.get(node)?.poweredAt ?? 0),
+        );
       const witnesses = members.filter((name) => !(hasOutlivedFence(name, world, ops) && wasFenced(name)));
       const areTooFew = world.corosync.isMajority(members, members) && !world.corosync.isMajority(witnesses, members);
       return details.unfenced !== undefined && areTooFew && !hasOtherProof(failure);

@@ -103,6 +103,8 @@ export class ClusterCrm {
   #lastRead: Milliseconds = Number.NEGATIVE_INFINITY;
   /** Consecutive calls of `round` that threw. */
   #failures = 0;
+  /** The evidence of the current etcd restore for which this replica has withdrawn revived requests. */
+  readonly #withdrawnFor = new Set<string>();
   #changes = 0;
   /** Set while the CRM rests, with the count of object changes and the Leases' verdict. A change of either wakes it. */
   #quiet: (Rest & { readonly changes: number; readonly verdict: string }) | undefined;
@@ -223,6 +225,12 @@ export class ClusterCrm {
     if (!sameRound) this.#lastRound = now;
     const before = this.#begin(objects, leadership.incarnation, now);
     const view = this.#view(objects, before, sameRound, { elapsedMs: now, wallMs });
+    // A backup can contain the record of an earlier restore, together with requests that were made meanwhile.
+    if (before.storeWentBack && view.storeWentBack?.some((sign) => !this.#withdrawnFor.has(sign))) {
+      await this.#withdraw(view, signal);
+      this.#state = undefined;
+      return { leasesChanged: true };
+    }
     const facts = { objects, view, wallMs, settled: this.#isSettled(now) };
     this.#migrations.recordFailures(view, before);
     const result = crmStep(before, this.#migrations.steer({ ...facts, state: before }), now, DEFAULT_CRM_PARAMETERS);
@@ -233,9 +241,9 @@ export class ClusterCrm {
     const check = isChecked ? this.#restCheck(objects, result.state, moment, leadership) : undefined;
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
-    if (wentBack) this.#fences.clear();
-    // The withdrawal precedes the record of the etcd restore: a new leader that finds the record would not repeat it.
-    const nodes = wentBack ? await withdrawRevivedRequests(this.#options, signal) : objects.nodes;
+    if (storeWentBack === undefined) this.#withdrawnFor.clear();
+    // The withdrawal precedes the record of the etcd restore: a new leader that finds the record may not repeat it.
+    const nodes = wentBack ? await this.#withdraw(view, signal) : objects.nodes;
     const leasesChanged = await applyCrmEffects(result.effects, { ...objects, nodes }, context, (applied) =>
       this.#report(recordedEvents(before, result, applied), objects),
     );
@@ -265,6 +273,13 @@ export class ClusterCrm {
     }
     if (restMs === 0 || !isWritten || this.#fenceOrders.areOpen) return { leasesChanged };
     return { leasesChanged, rest: { until: this.#lastRound + restMs, check } };
+  }
+
+  async #withdraw({ storeWentBack: signs = [] }: CrmView, signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
+    this.#fences.clear();
+    const nodes = await withdrawRevivedRequests(this.#options, signal);
+    for (const sign of signs) this.#withdrawnFor.add(sign);
+    return nodes;
   }
 
   /**

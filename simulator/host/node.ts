@@ -78,6 +78,8 @@ export class SimulatedNode {
   /** The host's connection to the API server. */
   readonly link = new ApiLink();
   readonly #parts: NodeParts;
+  /** When the current boot began, in virtual milliseconds. */
+  poweredAt = 0;
   #boots = 0;
   #bootedAt = 0;
   /** The process that represents systemd and the kernel. Undefined while the host is off. */
@@ -150,6 +152,7 @@ export class SimulatedNode {
     if (this.power) return;
     const { time, corosync, name, number } = this.#parts;
     this.#boots += 1;
+    this.poweredAt = time.now;
     // Give each host's monotonic clock a different origin.
     this.#bootedAt = time.now - 30_000 - number * 137;
     this.#goesDown = undefined;

@@ -66,6 +66,17 @@ if (LONG) {
     assert.match(answers[0].message, /etcd was restored/);
   });
 
+  test("a request is withdrawn although its backup was taken while an earlier restore was handled", async () => {
+    const [request, cancel] = ["Discarded", "Kept"].map((state) => edit(RECOVERY_POINTS, { state }));
+    const meanwhile = { 20: BACKUP, 25: RESTORE, 32: request, 33: BACKUP, 34: cancel };
+    const again = { 60: [{ op: "leader.crash", standby: false, seconds: 2 }, RESTORE] };
+    const world = await play({ ...WITH_POINT, ...meanwhile, ...again }, 110);
+    assert.deepEqual(
+      world.api.all(RECOVERY_POINTS).map(({ spec }) => spec.state),
+      ["Kept"],
+    );
+  });
+
   test("a deleted Restore fails after a short etcd restore, even after a power cut of all hosts", async () => {
     const request = { 8: op("backup.take"), 14: STOP, 24: KILL[0], 25: op("backup.restore"), 26: BACKUP };
     const cancel = ({ admin, api }) => void admin.delete(RESTORES, api.all(RESTORES)[0].metadata);

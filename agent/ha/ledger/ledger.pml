@@ -10,7 +10,8 @@
  * - No start waits for a silent member, which the code does for 30 s.
  * - A host that was just cut off still runs. The witnesses detect the restore, and the CRM then waits for its fence.
  * - A host that renews nothing from a backup, through a start, to the restore has a gap longer than L.
- * - The file is written in the background, so storing is a step of its own. A restarted agent keeps its count in /run.
+ * - The file is written in the background, so storing is a step of its own. A restarted agent keeps its beat in /run.
+ * - The controllers settle a restore in the step in which the agents resume. Only the simulator restores repeatedly.
  * - The hosts and their votes are fixed, and no ledger is lost.
  *
  * Each of these leaves out one rule, and must fail:

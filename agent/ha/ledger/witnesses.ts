@@ -57,8 +57,9 @@ export class Witnesses {
     else for (const node of members()) this.#rings.set(node, ringId);
   }
 
-  /** Call after an etcd restore. Clears the recorded corosync ring ids, which could make a restored Lease look new. */
+  /** Call after an etcd restore. Clears the records that could make a restored Lease or override look new. */
   forget(): void {
+    this.#confirmations = undefined;
     this.#rings.clear();
   }
 

@@ -94,7 +94,7 @@ export class NodeLease {
   #past: LeaseHistory | undefined;
   #isPastRead = false;
   #wentBackSince: string | undefined;
-  #wasBehindLedger = false;
+  #wasBehind = false;
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: NodeLeaseOptions) {
@@ -257,10 +257,11 @@ export class NodeLease {
     if (noted !== undefined) this.#wentBackSince ??= noted;
     const { ledger, clock } = this.#options;
     const isBehindLedger = lease !== undefined && ledger.observeLease(lease);
+    const isBehind = isBehindLedger || (this.#facts(lease)?.beat ?? Infinity) < (this.#past?.beat ?? 0);
     // Each restore gets its own time. That of an earlier one may still be pending, or may have come with the backup.
-    if (isBehindLedger && !this.#wasBehindLedger) this.#wentBackSince = undefined;
-    this.#wasBehindLedger = isBehindLedger;
-    if (isBehindLedger || judgeLease(this.#past, this.#facts(lease)) === "wentBack")
+    if (isBehind && !this.#wasBehind) this.#wentBackSince = undefined;
+    this.#wasBehind = isBehind;
+    if (isBehind || judgeLease(this.#past, this.#facts(lease)) === "wentBack")
       this.#wentBackSince ??= rfc3339(clock.wallMs());
     if (this.#wentBackSince !== undefined) ledger.setVerification(undefined, []);
   }

@@ -251,8 +251,8 @@ function restoreWait(
     log,
     members,
     reread: async () => {
-      gate.forget();
       await caches.relist();
+      gate.forget();
       guests.forgetWrites();
     },
     condition: () => findCondition(caches.cluster(), STORE_WENT_BACK),

@@ -33,12 +33,13 @@ export class RestoreWait {
   async mayResume(since: string): Promise<boolean> {
     const { client, namespace, clock, log, members, condition } = this.#options;
     const isNew = since !== this.#since;
+    // The cached condition may still be that of an earlier restore.
+    if (isNew) await this.#options.reread();
     const shown = condition();
     this.#sawTrue = (!isNew && this.#sawTrue) || shown?.status === "True";
     const now = clock.elapsedMs();
     if (!isNew && now - this.#polledAt < POLL_MS) return false;
     this.#polledAt = now;
-    if (isNew) await this.#options.reread();
     const beats = new Map(
       (await readNodeLeases(client, namespace)).flatMap(({ node, beat }) =>
         beat === undefined ? [] : [[node, formatBeat(beat)] as const],
