@@ -3,7 +3,12 @@ import { test } from "node:test";
 import { limitByHiddenData } from "./hidden-data.ts";
 
 const volumes = [{ name: "root", storageName: "tank", replicate: true }];
-const status = { vmid: 100, lastNodeName: "n1", volumes };
+const status = {
+  vmid: 100,
+  lastNodeName: "n1",
+  volumes,
+  synchronous: { id: "joining", lastInSyncId: "s", targetNodeName: "n2" },
+};
 const [within, including] = [{ sessionId: "s" }, { includedSessionIds: ["s"] }];
 
 function limit(third, sources) {
@@ -15,6 +20,13 @@ function limit(third, sources) {
   const all = { cluster: { spec: {} }, jobs: [], inventories: [], ...sources };
   return limitByHiddenData({ metadata: {}, spec: { volumes }, status }, data, all)?.oldestData;
 }
+
+test("while a synchronous copy lacks a returned volume, only data with the last session need no consent", () => {
+  const copied = (...volumeNames) => ({ jobs: [{ status: { copies: [{ nodeName: "n2", volumeNames }] } }] });
+  assert.equal(limit(within, copied()), Infinity);
+  assert.equal(limit(including, copied()), 5);
+  assert.equal(limit(within, copied("root")), undefined);
+});
 
 test("older data need consent if another volume makes intact synchronous writes unusable", () => {
   const disks = [

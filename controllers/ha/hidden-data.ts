@@ -47,11 +47,12 @@ function limitOf(guest: Guest, data: LocatedData, sources: DataSources): Limit |
   return { ...limitTo(data, ({ rank }) => rank >= lowest), hidingVolume: unmet[0].hidingVolume };
 }
 
-/** Until a volume that was added again is replicated, an asynchronous copy shows a snapshot from before its removal. */
+/** Until a volume that was added again is replicated, a copy may show a snapshot from before its removal. */
 function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requirement[] {
+  const { lastInSyncId: id, targetNodeName } = guest.status?.synchronous ?? {};
   return jobs
     .flatMap(({ status }) => status?.copies ?? [])
-    .flatMap(({ volumeNames, creationTime }) => {
+    .flatMap(({ nodeName, volumeNames, creationTime }) => {
       const returned = volumesOf(guest).find(
         ({ name, replicate }) =>
           replicate &&
@@ -59,6 +60,8 @@ function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requir
           withData(guest, cluster).some((each) => each.name === name),
       );
       if (returned === undefined) return [];
+      if (id !== undefined && nodeName === targetNodeName)
+        return { hidingVolume: returned.name, accepts: (copy: UsableData) => includesSession(copy, id) };
       // A snapshot's time and the job's are uncorrected readings of the source's clock.
       const accepts = ({ chosen, time }: UsableData) =>
         time !== UNKNOWN_TIME && Date.parse(chosen.dataTime ?? "") >= Date.parse(creationTime) - REPORT_LAG_MS;

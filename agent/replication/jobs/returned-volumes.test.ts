@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ownerId } from "../../storage/drivers/index.ts";
 import { outsideLastRun } from "./returned-volumes.ts";
 
 const snapshot = (sequence, volumes) => ({
@@ -20,6 +21,11 @@ test("an interrupted run leaves no volume out, also during a storage move", () =
   assert.deepEqual(outsideLastRun(copies), []);
   for (const moved of ["root", "data"])
     assert.deepEqual(outsideLastRun(copies, [...copies, copy(moved, snapshot(2, 2))]), []);
+});
+
+test("a GuestSnapshot that arrives ahead of its run brings no volume in", () => {
+  const carried = { ...snapshot(3), job: ownerId(100, "user") };
+  assert.deepEqual(outsideLastRun([copy("root", snapshot(2, 1), carried), copy("data", carried)]), ["data"]);
 });
 
 test("a later run with all volumes ends the exception", () => {

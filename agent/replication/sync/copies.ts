@@ -169,9 +169,7 @@ export class SyncCopies {
     const copy = await this.ofVmid(guest.status?.vmid ?? 0);
     if (copy === undefined) return reports;
     const isCovered = ({ volume, storageName }: DiskReport) => covers(copy, volume, storageName);
-    const isAdded = ({ volume, snapshotName }: DiskReport) =>
-      isAddedSince(copy, guest, volume) &&
-      reports.some((each) => isCovered(each) && each.snapshotName === snapshotName);
+    const isAdded = ({ volume }: DiskReport) => isAddedSince(copy, guest, volume);
     const cloned = reports.filter((report) => report.role === "Copy" && (isCovered(report) || isAdded(report)));
     const stamp = stampOfClones(
       copy,

@@ -16,7 +16,8 @@ export interface HeldVolume {
  */
 export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined, isStandby = false): DiskReport[] {
   const copies = held.map(({ state }) => state).filter(({ replicaOf }) => replicaOf !== undefined);
-  const together = isStandby || guest === undefined ? (latestSet(copies)?.volumes ?? []) : startSet(held, guest);
+  const { together, outside = [] }: StartSet =
+    isStandby || guest === undefined ? { together: latestSet(copies)?.volumes ?? [] } : startSet(held, guest);
   return held.map(({ storageName, state }) => {
     const { id, guest: uid, replicaOf } = state;
     const mirrorEpoch = mirrorEpochOn([state]);
@@ -28,6 +29,7 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
       ...(mirrorEpoch > 0 && { mirrorEpoch }),
     };
     if (replicaOf === undefined) return { ...place, role: "Own", ...ofOwnDisk(state) };
+    if (outside.includes(id.volume)) return { ...place, role: "Incomplete" };
     const { name } = newestCompleteSet(together.includes(state) ? together : [state]) ?? {};
     const snapshot = state.versions.find((each) => each.name === name);
     return snapshot === undefined || isInterim(state.versions.filter(({ order }) => order <= snapshot.order))
@@ -36,24 +38,34 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
   });
 }
 
+interface StartSet {
+  readonly together: readonly VolumeState[];
+  /** The volumes whose copies would set the others back. */
+  readonly outside?: readonly string[];
+}
+
 /**
- * The copies from which the guest would start. A volume that awaits hot-plug, or was added again, is included only if it
- * has the newest snapshot that the other volumes share. Otherwise it would hide their newer data.
+ * The copies from which the guest would start. A volume awaiting hot-plug is included only if it has the newest
+ * snapshot that the other volumes share.
  */
-function startSet(held: readonly HeldVolume[], guest: Guest): VolumeState[] {
+function startSet(held: readonly HeldVolume[], guest: Guest): StartSet {
   const isUsed = ({ storageName, state }: HeldVolume) =>
     volumesOf(guest).some((it) => it.replicate && it.name === state.id.volume && it.storageName === storageName);
   const replicated = held
     .filter((each) => each.state.replicaOf !== undefined && isUsed(each))
     .map(({ state }) => state);
-  const all = held.map(({ state }) => state);
-  const attached = replicated.filter(({ id }) => !pendingVolumes(guest).has(id.volume));
-  const pending = new Set([...pendingVolumes(guest), ...outsideLastRun(attached, all)]);
-  if (pending.size === 0) return replicated;
-  const set = newestCompleteSet(replicated.filter(({ id }) => !pending.has(id.volume)));
-  return replicated.filter(
-    ({ id, versions }) => !pending.has(id.volume) || versions.some(({ name }) => name === set?.name),
+  const pending = pendingVolumes(guest);
+  const attached = replicated.filter(({ id }) => !pending.has(id.volume));
+  const outside = outsideLastRun(
+    attached,
+    held.map(({ state }) => state),
   );
+  const required = attached.filter(({ id }) => !outside.includes(id.volume));
+  if (pending.size === 0) return { together: required, outside };
+  const set = newestCompleteSet(required);
+  const hasArrived = ({ id, versions }: VolumeState) =>
+    pending.has(id.volume) && versions.some(({ name }) => name === set?.name);
+  return { together: replicated.filter((state) => required.includes(state) || hasArrived(state)), outside };
 }
 
 /**
