@@ -108,7 +108,8 @@ if (LONG) {
     });
 
   for (const [name, steps] of [
-    ["its source is destroyed", { ...fullRun(30), 30: sourceIsDestroyed }],
+    // The target still reports synchronous writes of its other volume, so the older copy needs consent.
+    ["its source is destroyed", { ...fullRun(30), 30: sourceIsDestroyed, 55: { op: "service.consent", service } }],
     ["both hosts lose power", { 30: [...sourceIsDestroyed, power("node2")], 70: power("node2", true) }],
   ])
     test(`clones become recovery points without their copy when ${name}`, async () => {
@@ -116,7 +117,7 @@ if (LONG) {
         const { volumes } = disks.pool("node2");
         volumes.delete([...volumes.keys()].at(-1));
       });
-      const { kept, start, state } = await play(steps, 200, { ...five, run });
+      const { kept, start, state } = await play(steps, 230, { ...five, run });
       assert.deepEqual([start[0], ofClones(kept, 22), state], ["node3", 2, "InSync"]);
     });
 
