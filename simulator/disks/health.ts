@@ -6,6 +6,8 @@ import type { Stage } from "../stage.ts";
 
 /** The time allowed after an etcd restore for an agent to report its state, and for the controllers to read it. */
 const REPORTED_MS = 30_000;
+/** The longest time since the previous sample. */
+const SAMPLED_MS = 1_000;
 
 /** For how long hosts and controllers have been without a fault. */
 export class Health {
@@ -14,7 +16,7 @@ export class Health {
   /** By component, such as `pool node1`: when it last had a fault, in virtual milliseconds. */
   readonly #faultAt = new Map<string, number>();
   readonly #lives = new Map<string, number>();
-  /** The hosts that have not been healthy since the last restore of etcd. */
+  /** The hosts that have not been healthy since the last restore of etcd, or failed while others had not. */
   readonly #unreported = new Set<string>();
   /**
    * Each host's last contact with a majority of the hosts: its boot count then, and the hosts that stayed off since.
@@ -45,6 +47,9 @@ export class Health {
       "view",
       pods.every(({ link }) => isQuick(link)),
     );
+    // Each late report makes the controllers account for all hosts again.
+    if (this.isRestoreUnsettled)
+      for (const node of this.#joined) if (!this.isOnline(node, SAMPLED_MS)) this.#unreported.add(node);
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))
       for (const node of this.#unreported) if (this.isOnline(node, REPORTED_MS)) this.#unreported.delete(node);
     for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.delete(metadata.name);
