@@ -141,7 +141,7 @@ it("a former primary does not receive on a node whose copy predates the mirror",
     nodes: alive.map((name) => ({ metadata: { name }, spec: {} })),
     peers: [peer({ copies: 2 })],
   });
-  assert.deepEqual(holders(here, mirror, [], false, new Map()), ["n3", "n1"]);
+  for (const isUrgent of [false, true]) assert.deepEqual(holders(here, mirror, [], isUrgent, new Map()), ["n3", "n1"]);
   const withoutLast = { ...here, alive: ["n1", "n2"], isLost: (node) => node === "n3" };
   assert.deepEqual(holders(withoutLast, mirror, [], false, new Map()), ["n2", "n1"]);
 });

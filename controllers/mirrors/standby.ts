@@ -81,7 +81,7 @@ export function holders(
   const isConverting = (node: string) => entryOf(node)?.role === "Primary" && entryOf(node)?.reason === undefined;
   const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(node);
   const isOutdone = (node: string) =>
-    isUrgent ? !hasNewest(node) : (isEmpty(node) && fitting.some(hasNewest)) || isBehind(node);
+    isUrgent ? !hasNewest(node) && !isConverting(node) : (isEmpty(node) && fitting.some(hasNewest)) || isBehind(node);
   const keepsOrder = fitting.some((node) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node)));
   const ranked = fitting.toSorted(
     (a, b) =>
