@@ -1,7 +1,8 @@
 /** Restores consistency after an interrupted replication run has left a guest's volumes at different snapshots. */
-import { type FoundDisk, type Guest, rankOf, volumesOf } from "../../../crds/index.ts";
+import { type FoundDisk, type Guest, pendingVolumes, rankOf, volumesOf } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
-import { newestCompleteSet } from "../../replication/jobs/index.ts";
+import { newestCompleteSet, outsideLastRun } from "../../replication/jobs/index.ts";
 import {
   discardDuplicates,
   type JobId,
@@ -12,6 +13,17 @@ import {
 } from "../../storage/drivers/index.ts";
 
 type Parts = Pick<NodeContext, "clock" | "log">;
+
+/** Refuses a rollback that would undo synchronous writes for the sake of a volume that was added again. */
+export function requireWholeSet(guest: Guest, copies: readonly VolumeState[]): void {
+  const attached = copies.filter(({ id }) => !pendingVolumes(guest).has(id.volume));
+  const [returned] = outsideLastRun(attached, copies);
+  if (returned === undefined) return;
+  throw new QuorateError(
+    "DataMissing",
+    `the newest copy of Guest "${guest.metadata.name}" lacks volume "${returned}"; remove that volume from the spec to start from it`,
+  );
+}
 
 /** Rolls the copies in `set.ahead` back to the snapshot that all volumes have. Newer data become recovery points. */
 export async function rollBackCopies(
@@ -64,6 +76,7 @@ export async function alignChosenCopies(
     const driver = parts.storage(storageName);
     for (const state of (await driver?.inspect([{ vmid, volume }])) ?? []) drivers.set(state, driver);
   }
+  requireWholeSet(guest, [...drivers.keys()]);
   const set = newestCompleteSet([...drivers.keys()]);
   if (set === undefined || set.ahead.length === 0) return false;
   await rollBackCopies(set, job, (state) => drivers.get(state), { ...parts, guest: guest.metadata.name });

@@ -14,11 +14,11 @@ import {
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
-import { newestCompleteSet, outsideLastRun, recoverHandover } from "../../replication/jobs/index.ts";
+import { newestCompleteSet, recoverHandover } from "../../replication/jobs/index.ts";
 import { mapSettled } from "../../runtime/index.ts";
 import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/index.ts";
 import { type Guests, guestDefinition, vmidOf } from "../drivers/index.ts";
-import { rollBackCopies } from "./common-snapshot.ts";
+import { requireWholeSet, rollBackCopies } from "./common-snapshot.ts";
 import { turnIntoCopy } from "./lineage.ts";
 import { isTakenOver, markReplaced, readTakeOver, removeTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
@@ -131,13 +131,7 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   }
   const job = replicas.at(-1)?.replicaOf;
   if (job === undefined) return true;
-  const attached = replicas.filter(({ id }) => !pendingVolumes(guest).has(id.volume));
-  const [returned] = outsideLastRun(attached, replicas);
-  if (returned !== undefined)
-    throw new QuorateError(
-      "DataMissing",
-      `the newest copy of Guest "${name}" on ${node} lacks volume "${returned}"; remove that volume from the spec to start from it`,
-    );
+  requireWholeSet(guest, replicas);
   const set = newestCompleteSet(replicas);
   if (set === undefined) {
     throw new QuorateError(

@@ -28,6 +28,11 @@ test("a GuestSnapshot that arrives ahead of its run brings no volume in", () => 
   assert.deepEqual(outsideLastRun([copy("root", snapshot(2, 1), carried), copy("data", carried)]), ["data"]);
 });
 
+test("a first copy with the name of an interrupted run does not complete it", () => {
+  const copies = [copy("root", snapshot(2, 2)), copy("data")];
+  assert.deepEqual(outsideLastRun(copies, [...copies, copy("new", snapshot(2, 1))]), []);
+});
+
 test("a later run with all volumes ends the exception", () => {
   assert.deepEqual(outsideLastRun([copy("root", snapshot(2, 1), snapshot(3, 2)), copy("data", snapshot(3, 2))]), []);
 });

@@ -9,10 +9,13 @@ import { newestCompleteSet } from "./planner.ts";
  * @param held all of the guest's volumes on this node, including unused ones
  */
 export function outsideLastRun(copies: readonly VolumeState[], held = copies): string[] {
-  const having = (name: string) =>
-    new Set(held.flatMap(({ id, versions }) => (versions.some((each) => each.name === name) ? id.volume : [])));
-  const isComplete = ({ name, stamp }: Snapshot) =>
-    hasSessions(stamp) && having(name).size >= (stamp?.volumes ?? Infinity);
+  // The first copy of a new volume is a run of its own, and may get the name of a simultaneous one.
+  const having = ({ name, stamp }: Snapshot) => {
+    const isSame = (each: Snapshot) => each.name === name && each.stamp?.volumes === stamp?.volumes;
+    return new Set(held.flatMap(({ id, versions }) => (versions.some(isSame) ? id.volume : [])));
+  };
+  const isComplete = (snapshot: Snapshot) =>
+    hasSessions(snapshot.stamp) && having(snapshot).size >= (snapshot.stamp?.volumes ?? Infinity);
   // A GuestSnapshot arrives before its run is complete, and may be older than the clones.
   const isOfRun = ({ job, stamp }: Snapshot) => !isRetainedId(job) || stamp?.volumes !== undefined;
   const common = newestCompleteSet(copies.map((copy) => ({ ...copy, versions: copy.versions.filter(isOfRun) })))?.name;
@@ -20,5 +23,5 @@ export function outsideLastRun(copies: readonly VolumeState[], held = copies): s
     .flatMap(({ versions }) => versions.slice(versions.findLastIndex(({ name }) => name === common) + 1))
     .sort((a, b) => rankOf(a.stamp ?? {}) - rankOf(b.stamp ?? {}))
     .findLast(isComplete);
-  return last === undefined ? [] : copies.map(({ id }) => id.volume).filter((volume) => !having(last.name).has(volume));
+  return last === undefined ? [] : copies.map(({ id }) => id.volume).filter((volume) => !having(last).has(volume));
 }

@@ -1,6 +1,7 @@
 import type { VolumeState } from "./driver.ts";
 import { isRetainedId } from "./names.ts";
 import type { Snapshot } from "./snapshot.ts";
+import { hasSessions } from "./stamp.ts";
 
 interface WholeSet {
   readonly name: string;
@@ -39,8 +40,10 @@ function wholeSets(states: readonly VolumeState[], wanted: number): WholeSet[] {
   const volumesOf = (name: string) => having.get(name)?.map(({ state }) => state) ?? [];
   // The number of volumes that a snapshot is assumed to cover if its stamp has no count, as just after it was received.
   const unstamped = (job: string) => (isRetainedId(job) ? wanted : states.length);
+  // Only a mirror counts disks. A storage move sends two disks for each volume that its run counts.
+  const countOf = (stamp: Snapshot["stamp"]) => (hasSessions(stamp) && !stamp?.epoch ? undefined : stamp?.volumes);
   const isWhole = ({ name, job, stamp }: Snapshot) =>
-    job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? unstamped(job), wanted);
+    job !== undefined && volumesOf(name).length >= Math.min(countOf(stamp) ?? unstamped(job), wanted);
   const sets = states.flatMap(({ versions }) => versions.findLast(isWhole) ?? []);
   return sets.map(({ name, createdAt }) => ({ name, createdAt, volumes: volumesOf(name) }));
 }
