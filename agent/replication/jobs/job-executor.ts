@@ -168,6 +168,7 @@ export class JobExecutor {
       settings: job.spec,
       skipsUnchanged,
       skipsFreeze: intervalSeconds !== undefined && intervalSeconds < FREEZES_FROM_SECONDS,
+      isPartial: this.#isPartial(guest, volumes),
       ...this.#retentionScope(guest),
     };
   }
@@ -210,11 +211,19 @@ export class JobExecutor {
             ...(jobs === undefined ? {} : { jobs }),
           };
     const result = await replicate(
-      { ...request, ...scope, ...ofJob },
+      { ...request, ...scope, ...ofJob, isPartial: this.#isPartial(guest, request.volumes) },
       { ...parts, record: async () => undefined, clock: this.#options.clock },
       signal,
     );
     if (result.outcome === "Failed") throw new QuorateError(result, result.message);
+  }
+
+  #isPartial(guest: Guest, sent: ReplicationRequest["volumes"]): boolean {
+    return this.#volumesHere(guest).some(({ volume }) => !sent.some((each) => each.volume === volume));
+  }
+
+  #volumesHere(guest: Guest): Sender["volumes"] {
+    return this.#options.volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === this.#options.node);
   }
 
   /** For pruning: the nodes and ReplicationJobs that may still need this guest's snapshots. */
@@ -236,8 +245,7 @@ export class JobExecutor {
   }
 
   senderOf(job: ReplicationJob, guest: Guest): Sender {
-    const { node, volumes } = this.#options;
-    return { job, guest, volumes: volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node) };
+    return { job, guest, volumes: this.#volumesHere(guest) };
   }
 }
 

@@ -25,6 +25,8 @@ export interface ReplicationRequest {
   readonly source: string;
   readonly target: string;
   readonly volumes: readonly GuestVolume[];
+  /** Set if the run leaves out a replicated volume, as around the first copy of a new one. */
+  readonly isPartial?: boolean;
   /** The bandwidth limit of the replication run. Absent: no limit. */
   readonly bytesPerSecond?: number;
   readonly retention?: Retention;

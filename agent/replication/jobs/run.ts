@@ -199,7 +199,8 @@ class Run {
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs, after }), this.#request];
     // A storage move sends two disks of a volume.
     const volumes = new Set(disks.map(({ id }) => id.volume)).size;
-    if (mirror === undefined) return stamp && hasSessions(stamp) ? { ...stamp, volumes } : stamp;
+    const isCounted = stamp !== undefined && hasSessions(stamp) && !this.#request.isPartial;
+    if (mirror === undefined) return isCounted ? { ...stamp, volumes } : stamp;
     if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);
