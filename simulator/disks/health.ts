@@ -16,8 +16,10 @@ export class Health {
   /** By component, such as `pool node1`: when it last had a fault, in virtual milliseconds. */
   readonly #faultAt = new Map<string, number>();
   readonly #lives = new Map<string, number>();
-  /** The hosts that have not been healthy since the last restore of etcd, or failed while others had not. */
+  /** The hosts that have not been healthy since the last restore of etcd. */
   readonly #unreported = new Set<string>();
+  /** Until when the controllers may wait for a host that failed while others had not reported. */
+  #settlesAt = -Infinity;
   /**
    * Each host's last contact with a majority of the hosts: its boot count then, and the hosts that stayed off since.
    */
@@ -48,8 +50,11 @@ export class Health {
       pods.every(({ link }) => isQuick(link)),
     );
     // Each late report makes the controllers account for all hosts again.
-    if (this.isRestoreUnsettled)
-      for (const node of this.#joined) if (!this.isOnline(node, SAMPLED_MS)) this.#unreported.add(node);
+    if (
+      this.#unreported.size > 0 &&
+      this.#joined.some((node) => !this.#unreported.has(node) && !this.isOnline(node, SAMPLED_MS))
+    )
+      this.#settlesAt = time.now + this.#world.recoveryBound + REPORTED_MS;
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))
       for (const node of this.#unreported) if (this.isOnline(node, REPORTED_MS)) this.#unreported.delete(node);
     for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.delete(metadata.name);
@@ -119,7 +124,7 @@ export class Health {
   }
 
   get isRestoreUnsettled(): boolean {
-    return this.#unreported.size > 0;
+    return this.#unreported.size > 0 || this.#world.time.now < this.#settlesAt;
   }
 
   /** Whether the controllers' API connection had a fault in the last `ms`. */
