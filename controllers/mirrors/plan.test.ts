@@ -144,6 +144,9 @@ it("a former primary does not receive on a node whose copy predates the mirror",
   for (const isUrgent of [false, true]) assert.deepEqual(holders(here, mirror, [], isUrgent, new Map()), ["n3", "n1"]);
   const withoutLast = { ...here, alive: ["n1", "n2"], isLost: (node) => node === "n3" };
   assert.deepEqual(holders(withoutLast, mirror, [], false, new Map()), ["n2", "n1"]);
+  const runs = structuredClone(inventories);
+  for (const i of [0, 1]) Object.assign(runs[i].status.disks[0], { mirrorEpoch: 2, run: i + 1 });
+  assert.deepEqual(holders({ ...withoutLast, inventories: runs }, mirror, [], false, new Map()), ["n2", "n1"]);
 });
 
 describe("a definition from the peer", () => {

@@ -77,7 +77,7 @@ export function holders(
   // Prefer the node that has the former primary's final snapshot, because the peer will not send that snapshot again.
   const last = peer?.phase === "Released" ? peer.snapshotName : undefined;
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
-  // A former primary's disks have no data time until its agent has turned them into copies.
+  // A former primary's disks have no reliable data time until its agent has turned them into copies.
   const isConverting = (node: string) => entryOf(node)?.role === "Primary" && entryOf(node)?.reason === undefined;
   const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(node);
   const isOutdone = (node: string) =>
@@ -99,13 +99,14 @@ export function holders(
 }
 
 /**
- * Replaces the first node if its copy predates the mirror, and another node has a snapshot of the mirror. The peer
+ * Replaces the first node if its copy predates the mirror, or a later run that another node has received. The peer
  * cannot send to a copy with which it shares no snapshot. @param disks newest first
  */
 function withBaseFirst(nodes: readonly string[], disks: readonly MirroredDisk[]): readonly string[] {
   const usable = disks.filter(({ role, nodeName }) => role !== "Branch" && nodes.includes(nodeName));
   const ofFirst = usable.filter(({ nodeName }) => nodeName === nodes[0]);
-  const isBase = ({ mirrorEpoch }: MirroredDisk) => mirrorEpoch !== undefined;
+  const lastRun = usable.find(({ role, mirrorEpoch }) => role === "Copy" && mirrorEpoch !== undefined)?.run ?? 0;
+  const isBase = ({ mirrorEpoch, run = lastRun }: MirroredDisk) => mirrorEpoch !== undefined && run >= lastRun;
   const lacksBase = ofFirst.some(({ role }) => role === "Copy") && !ofFirst.some(isBase);
   const base = lacksBase ? usable.find(isBase) : undefined;
   return base === undefined ? nodes : [...new Set([base.nodeName, ...nodes])];

@@ -43,7 +43,12 @@ export function promoteUnplanned(asked: Case): Progress {
   const doubt = hasAnswered || isPeerUp ? undefined : unconfirmed(asked, promotionRequest, waitedMs);
   if (doubt !== undefined) return { entry: doubt, promotionRequest };
   if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
-  const { name = "", dataTime } = heldOf(record) ?? {};
+  const { name = "", dataTime, role: heldAs, reason } = heldOf(record) ?? {};
+  if (record.status?.phase === "Following" && heldAs === "Primary" && !reason && site.alive.includes(name))
+    return {
+      entry: { ...entry, message: `${name} ran it last, and is turning its disks into a copy` },
+      promotionRequest,
+    };
   // If another node has a newer standby copy, delay the promotion until the GuestMirror has chosen its node again.
   const isOutdone = record.status?.nodes?.some((node) => (node.dataTime ?? "") > (dataTime ?? ""));
   if (isOutdone && record.status?.contactRequest !== contactRequest(site, epoch, promotionRequest))
