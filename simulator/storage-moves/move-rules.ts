@@ -7,7 +7,6 @@ import {
   pausesWithoutTarget,
   REPLICATION_JOBS,
   VOLUMES_MOVED,
-  type VolumeMove,
   volumeMoves,
   volumesOf,
 } from "../../crds/index.ts";
@@ -80,7 +79,7 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
     const isStale = volumeMoves(guest).length === 0 && (status === "False" || guest.status?.volumeMoves?.length);
     return [
       ...(isStale ? [{ node, what: `status of the storage move of ${name}` }] : []),
-      ...strays(world, writer, guest, waitsForStop ? volumeMoves(guest) : []),
+      ...strays(world, writer, guest),
     ];
   });
 }
@@ -90,12 +89,7 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
  * the former storage may stay if its host has no other disk for the volume, or only an older copy that no
  * ReplicationJob updates. A complete copy may stay at the destination of a move that is `waiting` for a stop.
  */
-function strays(
-  { api, disks, nodes }: Stage,
-  { volumes }: Writer,
-  guest: Guest,
-  waiting: readonly VolumeMove[],
-): Leak[] {
+function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
   const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest.metadata.name);
   const updated = [guest.status?.nodeName, ...jobs.map(({ status }) => status?.targetNodeName)];
@@ -106,7 +100,9 @@ function strays(
       const isNewest = !updated.includes(pool.node) && numberOf(stray.content) > numberOf(valid?.content);
       const isAwaited =
         stray.replicaOf !== undefined &&
-        waiting.some(({ name, targetStorageName }) => name === id.volume && targetStorageName === pool.storage);
+        volumeMoves(guest).some(
+          ({ name, targetStorageName }) => name === id.volume && targetStorageName === pool.storage,
+        );
       if ((valid === undefined || stray === valid || isNewest || isAwaited) && !isTorn(stray.content)) return [];
       return { node: pool.node, what: `${volumeName(id)} on ${pool.storage}` };
     }),
