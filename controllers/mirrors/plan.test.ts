@@ -144,9 +144,14 @@ it("a former primary does not receive on a node whose copy predates the mirror",
   for (const isUrgent of [false, true]) assert.deepEqual(holders(here, mirror, [], isUrgent, new Map()), ["n3", "n1"]);
   const withoutLast = { ...here, alive: ["n1", "n2"], isLost: (node) => node === "n3" };
   assert.deepEqual(holders(withoutLast, mirror, [], false, new Map()), ["n2", "n1"]);
-  const runs = structuredClone(inventories);
-  for (const i of [0, 1]) Object.assign(runs[i].status.disks[0], { mirrorEpoch: 2, run: i + 1 });
-  assert.deepEqual(holders({ ...withoutLast, inventories: runs }, mirror, [], false, new Map()), ["n2", "n1"]);
+  for (const [times, first] of [
+    ["12", "n2"],
+    ["21", "n1"],
+  ]) {
+    const runs = structuredClone(inventories);
+    for (const i of [0, 1]) Object.assign(runs[i].status.disks[0], { mirrorEpoch: 2, run: i + 1, dataTime: times[i] });
+    assert.equal(holders({ ...withoutLast, inventories: runs }, mirror, [], false, new Map())[0], first);
+  }
 });
 
 describe("a definition from the peer", () => {

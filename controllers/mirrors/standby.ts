@@ -105,8 +105,11 @@ export function holders(
 function withBaseFirst(nodes: readonly string[], disks: readonly MirroredDisk[]): readonly string[] {
   const usable = disks.filter(({ role, nodeName }) => role !== "Branch" && nodes.includes(nodeName));
   const ofFirst = usable.filter(({ nodeName }) => nodeName === nodes[0]);
-  const lastRun = usable.find(({ role, mirrorEpoch }) => role === "Copy" && mirrorEpoch !== undefined)?.run ?? 0;
-  const isBase = ({ mirrorEpoch, run = lastRun }: MirroredDisk) => mirrorEpoch !== undefined && run >= lastRun;
+  const mirrored = usable.filter(({ mirrorEpoch }) => mirrorEpoch !== undefined);
+  // Each host numbers the runs that it receives, and clocks can jump, so both must agree.
+  const isOutdated = ({ run = Infinity, dataTime = "" }: MirroredDisk) =>
+    mirrored.some((other) => other.role === "Copy" && (other.run ?? 0) > run && (other.dataTime ?? "") > dataTime);
+  const isBase = (disk: MirroredDisk) => mirrored.includes(disk) && !isOutdated(disk);
   const lacksBase = ofFirst.some(({ role }) => role === "Copy") && !ofFirst.some(isBase);
   const base = lacksBase ? usable.find(isBase) : undefined;
   return base === undefined ? nodes : [...new Set([base.nodeName, ...nodes])];

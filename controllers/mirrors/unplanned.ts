@@ -46,7 +46,10 @@ export function promoteUnplanned(asked: Case): Progress {
   const { name = "", dataTime, role: heldAs, reason } = heldOf(record) ?? {};
   if (record.status?.phase === "Following" && heldAs === "Primary" && !reason && site.alive.includes(name))
     return {
-      entry: { ...entry, message: `${name} ran it last, and is turning its disks into a copy` },
+      entry: {
+        ...entry,
+        message: `${name} ran it last, and is turning its disks into a copy. If this lasts, power that host off`,
+      },
       promotionRequest,
     };
   // If another node has a newer standby copy, delay the promotion until the GuestMirror has chosen its node again.
