@@ -15,7 +15,9 @@ export function outsideLastRun(copies: readonly VolumeState[], held = copies): s
     return new Set(held.flatMap(({ id, versions }) => (versions.some(isSame) ? id.volume : [])));
   };
   const isComplete = (snapshot: Snapshot) =>
-    hasSessions(snapshot.stamp) && having(snapshot).size >= (snapshot.stamp?.volumes ?? Infinity);
+    !isRetainedId(snapshot.job) &&
+    hasSessions(snapshot.stamp) &&
+    having(snapshot).size >= (snapshot.stamp?.volumes ?? Infinity);
   // A GuestSnapshot arrives before its run is complete, and may be older than the clones.
   const isOfRun = ({ job, stamp }: Snapshot) => !isRetainedId(job) || stamp?.volumes !== undefined;
   const common = newestCompleteSet(copies.map((copy) => ({ ...copy, versions: copy.versions.filter(isOfRun) })))?.name;
