@@ -109,7 +109,7 @@ export class GuestUnits implements GuestDriver {
     const used = writer?.volumes.map(({ volume }) => volume) ?? [];
     for (const ref of volumes) if (used.includes(ref.volume)) await grow(ref);
     const details = { pendingChanges: [], addresses: [] };
-    if (writer === undefined || (spec as GuestMachine).hotPlug !== "Enabled") return details;
+    if (writer === undefined || (spec as GuestMachine | undefined)?.hotPlug !== "Enabled") return details;
     const wanted = volumes.map(({ volume }) => volume);
     const attached = [...used, ...writer.idle];
     const add = wanted.filter((volume) => !attached.includes(volume));

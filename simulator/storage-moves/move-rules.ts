@@ -87,7 +87,7 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
 /**
  * Finds disks that a storage move left behind: partly copied disks, and disks on a volume's former storage. A disk on
  * the former storage may stay if its host has no other disk for the volume, or only an older copy that no
- * ReplicationJob updates. A complete copy may stay at the destination of a move that is `waiting` for a stop.
+ * ReplicationJob updates. A complete copy may stay at the destination of a move that is still requested.
  */
 function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
