@@ -51,7 +51,9 @@ describe("the data of a guest", () => {
   });
 
   it("must not predate the last run that lacked a volume which was added again", () => {
-    const without = [{ ...jobs[0], status: { copies: [{ ...jobs[0].status.copies[0], nodeName: "n4", volumeNames: ["other"] }] } }];
+    const without = [
+      { ...jobs[0], status: { copies: [{ ...jobs[0].status.copies[0], nodeName: "n4", volumeNames: ["other"] }] } },
+    ];
     const limits = [{}, { limit: 60 }].map((spec) => web1(spec, [...without, ...jobs]).data.oldestData);
     assert.deepEqual(limits, [at(50), at(54)]);
   });

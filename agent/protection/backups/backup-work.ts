@@ -163,9 +163,9 @@ function trustedSinceMs(store: BackupStore): number | undefined {
 export async function closeLeftSnapshots({ caches, storages }: BackupParts): Promise<void> {
   if (!caches.isAdopted())
     throw new QuorateError("ClusterNotFound", "the storages are unknown until the Cluster is adopted");
-  await mapSettled(caches.cluster()?.spec.storages ?? [], async ({ name }) =>
-    storages.of(name)?.snapshots?.closeAll(USER),
-  );
+  await mapSettled(caches.cluster()?.spec.storages ?? [], async ({ name }) => {
+    await storages.of(name)?.snapshots?.closeAll(USER);
+  });
 }
 
 /** Destroys the guest's backup snapshots that no Backup needs. @throws QuorateError `Locked`: retry later */
