@@ -92,6 +92,9 @@ describe("the status of a job on a real API server", { skip }, () => {
   const runNow = (value: string) =>
     client.mergePatch(REPLICATION_JOBS, { namespace, name }, { spec: { runNow: value } }, { fieldManager: "user" });
 
+  const setSuspended = (suspend: boolean) =>
+    client.mergePatch(REPLICATION_JOBS, { namespace, name }, { spec: { suspend } }, { fieldManager: "user" });
+
   it("is accepted in full after a run", async () => {
     await turn("n1", "n2");
     await runNow("1");
@@ -114,13 +117,14 @@ describe("the status of a job on a real API server", { skip }, () => {
     );
     assert.deepEqual(status.copies, before?.copies, "where the guest's data was is still told");
     assert.deepEqual([status.sourceNodeName, status.targetNodeName, status.jobId], ["n2", "n1", "100-0"]);
+    await setSuspended(true);
     const { resourceVersion } = (await get()).metadata;
     await tick("n2", new FakeCopies());
     assert.equal((await get()).metadata.resourceVersion, resourceVersion, "once");
   });
 
-  it("the first reversed run reports only the new target's copy", async () => {
-    await runNow("2");
+  it("the first reversed run needs no request, and reports only the new target's copy", async () => {
+    await setSuspended(false);
     const copies = new FakeCopies();
     copies.madeAt += 60;
     const status = await tick("n2", copies);
