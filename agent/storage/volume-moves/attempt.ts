@@ -141,6 +141,7 @@ export class Attempt {
 
   async #copy(isRunning: boolean): Promise<void> {
     const [{ copier, clock }, mirrors, { signal }] = [this.#parts, this.#mirrors, this.#lock];
+    this.#parts.moveReports.obstacle(this.#definition.name, undefined);
     this.#show("Copying");
     for (const { pair, snapshots } of this.#sources) {
       if (this.hasSharedTarget) await this.#confirm();

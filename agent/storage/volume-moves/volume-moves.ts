@@ -121,9 +121,10 @@ export class VolumeMoves {
     const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
     const obstacle =
       obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
-    const lock = obstacle === undefined && this.#moves.isDue(name, fingerprint);
-    if (lock) this.#moves.start(name, fingerprint, (stop) => this.#move(guest, AbortSignal.any([signal, stop])));
+    // A retry shows the last failure until it begins to copy.
     moveReports.obstacle(name, obstacle ?? this.#lastFailure(name, fingerprint));
+    if (obstacle === undefined && this.#moves.isDue(name, fingerprint))
+      this.#moves.start(name, fingerprint, (stop) => this.#move(guest, AbortSignal.any([signal, stop])));
   }
 
   #lastFailure(name: string, fingerprint: string): Obstacle | undefined {
