@@ -94,7 +94,7 @@ describe("consoles through the API server", { skip }, () => {
     await admin.create(CLUSTER_NODES, { metadata: { namespace, name: node }, spec: {} } as never);
     const driver = {
       inspect: async () => [{ versions: [{ name: "taken" }] }],
-      snapshots: { open: async () => "/disk.raw", close: async () => {}, closeAll: async () => {} },
+      snapshots: { open: async () => "/disk.raw", close: async () => {}, opened: async () => [] },
     };
     const ofExports = { host: hosts[node], locks: new GuestLocks(clock), storages: { of: () => driver } };
     const agent = new ConsoleSessions({

@@ -5,6 +5,7 @@ import {
   snapshotName,
   type VolumeId,
   volumeName,
+  volumeOf,
 } from "../../agent/storage/drivers/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { readImage, writeImage } from "./images.ts";
@@ -40,12 +41,11 @@ export class MemorySnapshots implements SnapshotAccess {
     this.#access.files.remove(viewOf(this.#access.pool, id, user));
   }
 
-  async closeAll(user: string): Promise<void> {
+  async opened(user: string): Promise<VolumeId[]> {
     const { clones } = await this.#access.read();
-    for (const view of [...clones.keys()].filter((name) => name.includes(OPEN) && name.endsWith(`.${user}`))) {
-      clones.delete(view);
-      this.#access.files.remove(view);
-    }
+    return [...clones.keys()]
+      .filter((view) => view.includes(OPEN) && view.endsWith(`.${user}`))
+      .flatMap((view) => volumeOf(view.slice(view.indexOf(OPEN) + OPEN.length, view.lastIndexOf("."))) ?? []);
   }
 
   async restore(id: VolumeId, { version, keptAt, signal }: Parameters<SnapshotAccess["restore"]>[1]): Promise<void> {

@@ -159,12 +159,21 @@ function trustedSinceMs(store: BackupStore): number | undefined {
   return repair === "Completed" ? Date.parse(lastVerificationAttemptTime) : Number.POSITIVE_INFINITY;
 }
 
-/** Closes the snapshots that interrupted uploads left open for reading, even of deleted guests. No upload may be running. */
-export async function closeLeftSnapshots({ caches, storages }: BackupParts): Promise<void> {
+/**
+ * Closes the snapshots that interrupted uploads left open for reading, even of deleted guests.
+ * @param betweenUploads runs its argument while no upload does
+ */
+export async function closeLeftSnapshots(
+  { caches, storages }: BackupParts,
+  betweenUploads: (work: () => Promise<void>) => Promise<void>,
+): Promise<void> {
   if (!caches.isAdopted())
     throw new QuorateError("ClusterNotFound", "the storages are unknown until the Cluster is adopted");
   await mapSettled(caches.cluster()?.spec.storages ?? [], async ({ name }) => {
-    await storages.of(name)?.snapshots?.closeAll(USER);
+    const { snapshots } = storages.of(name) ?? {};
+    if (snapshots === undefined) return;
+    // A hung pool blocks this listing, and not the uploads from other pools.
+    for (const id of await snapshots.opened(USER)) await betweenUploads(() => snapshots.close(id, USER));
   });
 }
 

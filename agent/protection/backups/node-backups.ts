@@ -137,7 +137,8 @@ export class NodeBackups {
   }
 
   #closing(): [string, Task] {
-    return [CLOSING, { fingerprint: "", work: () => this.#mutex.run("upload", () => closeLeftSnapshots(this.#parts)) }];
+    const work = () => closeLeftSnapshots(this.#parts, (close) => this.#mutex.run("upload", close));
+    return [CLOSING, { fingerprint: "", work }];
   }
 
   #ofStores(): [string, Task][] {

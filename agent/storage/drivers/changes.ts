@@ -69,7 +69,7 @@ const CLONES: Effects<SyncClones> = {
 };
 const SNAPSHOTS: Effects<SnapshotAccess> = {
   ...all(ofVolume, "restore", "link"),
-  ...all(null, "open", "close", "closeAll"),
+  ...all(null, "open", "close", "opened"),
 };
 
 export function withChanges(driver: StorageDriver, listener: (change: StorageChange) => void): StorageDriver {

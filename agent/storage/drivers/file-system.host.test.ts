@@ -215,9 +215,9 @@ describe("a replicated file system", anyStorage, () => {
     await run(lab.n1, lab.n2);
     const view = await lab.n2.storage.snapshots?.open(volume, (await newest(lab.n2)).name, "test");
     assert.equal(await shell(lab.n2, `md5sum <${view}/srv/data`), sum);
-    await lab.n2.storage.snapshots?.closeAll("other");
+    assert.deepEqual(await lab.n2.storage.snapshots.opened("other"), []);
     await shell(lab.n2, `test -e ${view}/srv/data`);
-    await lab.n2.storage.snapshots?.closeAll("test");
+    for (const id of await lab.n2.storage.snapshots.opened("test")) await lab.n2.storage.snapshots.close(id, "test");
     await shell(lab.n2, `test ! -e ${view}/srv/data`);
   });
 

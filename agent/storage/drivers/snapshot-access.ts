@@ -9,8 +9,8 @@ export interface SnapshotAccess {
    */
   open(id: VolumeId, snapshot: string, user: string): Promise<string>;
   close(id: VolumeId, user: string): Promise<void>;
-  /** Closes all snapshots that the reader named `user` has open on this storage, whichever volume they are of. */
-  closeAll(user: string): Promise<void>;
+  /** The volumes of which the reader named `user` has a snapshot open. */
+  opened(user: string): Promise<VolumeId[]>;
   /**
    * Restores an active disk to one of its snapshots, writing only the blocks that differ. All snapshots remain, and the
    * previous content becomes a recovery point.

@@ -36,7 +36,10 @@ export class DiskExports {
     const { log, storages } = this.#parts;
     if (this.#busy.size === 0 && this.#unclosed.delete(storage)) this.#cleanups.delete(storage);
     const warn = (error: unknown) => log.warn({ storage }, `exports are not cleaned up: ${classify(error).message}`);
-    const close = async () => storages.of(storage)?.snapshots?.closeAll(READER);
+    const close = async () => {
+      const { snapshots } = storages.of(storage) ?? {};
+      for (const id of (await snapshots?.opened(READER)) ?? []) await snapshots?.close(id, READER);
+    };
     if (!this.#cleanups.has(storage)) this.#cleanups.set(storage, close().catch(warn));
     await this.#cleanups.get(storage);
   }

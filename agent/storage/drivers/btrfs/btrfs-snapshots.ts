@@ -30,12 +30,12 @@ export class BtrfsSnapshots implements SnapshotAccess {
     await this.#btrfs.destroy(this.#viewOf(id, user));
   }
 
-  async closeAll(user: string): Promise<void> {
+  async opened(user: string): Promise<VolumeId[]> {
     const folder = `${this.#path}/${STAGING}`;
-    for (const view of await this.#btrfs.host.folders.list(folder)) {
+    return (await this.#btrfs.host.folders.list(folder)).flatMap((view) => {
       const id = volumeOf(view.slice(0, view.lastIndexOf(".")));
-      if (id !== undefined && `${folder}/${view}` === this.#viewOf(id, user)) await this.close(id, user);
-    }
+      return id !== undefined && `${folder}/${view}` === this.#viewOf(id, user) ? id : [];
+    });
   }
 
   /** Restores a volume to a snapshot. Patches a disk file in place, because a new file would be replicated in full. */

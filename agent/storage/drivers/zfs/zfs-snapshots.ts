@@ -41,13 +41,13 @@ export class ZfsSnapshots implements SnapshotAccess {
     if ((await this.#parts.zfs.own(view)) !== undefined) await this.#parts.zfs.change("destroy", "-r", view);
   }
 
-  async closeAll(user: string): Promise<void> {
+  async opened(user: string): Promise<VolumeId[]> {
     const { zfs, dataset: parent } = this.#parts;
     const prefix = `${parent}/open-`;
-    for (const view of await zfs.datasets(parent, 1)) {
+    return [...(await zfs.datasets(parent, 1))].flatMap((view) => {
       const id = volumeOf(view.slice(prefix.length, view.lastIndexOf(".")));
-      if (id !== undefined && view === this.#viewOf(id, user)) await this.close(id, user);
-    }
+      return id !== undefined && view === this.#viewOf(id, user) ? id : [];
+    });
   }
 
   /**
