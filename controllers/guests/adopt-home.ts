@@ -59,7 +59,7 @@ export function homeOf(
     : "restore it from a backup";
   const uneven = holdings.filter(({ isUneven }) => isUneven).map(({ node }) => node);
   const rollback = uneven.includes(chosen ?? "")
-    ? `. ${chosen} was chosen, and rolls its volumes back to their newest common snapshot; if this lasts, they have none`
+    ? `. ${chosen} was chosen, and rolls its volumes back to their newest common snapshot; if this lasts, they have none, or the newest lacks a volume that was added again: remove that from the spec`
     : `. The volumes on ${uneven.join(", ")} are of different moments; the choice rolls them back to their newest common snapshot`;
   const cause = holdings.some(({ isOwn, newest }) => isOwn && (newest?.run ?? lastRun) === lastRun)
     ? "its disks do not record which is newer; "

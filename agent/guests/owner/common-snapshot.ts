@@ -14,10 +14,14 @@ import {
 
 type Parts = Pick<NodeContext, "clock" | "log">;
 
+function returnedVolume(guest: Guest, copies: readonly VolumeState[]): string | undefined {
+  const attached = copies.filter(({ id }) => !pendingVolumes(guest).has(id.volume));
+  return outsideLastRun(attached, copies)[0];
+}
+
 /** Refuses a rollback that would undo synchronous writes for the sake of a volume that was added again. */
 export function requireWholeSet(guest: Guest, copies: readonly VolumeState[]): void {
-  const attached = copies.filter(({ id }) => !pendingVolumes(guest).has(id.volume));
-  const [returned] = outsideLastRun(attached, copies);
+  const returned = returnedVolume(guest, copies);
   if (returned === undefined) return;
   throw new QuorateError(
     "DataMissing",
@@ -76,7 +80,7 @@ export async function alignChosenCopies(
     const driver = parts.storage(storageName);
     for (const state of (await driver?.inspect([{ vmid, volume }])) ?? []) drivers.set(state, driver);
   }
-  requireWholeSet(guest, [...drivers.keys()]);
+  if (returnedVolume(guest, [...drivers.keys()]) !== undefined) return false;
   const set = newestCompleteSet([...drivers.keys()]);
   if (set === undefined || set.ahead.length === 0) return false;
   await rollBackCopies(set, job, (state) => drivers.get(state), { ...parts, guest: guest.metadata.name });
