@@ -121,3 +121,8 @@ export function mirrorOf(site: Site, record: GuestMirror, guest: Guest | undefin
 export function heldOf({ status }: GuestMirror): MirrorVolumes | undefined {
   return status?.nodes?.find(({ name }) => name === status.nodeNames?.[0]);
 }
+
+/** A former primary's disks have no reliable data time until its agent has turned them into copies. */
+export function isConverting(held: MirrorVolumes | undefined): boolean {
+  return held?.role === "Primary" && held.reason === undefined;
+}

@@ -3,7 +3,7 @@ import { acceptsGuest, byAge, bytesOf, type GuestMirror, isLeaving, type Mirrore
 import { classify } from "../../lib/errors.ts";
 import { acceptedVolumes } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
-import { peerOf, type Site } from "./site.ts";
+import { isConverting, peerOf, type Site } from "./site.ts";
 
 export type Acceptance = { readonly volumes: MirroredVolume[] } | { readonly refusal: string };
 
@@ -77,11 +77,11 @@ export function holders(
   // Prefer the node that has the former primary's final snapshot, because the peer will not send that snapshot again.
   const last = peer?.phase === "Released" ? peer.snapshotName : undefined;
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
-  // A former primary's disks have no reliable data time until its agent has turned them into copies.
-  const isConverting = (node: string) => entryOf(node)?.role === "Primary" && entryOf(node)?.reason === undefined;
-  const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(node);
+  const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(entryOf(node));
   const isOutdone = (node: string) =>
-    isUrgent ? !hasNewest(node) && !isConverting(node) : (isEmpty(node) && fitting.some(hasNewest)) || isBehind(node);
+    isUrgent
+      ? !hasNewest(node) && !isConverting(entryOf(node))
+      : (isEmpty(node) && fitting.some(hasNewest)) || isBehind(node);
   const keepsOrder = fitting.some((node) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node)));
   const ranked = fitting.toSorted(
     (a, b) =>
@@ -92,7 +92,7 @@ export function holders(
       (load.get(a) ?? 0) - (load.get(b) ?? 0) ||
       a.localeCompare(b),
   );
-  const isFixed = isUrgent || last !== undefined || isConverting(ranked[0] ?? "");
+  const isFixed = isUrgent || last !== undefined || isConverting(entryOf(ranked[0] ?? ""));
   const chosen = (isFixed ? ranked : withBaseFirst(ranked, mirroredDisks(site, record))).slice(0, copies);
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];

@@ -3,7 +3,7 @@ import type { PromotedGuest } from "../../crds/index.ts";
 import { tooOld } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
 import { contactRequest, isFresh, type PromotionRequest } from "./record.ts";
-import { heldOf, isConnected, peerOf } from "./site.ts";
+import { heldOf, isConnected, isConverting, peerOf } from "./site.ts";
 import { definitionOrWhy } from "./take-over.ts";
 
 /** An unplanned Promotion fails after this time if the peer's agents respond but report neither Primary nor Standby. */
@@ -43,8 +43,8 @@ export function promoteUnplanned(asked: Case): Progress {
   const doubt = hasAnswered || isPeerUp ? undefined : unconfirmed(asked, promotionRequest, waitedMs);
   if (doubt !== undefined) return { entry: doubt, promotionRequest };
   if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
-  const { name = "", dataTime, role: heldAs, reason } = heldOf(record) ?? {};
-  if (record.status?.phase === "Following" && heldAs === "Primary" && !reason && site.alive.includes(name))
+  const { name = "", dataTime } = heldOf(record) ?? {};
+  if (record.status?.phase === "Following" && isConverting(heldOf(record)) && site.alive.includes(name))
     return {
       entry: {
         ...entry,

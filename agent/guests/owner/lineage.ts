@@ -5,6 +5,7 @@ import type { NodeContext } from "../../context.ts";
 import { mapSettled } from "../../runtime/index.ts";
 import {
   type GuestVolume,
+  idleStamp,
   inheritedSessions,
   type JobId,
   nextStamp,
@@ -72,7 +73,7 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
  */
 export async function turnIntoCopy(
   disks: readonly (readonly [GuestVolume, VolumeState])[],
-  { clock, storages }: Parts,
+  { clock, host, storages }: Parts & Pick<NodeContext, "host">,
   { copyOf, pending }: { readonly copyOf?: JobId; readonly pending?: ReadonlySet<string> },
 ): Promise<void> {
   const states = disks.map(([, state]) => state);
@@ -80,12 +81,14 @@ export async function turnIntoCopy(
   const taken = new Set(states.flatMap(({ versions }) => versions.map(({ name }) => name)));
   const name = snapshotName(job, clock.wallMs(), taken);
   const used = states.filter(({ id }) => !pending?.has(id.volume));
-  const stampOf = (some: readonly VolumeState[]) => nextStamp(some, { atRest: true, wallMs: clock.wallMs() });
+  const after = await idleStamp(host, disks[0]?.[0].vmid ?? 0);
+  const stampOf = (some: readonly VolumeState[]) => nextStamp(some, { atRest: true, wallMs: clock.wallMs(), after });
   // If the disks disagree, claim the least. A start would roll an unstamped snapshot back as an interrupted transfer.
   const [least] = used.flatMap((one) => stampOf([one]) ?? []).sort((a, b) => rankOf(a) - rankOf(b));
   const made = stampOf(used) ?? (copyOf === undefined ? least : undefined);
   // These disks are stale, so the new snapshot's stamp must not date their data to now. Reuse the last known time.
-  const last = used[0]?.versions.at(-1)?.stamp;
+  const newest = used[0]?.versions.at(-1)?.stamp;
+  const last = after?.run === made?.run && rankOf(after ?? {}) > rankOf(newest ?? {}) ? after : newest;
   const known = used[0]?.stamp?.sequence === 0 && last?.run === made?.run ? last : used[0]?.stamp;
   const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };
   const driverOf = ({ storage }: GuestVolume) => {
