@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { pino } from "pino";
 import type { Guest } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
+import { rememberIdleStamp } from "../../storage/drivers/index.ts";
+import { turnIntoCopy } from "./lineage.ts";
 import { OwnerWithFakeDisks } from "./testing/owner.ts";
 
 /** The owner on n2 of a stopped guest that is bound there. */
@@ -44,4 +47,17 @@ test("a guest is not at rest if an operation on it ends during the query of its 
   assert.equal(await made.stopped.isAtRest(guest), false);
   start?.release();
   assert.equal(await made.stopped.isAtRest(guest), true);
+});
+
+test("disks that become a copy after a reboot are dated by their last idle run", async () => {
+  using host = new FakeHost();
+  const at = (sequence) => ({ run: 3, sequence, dataTime: `2026-01-01T00:00:0${sequence}Z` });
+  await rememberIdleStamp(host, 100, at(7));
+  rmSync(host.path("/run"), { recursive: true, force: true });
+  const state = { id: { vmid: 100, volume: "root" }, stamp: at(0), versions: [{ name: "first", stamp: at(2) }] };
+  const times = [];
+  const replication = { snapshot: async (_volumes, _name, _job, stamp) => times.push(stamp.dataTime) };
+  const storages = { of: () => ({ replication, inspect: async () => [] }) };
+  await turnIntoCopy([[state.id, state]], { host, clock: systemClock, storages }, {});
+  assert.deepEqual(times, [at(7).dataTime]);
 });

@@ -88,8 +88,9 @@ export async function turnIntoCopy(
   const made = stampOf(used) ?? (copyOf === undefined ? least : undefined);
   // These disks are stale, so the new snapshot's stamp must not date their data to now. Reuse the last known time.
   const newest = used[0]?.versions.at(-1)?.stamp;
-  const last = after?.run === made?.run && rankOf(after ?? {}) > rankOf(newest ?? {}) ? after : newest;
-  const known = used[0]?.stamp?.sequence === 0 && last?.run === made?.run ? last : used[0]?.stamp;
+  const ofRun = [newest, after].flatMap((each) => (each && each.run === made?.run ? each : []));
+  const [last] = ofRun.sort((a, b) => b.sequence - a.sequence);
+  const known = used[0]?.stamp?.sequence === 0 && last ? last : used[0]?.stamp;
   const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };
   const driverOf = ({ storage }: GuestVolume) => {
     const driver = storages.of(storage);
