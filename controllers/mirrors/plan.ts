@@ -157,7 +157,7 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
       : []),
   ];
   const write = show(GUEST_MIRRORS, record, was, { ...next, conditions }, true);
-  const stop = was.phase === "Demoting" && guest !== undefined ? forcedStop(site, guest) : [];
+  const stop = guest === undefined ? [] : forcedStop(site, record, guest);
   if (before.length === 0) return inOrder(...write, roleEvent(record, whole), ...stop);
   // A stale cached GuestMirror could promote a guest twice. Begin with an empty patch that fails if it is stale.
   const { uid, resourceVersion } = metadata;

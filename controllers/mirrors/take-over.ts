@@ -160,10 +160,15 @@ export function preparation(
   ];
 }
 
-/** Disables a demoted guest's HAResource if it is Ignored or in Error, because HA would not stop it otherwise. */
-export function forcedStop(site: Site, { metadata }: Guest): Write[] {
+/**
+ * Disables a demoted guest's HAResource if it is Ignored or in Error, because HA would not stop it otherwise. On a
+ * standby, that clears an Error which would prevent the start after the next promotion.
+ */
+export function forcedStop(site: Site, { status: { phase } = {} }: GuestMirror, { metadata }: Guest): Write[] {
   const resource = site.resources.get(metadata.name);
-  if (resource === undefined || !isUntouched(resource) || resource.spec.state === "Disabled") return [];
+  if (resource === undefined || resource.spec.state === "Disabled") return [];
+  const isStale = phase === "Following" && resource.status?.state === "Error";
+  if (!isStale && !(phase === "Demoting" && isUntouched(resource))) return [];
   const change = { metadata: { uid: resource.metadata.uid }, spec: { state: "Disabled" } };
   return [patch(HA_RESOURCES, metadata, change, MANAGERS.mirrors)];
 }

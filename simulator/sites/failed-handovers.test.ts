@@ -1,7 +1,7 @@
 /** Planned promotions that are abandoned, or lose a host permanently. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { GUESTS, MIRRORS, PROMOTIONS } from "../../crds/index.ts";
+import { GUESTS, HA_RESOURCES, MIRRORS, PROMOTIONS } from "../../crds/index.ts";
 import { edit, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
@@ -75,3 +75,14 @@ for (const run_strategy of [undefined, "Always", "Manual"])
     await sites.until("the next run", () => sites.b.record(GUEST).status.dataTime > dataTime);
     assert.deepEqual([sites.runsAt, sites.violations], ["a", []]);
   });
+
+it("a guest that left this site in Error starts when it is promoted back", async () => {
+  const failure_model = { start_failures: 0, move_failures: 0, cannot_stop: false };
+  using sites = await TwoSites.mirrored({ service: { failure_model, max_restart: 0, max_relocate: 0 } });
+  failure_model.start_failures = 1;
+  sites.guests.panic(GUEST, "a1");
+  await sites.until("the error", () => sites.a.api.all(HA_RESOURCES)[0].status.state === "Error");
+  failure_model.start_failures = 0;
+  for (const site of [sites.b, sites.a]) assert.equal(await outcomeOf(sites, sites.promote(site)), "Completed");
+  assert.deepEqual([sites.runsAt, sites.violations], ["a", []]);
+});
