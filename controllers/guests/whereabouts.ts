@@ -164,7 +164,10 @@ function onHost(
   if (chosen !== undefined && chosen !== node)
     return unclear(`${chosen} was chosen, but its process or its newest data are on ${node}; confirm that: ${confirm}`);
   const [elsewhere] = [...places].filter(([place]) => place !== node);
-  if (elsewhere !== undefined) return unclear(`${node} has its disks or a process of it, but ${elsewhere[1]}`);
+  if (elsewhere !== undefined)
+    return unclear(
+      `${node} has its disks or a process of it, but ${elsewhere[1]}; see docs/reference/recovery.md#an-ambiguous-guest`,
+    );
   if (silent.length > 0 && !places.has(node) && chosen === undefined) {
     const others = silent.join(", ");
     return unclear(

@@ -62,6 +62,15 @@ describe("after an etcd restore", () => {
     assert.equal(waitsFor({ nodes: spoken(2000) }), undefined);
   });
 
+  test("a guest whose Guest is deleted is recorded where it runs", () => {
+    const nodes = spoken(2000, { n2: { guests: new Set(["web"]) } });
+    const given = view({ ...sign, nodes, guests: {}, withoutGuest: new Set(["web"]) });
+    for (const before of ["Started", "Stopped", "Recovery"]) {
+      const { web } = step(waiting(record(before, "n1")), given, 5000).state.guests;
+      assert.partialDeepStrictEqual(web, { state: "Started", node: "n2", guarded: false });
+    }
+  });
+
   test("it waits until an absent node is proven off, whatever its restored Lease shows", () => {
     const away = { member: false, agentAlive: false, spokeAt: 0 };
     const nodes = (more: Partial<NodeView>) => spoken(2000, { n3: { ...away, ...more } });

@@ -4,10 +4,10 @@
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
-import type { AnyChange, GuestChange } from "./change.ts";
+import type { AnyChange, Change, GuestChange } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
-import type { CrmEffect, DecidedState, GuestView, Milliseconds, StoreWentBackRecord } from "./types.ts";
+import type { CrmEffect, DecidedState, GuestRecord, GuestView, Milliseconds, StoreWentBackRecord } from "./types.ts";
 import type { World } from "./world.ts";
 
 /** If an agent still reports an etcd restore this long after the CRM handled it, the CRM handles it again. */
@@ -156,7 +156,8 @@ function adoptReportedState(guest: string, world: World): GuestChange {
       ...(on !== view.owner && { bind: on }),
     };
   }
-  if (record === undefined || view === undefined) return asked;
+  if (record === undefined) return asked;
+  if (view === undefined) return { ...asked, ...locateWithoutGuest(guest, record, world) };
   if (node === undefined) {
     const data = dataOn(guest, record.node, world);
     const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
@@ -177,4 +178,14 @@ function adoptReportedState(guest: string, world: World): GuestChange {
     record: { guarded: false, node },
     shown: { node },
   };
+}
+
+/** Corrects the node of a running guest whose Guest is deleted or unbound. A stale node would block its adoption. */
+function locateWithoutGuest(guest: string, { node: was, state }: GuestRecord, { view }: World): Change | undefined {
+  const [node, ...others] = Object.entries(view.nodes).flatMap(([name, { agentAlive, guests }]) =>
+    agentAlive && guests?.has(guest) ? name : [],
+  );
+  if (node === undefined || node === was || others.length > 0) return undefined;
+  const events = [haEvent("guest.believed", guest, { node, was })];
+  return { events, to: STAYS.has(state) ? state : "Started", record: { guarded: false, node }, shown: { node } };
 }
