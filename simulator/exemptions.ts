@@ -303,6 +303,17 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       return health.hasPool(target, 0) && !disks.at(target).startable(disks.writers.get(name)?.volumes ?? []);
     },
   },
+  "pinned-to-lost-disks": {
+    rules: /^data\.unused/,
+    because: "its rules allow only the node of its last run, which has lost the disks and accepts no copy",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
+    applies: ({ subject: name, details, world }) => {
+      const last = world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.lastNodeName;
+      const [only, ...others] = eligibleNodes(name, world);
+      if (details.state !== "Recovery" || only === undefined || only.name !== last || others.length > 0) return false;
+      return !world.disks.at(only.name).startable(world.disks.writers.get(name)?.volumes ?? []);
+    },
+  },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
     because: "its rules leave it no node as the others are placed",
