@@ -29,7 +29,7 @@ import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
  * @throws QuorateError NameTaken, NotAccepted, DataMissing
  */
 function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): MirroredDefinition {
-  const { metadata, status: { peer: peerStatus, copiedDefinition: copied, refusal } = {} } = record;
+  const { metadata, status: { phase, peer: peerStatus, copiedDefinition: copied, refusal } = {} } = record;
   const guest = guestOf(site, record);
   if (guest === undefined && site.guests.has(metadata.name))
     throw new QuorateError(
@@ -38,7 +38,8 @@ function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): Mi
     );
   try {
     if (refusal !== undefined) throw new QuorateError("NotAccepted", refusal);
-    const latest = definitionFrom(site, record, peerStatus?.definition);
+    // The peer may have lost its GuestMirror after it released the guest.
+    const latest = definitionFrom(site, record, peerStatus?.definition ?? (phase === "Promoting" ? copied : undefined));
     return isPlanned ? latest : requireCopied(record, latest);
   } catch (error) {
     if (isPlanned || (copied === undefined && guest === undefined)) throw error;

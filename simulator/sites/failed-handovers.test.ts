@@ -86,3 +86,18 @@ it("a guest that left this site in Error starts when it is promoted back", async
   for (const site of [sites.b, sites.a]) assert.equal(await outcomeOf(sites, sites.promote(site)), "Completed");
   assert.deepEqual([sites.runsAt, sites.violations], ["a", []]);
 });
+
+it("an abandoned promotion can be completed after the former primary has lost its GuestMirror", async () => {
+  const backups = [];
+  using sites = await TwoSites.mirrored({ beforeMirror: async ({ a }) => backups.push(a.api.backup()) });
+  const [{ metadata, spec }] = sites.a.api.all(MIRRORS);
+  const promotion = sites.promote(sites.b);
+  sites.onPhase = (_, phase) => phase === "Releasing" && sites.b.admin.delete(PROMOTIONS, promotion().metadata);
+  await sites.until("the handover", () => sites.b.record(GUEST).status.phase === "Promoting");
+  backups[0]();
+  await sites.run(30);
+  await sites.a.admin.create(MIRRORS, { metadata: { namespace: metadata.namespace, name: metadata.name }, spec });
+  await sites.until("the definition's loss", () => sites.b.record(GUEST).status.peer.definition === undefined);
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b)), "Completed");
+  assert.deepEqual([sites.starts.at(-1), sites.violations], [{ node: "b1", hasAll: true }, []]);
+});
