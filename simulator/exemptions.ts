@@ -304,7 +304,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     },
   },
   "pinned-to-lost-disks": {
-    rules: /^data\.unused/,
+    rules: /^(data\.unused|guest\.not-running)/,
     because: "its rules allow only the node of its last run, which has lost the disks and accepts no copy",
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: ({ subject: name, details, world }) => {
