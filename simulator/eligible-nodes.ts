@@ -4,10 +4,10 @@ import type { SimulatedNode } from "./host/node.ts";
 import type { Stage } from "./stage.ts";
 
 /**
- * The powered hosts on which HARules and HAGroups allow the guest, with every other guest left where it is.
+ * The hosts on which HARules and HAGroups allow the guest, with every other guest left where it is.
  * @param onlyStarted ignore guests that should not run
  */
-export function eligibleNodes(
+export function allowedNodes(
   guest: string,
   { scenario, api, nodes }: Pick<Stage, "scenario" | "api" | "nodes">,
   onlyStarted = false,
@@ -23,9 +23,13 @@ export function eligibleNodes(
     .filter((partner) => !onlyStarted || partner?.spec.state === "Started")
     .map((partner) => partner?.status);
   return [...nodes.values()].filter(
-    ({ name, power }) =>
-      power &&
+    ({ name }) =>
       (preference?.strict !== true || name in preference.nodes) &&
       !partners.some((status) => status?.nodeName === name || status?.targetNodeName === name),
   );
+}
+
+/** The `allowedNodes` that have power. */
+export function eligibleNodes(...args: Parameters<typeof allowedNodes>): SimulatedNode[] {
+  return allowedNodes(...args).filter(({ power }) => power);
 }

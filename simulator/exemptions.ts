@@ -16,7 +16,7 @@ import {
 import { LEASES, leaseHolder, NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
-import { eligibleNodes } from "./eligible-nodes.ts";
+import { allowedNodes, eligibleNodes } from "./eligible-nodes.ts";
 import { START_MS } from "./host/guest-units.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
@@ -307,11 +307,13 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^(data\.unused|guest\.not-running)/,
     because: "its rules allow only the node of its last run, which has lost the disks and accepts no copy",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: ({ subject: name, details, world }) => {
-      const last = world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.lastNodeName;
-      const [only, ...others] = eligibleNodes(name, world);
-      if (details.state !== "Recovery" || only === undefined || only.name !== last || others.length > 0) return false;
-      return !world.disks.at(only.name).startable(world.disks.writers.get(name)?.volumes ?? []);
+    isHarmful: true,
+    applies: ({ subject: name, details, world, ops }) => {
+      const last = world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.lastNodeName ?? "";
+      const isPinned = allowedNodes(name, world, true).every((node) => node.name === last);
+      const wasEmptied = ops.some(({ op, node, empty }) => op === "pool.mend" && node === last && empty === true);
+      if (details.state !== "Recovery" || !isPinned || !wasEmptied) return false;
+      return world.disks.writers.get(name)?.volumes.some((id) => !world.disks.at(last).find(id)) === true;
     },
   },
   "no-eligible-node": {

@@ -1,6 +1,8 @@
 /** Operations of a scenario that change hosts, their processes or their network. */
+import { CLUSTERS, findCondition, STORE_WENT_BACK } from "../crds/index.ts";
 import { QuorateError } from "../lib/errors.ts";
-import { administer } from "./administration.ts";
+import { administer, create } from "./administration.ts";
+import { declaredObjects } from "./cluster-objects.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -140,11 +142,20 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     administer({ op: "arm" }, world);
     administer({ op: "quorum.override" }, world);
     for (const service of world.lockedServices()) administer({ op: "service.unlock", service }, world);
+    applyErasedNodes(world);
   },
   "coordinator.stop": (_op, world) => world.crashLeader({ afterMs: 5000, withStandby: false }),
   "coordinator.start": () => undefined,
   "skip-round": () => undefined,
 };
+
+/** Applies the ClusterNodes that an etcd restore erased, if the Cluster's condition asks for one. */
+function applyErasedNodes(world: Stage): void {
+  if (!findCondition(world.api.all(CLUSTERS)[0], STORE_WENT_BACK)?.message.includes("apply its ClusterNode")) return;
+  for (const { type, object } of declaredObjects(world.scenario))
+    if (type.kind === "ClusterNode" && world.isMember(object.metadata.name) && !world.api.peek(type, object.metadata))
+      create(world, type, object);
+}
 
 /** Injects a fault into hosts, processes or the network. @throws QuorateError UnknownOperation */
 export function befall(op: Op, world: Stage): void {

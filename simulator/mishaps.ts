@@ -83,16 +83,10 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
   "store.backup": (_op, world) => {
     world.restore = world.api.backup();
   },
-  /**
-   * Restores etcd from the last backup, if there is one. The administrator later removes each lock that it brings back,
-   * and applies each ClusterNode that it erases, as the Cluster's condition asks.
-   */
+  /** Restores etcd from the last backup, if there is one. The administrator later removes each lock that it brings back. */
   "store.restore": (_op, world) => {
     const locked = world.lockedServices();
-    const exists = ({ type, object }: Declared) => world.api.peek(type, object.metadata) !== undefined;
-    const nodes = declaredObjects(world.scenario).filter((each) => each.type.kind === "ClusterNode" && exists(each));
     world.restore?.();
-    for (const node of nodes) if (!exists(node)) world.time.after(30_000, () => applyAgain(world, node));
     for (const service of world.lockedServices().filter((name) => !locked.includes(name)))
       world.time.after(30_000, () => administer({ op: "service.unlock", service }, world));
   },
