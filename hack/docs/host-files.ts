@@ -14,7 +14,7 @@ const FILES: Partial<Record<Name, readonly [content: string, ifDamaged?: string]
   handovers: ["the disks that a live migration left", "error"],
   hardware: ["virtual hardware, for adoption", "rewritten"],
   identity: ["the node's key and certificate", "a new certificate is requested"],
-  idleStamps: ["when an idle guest was last found unchanged", "rewritten"],
+  idleStampsOnDisk: ["when an idle guest was last found unchanged", "rewritten"],
   images: ["your images and definitions"],
   imageStore: ["GuestImages"],
   ledger: ["the last run and the mirror of each guest", "rebuilt; a formerly mirrored guest may need a confirmation"],

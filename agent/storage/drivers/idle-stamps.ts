@@ -8,18 +8,22 @@ import type { Stamp } from "./stamp.ts";
 
 const FILE = new StateFile<Stamp>(record({ run: number, sequence: number }), { use: undefined });
 
-const pathOf = (vmid: number): string => `${PATHS.idleStamps}/${vmid}`;
+const inMemory = (vmid: number): string => `${PATHS.idleStamps}/${vmid}`;
+const onDisk = (vmid: number): string => `${PATHS.idleStampsOnDisk}/${vmid}`;
 
 export async function idleStamp(host: Host, vmid: number): Promise<Stamp | undefined> {
-  return (await FILE.read(host, pathOf(vmid))) ?? FILE.read(host, `${PATHS.formerIdleStamps}/${vmid}`);
+  return (await FILE.read(host, inMemory(vmid))) ?? FILE.read(host, onDisk(vmid));
 }
 
 /** The caller holds the guest's SnapshotMutex. */
 export async function rememberIdleStamp(host: Host, vmid: number, stamp: Stamp): Promise<void> {
   const last = await idleStamp(host, vmid);
-  if (stamp.run !== last?.run || stamp.sequence > last.sequence) await FILE.write(host, pathOf(vmid), stamp);
+  if (stamp.run === last?.run && stamp.sequence <= last.sequence) return;
+  await FILE.write(host, inMemory(vmid), stamp);
+  // A full system disk must not stop replication.
+  await FILE.write(host, onDisk(vmid), stamp).catch(() => {});
 }
 
 export async function forgetIdleStamp(host: Host, vmid: number): Promise<void> {
-  for (const folder of [PATHS.formerIdleStamps, PATHS.idleStamps]) await host.removeFile(`${folder}/${vmid}`);
+  for (const pathOf of [onDisk, inMemory]) await host.removeFile(pathOf(vmid));
 }
