@@ -39,7 +39,8 @@ function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): Mi
   try {
     if (refusal !== undefined) throw new QuorateError("NotAccepted", refusal);
     // The peer may have lost its GuestMirror after it released the guest.
-    const latest = definitionFrom(site, record, peerStatus?.definition ?? (phase === "Promoting" ? copied : undefined));
+    const released = isPlanned && phase === "Promoting" ? copied : undefined;
+    const latest = definitionFrom(site, record, peerStatus?.definition ?? released);
     return isPlanned ? latest : requireCopied(record, latest);
   } catch (error) {
     if (isPlanned || (copied === undefined && guest === undefined)) throw error;
