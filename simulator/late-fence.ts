@@ -36,6 +36,9 @@ import type { VirtualTime } from "./virtual-time.ts";
  */
 const UNTIMED_MS = 3 * 2_000 + 5_000;
 
+/** A cache replaces a stalled watch within this time. */
+const WATCH_MS = 30_000;
+
 /** Tolerance in milliseconds: the CRM's polling interval, and the maximum age of a reported corosync state. */
 const RESOLUTION = 1_000;
 
@@ -97,6 +100,8 @@ export class LateFence {
   readonly #lostSince = new Map<string, number>();
   #rings = "";
   #ringsSince = 0;
+  /** By pod of the controllers: until when its watches may hold events back. */
+  readonly #lagsUntil = new Map<string, number>();
   #isStale = true;
   #checkedAt = Number.NEGATIVE_INFINITY;
 
@@ -125,7 +130,7 @@ export class LateFence {
     const { nodes, time, api } = this.#world;
     const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
     const timings = cluster?.status?.timings;
-    const majority = this.#majority();
+    const majority = this.#leaderLags() ? undefined : this.#majority();
     this.#noteRings();
     const untimed = this.#ringsSince === time.now ? 0 : UNTIMED_MS;
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
@@ -182,6 +187,15 @@ export class LateFence {
     if (rings === this.#rings) return;
     this.#rings = rings;
     this.#ringsSince = time.now;
+  }
+
+  /** Whether the API server withholds the agents' reports from the leader. Delayed events also block later ones. */
+  #leaderLags(): boolean {
+    const { leader, time } = this.#world;
+    if (leader === undefined) return false;
+    const lagMs = Math.min(leader.link.state.watchLagMs, WATCH_MS);
+    if (lagMs > 0) this.#lagsUntil.set(leader.name, time.now + lagMs);
+    return time.now < (this.#lagsUntil.get(leader.name) ?? 0);
   }
 
   /** The corosync ring whose working agents have a majority of the votes. Undefined if fencing is impossible. */
