@@ -298,7 +298,7 @@ export class LateFence {
   #sendsLast(node: string, { since, bound }: Wait): boolean {
     const { nodes, disks, time } = this.#world;
     const host = nodes.get(node);
-    const isHeldUp = time.now - (disks.transfers.heldUpAt.get(node) ?? Number.NEGATIVE_INFINITY) < RELEASE_MS;
+    const isHeldUp = disks.transfers.heldUp(node, time.now - RELEASE_MS).length > 0;
     return isHeldUp && host !== undefined && this.#speaks(host) && time.now < since + bound + LAST_DIFFERENCE_MS;
   }
 

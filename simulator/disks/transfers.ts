@@ -43,8 +43,11 @@ export class Transfers {
   readonly slow = new Map<string, number>();
   /** Hosts to which full replication streams are slow but incremental ones are not, as with large, idle disks. */
   readonly slowWhenFull = new Set<string>();
-  /** By host: when a stream from it was last held up by a slow link, in virtual milliseconds. */
-  readonly heldUpAt = new Map<string, number>();
+  /** Each stream that a slow link has held up, and when that last happened. */
+  readonly #heldUp = new Map<
+    object,
+    { readonly source: string; readonly isIncremental: boolean; readonly at: number }
+  >();
   /** The streams in progress, including those whose receiver has died. */
   readonly streams = new Set<VolumeId & { from: string; to: string; receiver: Process; since: number }>();
   onStream: ((stream: VolumeStream, from: string) => void) | undefined;
@@ -149,6 +152,11 @@ export class Transfers {
     }
   }
 
+  /** The streams from a host that a slow link has held up after the virtual time `since`. */
+  heldUp(node: string, since: number): { readonly isIncremental: boolean }[] {
+    return [...this.#heldUp.values()].filter(({ source, at }) => source === node && at > since);
+  }
+
   #sending({ agent, pool }: PoolAccess, node: string): (stream: VolumeStream) => Sending {
     return ({ volume, step, signal }) =>
       async (receiver, stopped) => {
@@ -156,7 +164,8 @@ export class Transfers {
         const either = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
         const slowMs = () => (step.from !== undefined && this.slowWhenFull.has(node) ? undefined : this.slow.get(node));
         for (let pause = STREAM_MS; receiver.elapsedMs() - began < (slowMs() ?? 1); pause = POLL_MS) {
-          if (slowMs() !== undefined) this.heldUpAt.set(pool.node, agent.time.now);
+          if (slowMs() !== undefined)
+            this.#heldUp.set(step, { source: pool.node, isIncremental: step.from !== undefined, at: agent.time.now });
           await receiver.sleep(pause, either).catch(() => {
             throw new QuorateError("Aborted", `the transfer to node "${node}" was aborted`);
           });

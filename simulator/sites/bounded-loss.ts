@@ -4,7 +4,7 @@
  *
  * A fault or slow link between guest and copy excuses a lag until the copy advances, because retries back off.
  */
-import { HA_RESOURCES, MIGRATIONS, MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
+import { CLUSTERS, HA_RESOURCES, MIGRATIONS, MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import { missingSpan } from "../disks/records.ts";
@@ -30,7 +30,7 @@ interface PathState {
   /** When a fault last affected replication to this copy, in virtual milliseconds. */
   faultAt: number;
   idleAt: number;
-  /** When a move last blocked replication by sending over a slow link, in virtual milliseconds. */
+  /** When other transfers over a slow link last blocked replication, in virtual milliseconds. */
   blockedAt?: number;
   copyAt: number;
   /** Whether the copy has advanced since the last fault. */
@@ -63,7 +63,8 @@ export class BoundedLoss {
         state.copyAt = copyAt;
         if (isRolledBack || !guests.runsOn(guest.name, source ?? "") || guests.hangs(guest.name, source ?? ""))
           state.idleAt = time.now;
-        if (this.#hasSlowFinalSync(cluster, guest)) state.blockedAt = time.now;
+        if (this.#hasSlowFinalSync(cluster, guest) || this.#hasNoSlot(cluster, source ?? ""))
+          state.blockedAt = time.now;
         const hadFault =
           !state.hasAdvanced || time.now - Math.max(state.faultAt, state.blockedAt ?? 0) <= limitMs(path);
         const delayMs = Math.min(this.#lagMs(guest, path), time.now - state.idleAt);
@@ -134,6 +135,17 @@ export class BoundedLoss {
     return (
       isFast && (kind !== "mirror" || sites.link.isUp) && cluster.nodes.has(source) && [source, ...nodes].every(isReady)
     );
+  }
+
+  /** Whether slow streams and moves occupy all of `maxParallelRuns`, including the slot for incremental runs. */
+  #hasNoSlot({ api }: World, source: string): boolean {
+    const { disks, time } = this.#sites;
+    const streams = disks.transfers.heldUp(source, time.now - 2_000);
+    if (!streams.some(({ isIncremental }) => isIncremental)) return false;
+    const moves = api
+      .all(MIGRATIONS)
+      .filter(({ status }) => status?.sourceNodeName === source && !status.completionTime);
+    return streams.length + moves.length >= (api.all(CLUSTERS)[0]?.spec.replication.maxParallelRuns ?? Infinity);
   }
 
   /** Whether the guest is moving over a slow link. Sending its last writes then blocks replication indefinitely. */
