@@ -283,7 +283,10 @@ function withStart(
   wall: string,
 ): Failover {
   if (planned.startTime !== undefined) return planned;
-  const failover = corrected(planned, record);
+  // A move after a failed start takes the same data along.
+  const hasMoved =
+    status?.nodeName === planned.targetNodeName && status.targetNodeName === record.node && !status.command?.data;
+  const failover = corrected(hasMoved ? { ...planned, targetNodeName: record.node } : planned, record);
   const isStarting = failover.targetNodeName === record.node && record.state === "Started";
   if (!isStarting || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
   // Compute the failover's data loss at the guest's start, because a stopped guest gets its copy chosen only then.
