@@ -337,7 +337,8 @@ export class DataRules implements DiskObserver {
       );
     if (holders.length === 0) return void this.#down.delete(guest);
     const pools = disks.pools.map(({ state }) => state);
-    const circumstances = JSON.stringify([pools, [...nodes.values()].map(({ life }) => life)]);
+    const lives = [...nodes.values()].map(({ life }) => life);
+    const circumstances = JSON.stringify([pools, lives, this.health.erasedMirrors.has(guest.name)]);
     const known = this.#down.get(guest) ?? { downSince: time.now, since: time.now, circumstances };
     const [cluster] = api.all(CLUSTERS);
     // A disarm waits for a failover that has begun, so that failover must still finish in time.
