@@ -194,6 +194,15 @@ test("an answer counts only from the agent that was asked, and says that a guest
   assert.equal(failed(true)?.guarded, true);
 });
 
+test("a relocated guest starts on its source if the target's watchdog has failed meanwhile", () => {
+  const requests = [{ op: "move", guest: "web", target: "n2", mode: "restart" }];
+  const moving = step(started(), view({ requests }), 20_000).state;
+  const guests = { web: guest("n1", { running: false, result: answerOf(moving) }) };
+  const endsOn = (n2) => step(moving, view({ nodes: { n1: node(), n2, n3: node() }, guests }), 21_000).state.guests.web;
+  assert.partialDeepStrictEqual(endsOn(node()), { state: "Started", node: "n2" });
+  assert.partialDeepStrictEqual(endsOn(node({ watchdogProblem: "EBUSY" })), { state: "Started", node: "n1" });
+});
+
 test("nothing is sent to a node whose watchdog cannot be armed, and what runs there stays", () => {
   const held = node({ watchdogProblem: "EBUSY" });
   const at = (n1: NodeView, n2: NodeView) => ({ n1, n2, n3: node() });

@@ -10,7 +10,7 @@ import { type Case, fail } from "./guest-case.ts";
 import { blockMove, mustNotRestart, relocateInstead, whyNotLive } from "./live-move.ts";
 import { place } from "./placement.ts";
 import type { DecidedState, GuestRecord, HaEvent, MoveMode, Outcome } from "./types.ts";
-import { isDraining, type World } from "./world.ts";
+import { canGuard, isDraining, type World } from "./world.ts";
 
 interface Move {
   readonly target: string;
@@ -96,7 +96,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
   const staysOff = isOnDemand(view.withoutHa) && hasShutDown(view.result);
   const to: DecidedState = view.requested === "Started" && !staysOff ? "Started" : "RequestStop";
   const desiredState = staysOff && ({ desiredState: "Stopped" } as const);
-  switch (outcome) {
+  switch (outcome === "Ok" && to === "Started" && hasUnguardedTarget(record, world) ? "Failed" : outcome) {
     case "Ok":
       if (target === undefined) return undefined;
       return {
@@ -131,6 +131,11 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
     default:
       return undefined; // not done yet
   }
+}
+
+/** Whether the target's watchdog has failed during a relocation, so that only the source can start the guest. */
+function hasUnguardedTarget({ state, node, target = node, withoutHa }: GuestRecord, world: World): boolean {
+  return state !== "Migrate" && !withoutHa && !canGuard(world, target) && canGuard(world, node);
 }
 
 /** Records why the agent refused a live migration that the CRM began itself, since no Migration object can show it. */
