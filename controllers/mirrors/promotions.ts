@@ -131,7 +131,11 @@ function request({ site, promotion, record, entry, turn }: Case): Progress {
   const { phase, peer } = record.status ?? {};
   const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);
   // Recheck that the guest could start at this site until the peer gives it up, which can take hours of mirroring.
-  const isDue = turn.stopsAfter === undefined && phase === "Following" && peer?.role === "Primary";
+  // An obstacle at the peer counts before the guest's turn, or two such guests would wait for each other.
+  const isDue =
+    (turn.stopsAfter === undefined || peer?.obstacle !== undefined) &&
+    phase === "Following" &&
+    peer?.role === "Primary";
   const obstacle = found && "reason" in found ? found : isDue ? preflight(site, record, true) : undefined;
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };
   const impasse = isConnected(site, peerOf(site, record)) && isFresh(site, record, {}) && whyNoHandover(record);

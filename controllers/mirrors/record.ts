@@ -105,7 +105,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
     obstacle:
       phase === "Active" || phase === "Stopping"
-        ? (whyNotSendable(record) ?? whyNotStoppable(site, guest))
+        ? (whyNotSendable(site, record) ?? whyNotStoppable(site, guest))
         : lacksDefinition
           ? NO_DEFINITION
           : undefined,
@@ -224,9 +224,13 @@ function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirro
 }
 
 /** Why no retry can send the guest's data. The node's report ends this at once, before the next run has succeeded. */
-function whyNotSendable(record: GuestMirror): string | undefined {
-  const [held, { transfer, volumes = [] } = {}] = [heldOf(record), record.status];
-  if (held === undefined || transfer?.reason !== "DataMissing") return undefined;
+function whyNotSendable(site: Site, record: GuestMirror): string | undefined {
+  const [held, { transfer, vmid, volumes = [] } = {}] = [heldOf(record), record.status];
+  if (held === undefined || transfer?.state !== "Failed") return undefined;
+  // A run can fail for another reason before it reads the disks.
+  const { disks } = site.inventories.find(({ metadata }) => metadata.name === held.name)?.status ?? {};
+  const isMissing = disks?.some((disk) => disk.vmid === vmid && disk.role === "Missing");
+  if (transfer.reason !== "DataMissing" && !isMissing) return undefined;
   const lost = volumes.find(({ name }) => !held.volumeNames?.includes(name));
   return lost && `its primary has lost disks on ${held.name}; recover the guest there, or promote it unplanned`;
 }

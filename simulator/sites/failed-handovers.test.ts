@@ -101,3 +101,14 @@ it("an abandoned promotion can be completed after the former primary has lost it
   assert.equal(await outcomeOf(sites, sites.promote(sites.b)), "Completed");
   assert.deepEqual([sites.starts.at(-1), sites.violations], [{ node: "b1", hasAll: true }, []]);
 });
+
+it("a planned promotion of several guests fails if the primary loses their disks while they catch up", async () => {
+  using sites = await TwoSites.mirrored({ others: ["m101"] });
+  sites.disks.transfers.slow.set("b1", 25_000);
+  const promotion = sites.promote(sites.b);
+  await sites.run(3);
+  sites.disks.setPool("a1", "Missing");
+  await sites.run(5);
+  sites.disks.setPool("a1", "Available", { isEmpty: true });
+  assert.equal(await outcomeOf(sites, promotion), "PeerNotReady");
+});
