@@ -39,12 +39,12 @@ function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): Mi
   try {
     if (refusal !== undefined) throw new QuorateError("NotAccepted", refusal);
     // The peer may have lost its GuestMirror after it released the guest.
-    const released = isPlanned && phase === "Promoting" ? copied : undefined;
-    const latest = definitionFrom(site, record, peerStatus?.definition ?? released);
+    const latest = definitionFrom(site, record, peerStatus?.definition ?? (phase === "Promoting" ? copied : undefined));
     return isPlanned ? latest : requireCopied(record, latest);
   } catch (error) {
     if (isPlanned || (copied === undefined && guest === undefined)) throw error;
-    return requireCopied(record, definitionFrom(site, record, copied));
+    const isCopiedRefused = refusal === undefined && phase === "Promoting" && peerStatus?.definition === undefined;
+    return requireCopied(record, definitionFrom(site, record, isCopiedRefused && guest ? undefined : copied));
   }
 }
 
