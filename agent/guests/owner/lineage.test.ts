@@ -52,7 +52,7 @@ test("a guest is not at rest if an operation on it ends during the query of its 
 test("disks that become a copy after a reboot are dated by their last idle run", async () => {
   using host = new FakeHost();
   const at = (sequence) => ({ run: 3, sequence, dataTime: `2026-01-01T00:00:0${sequence}Z` });
-  await rememberIdleStamp(host, 100, at(7));
+  await rememberIdleStamp(host, 100, at(7), assert.fail);
   rmSync(host.path("/run"), { recursive: true, force: true });
   const state = { id: { vmid: 100, volume: "root" }, stamp: at(0), versions: [{ name: "first", stamp: at(2) }] };
   const times = [];

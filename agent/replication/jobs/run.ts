@@ -214,7 +214,8 @@ class Run {
 
   async #confirm({ disks, current, stamp }: Unchanged, copies: readonly VolumeState[]): Promise<ReplicationSuccess> {
     const { job, target } = this.#request;
-    await this.#snapshotMutex.take(() => rememberIdleStamp(this.#parts.host, jobVmid(job), stamp));
+    const warn = (message: string) => this.#log.add(message);
+    await this.#snapshotMutex.take(() => rememberIdleStamp(this.#parts.host, jobVmid(job), stamp, warn));
     for (const { ref, last } of current) await this.#parts.target.confirm(job, ref, last, stamp);
     const success: ReplicationSuccess = {
       snapshot: current[0]?.last.name ?? "",

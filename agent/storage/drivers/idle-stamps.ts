@@ -15,13 +15,22 @@ export async function idleStamp(host: Host, vmid: number): Promise<Stamp | undef
   return (await FILE.read(host, inMemory(vmid))) ?? FILE.read(host, onDisk(vmid));
 }
 
-/** The caller holds the guest's SnapshotMutex. */
-export async function rememberIdleStamp(host: Host, vmid: number, stamp: Stamp): Promise<void> {
+/**
+ * The caller holds the guest's SnapshotMutex.
+ * @param warn reports that the stamp will not survive a reboot. A full system disk must not stop replication
+ */
+export async function rememberIdleStamp(
+  host: Host,
+  vmid: number,
+  stamp: Stamp,
+  warn: (message: string) => void,
+): Promise<void> {
   const last = await idleStamp(host, vmid);
   if (stamp.run === last?.run && stamp.sequence <= last.sequence) return;
   await FILE.write(host, inMemory(vmid), stamp);
-  // A full system disk must not stop replication.
-  await FILE.write(host, onDisk(vmid), stamp).catch(() => {});
+  await FILE.write(host, onDisk(vmid), stamp).catch(({ message }: Error) =>
+    warn(`the time of this run is not saved on the source: ${message}`),
+  );
 }
 
 export async function forgetIdleStamp(host: Host, vmid: number): Promise<void> {
