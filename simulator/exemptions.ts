@@ -186,6 +186,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/replication.md#remove-a-job",
     applies: ({ details }) => Number(details.otherLostMsAgo) < KNOWN_MS,
   },
+  "write-unflushed": {
+    rules: /^data\.last-holder-removed/,
+    because: "only one write is gone, which the guest had not flushed when this synchronous target lost power",
+    see: "how-to/synchronous-replication.md#what-a-failure-loses",
+    applies: ({ details }) => details.isUnflushed === true,
+  },
   "transfer-impossible": {
     rules: /^data\.not-sent/,
     because: "the source, the target or the link between them had a fault",
@@ -310,7 +316,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     isHarmful: true,
     applies: ({ subject: name, details, world, ops }) => {
       const last = world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.lastNodeName ?? "";
-      const isPinned = allowedNodes(name, world, true).every((node) => node.name === last);
+      const allowed = allowedNodes(name, world, true);
+      const isPinned = allowed.length === 1 && allowed[0]?.name === last;
       const wasEmptied = ops.some(({ op, node, empty }) => op === "pool.mend" && node === last && empty === true);
       if (details.state !== "Recovery" || !isPinned || !wasEmptied) return false;
       return world.disks.writers.get(name)?.volumes.some((id) => !world.disks.at(last).find(id)) === true;

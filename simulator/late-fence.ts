@@ -194,7 +194,7 @@ export class LateFence {
     const { leader, time } = this.#world;
     if (leader === undefined) return false;
     const lagMs = Math.min(leader.link.state.watchLagMs, WATCH_MS);
-    if (lagMs > 0) this.#lagsUntil.set(leader.name, time.now + lagMs);
+    if (lagMs > RESOLUTION) this.#lagsUntil.set(leader.name, time.now + lagMs);
     return time.now < (this.#lagsUntil.get(leader.name) ?? 0);
   }
 

@@ -251,12 +251,16 @@ export class DataRules implements DiskObserver {
       ...disks.pools.flatMap((pool) => (pool.state === "Missing" ? [] : pool.contents(id))),
       ...(disks.discarded.get(volume) ?? []),
     ];
-    const gone = contents.find((content) => numberOf(content) > 0 && !left.some((other) => includes(other, content)));
+    const isKept = (content: Content) => numberOf(content) === 0 || left.some((other) => includes(other, content));
+    const isUnflushed = (content: Content) => disks.sync.droppedOn.get(content) === node && isKept(content?.previous);
+    const missing = contents.filter((content) => !isKept(content));
+    const gone = missing.find((content) => !isUnflushed(content)) ?? missing[0];
     const lost = this.#lost.findLast(
       (each) => each.volume === volume && each.contents.some((had) => includes(had, gone)),
     );
     const otherLostMsAgo = lost && time.now - lost.at;
-    this.#judge.check("data.last-holder-removed", volume, gone && { node, record: gone.number, otherLostMsAgo });
+    const shown = gone && { node, record: gone.number, otherLostMsAgo, isUnflushed: isUnflushed(gone) };
+    this.#judge.check("data.last-holder-removed", volume, shown);
   }
 
   /** Whether no healthy node has data that the guest may start from without a user's consent. */

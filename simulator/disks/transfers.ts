@@ -18,6 +18,14 @@ import type { PoolAccess } from "./pool-access.ts";
 const REQUEST_MS = 5;
 const STREAM_MS = 200;
 const POLL_MS = 500;
+
+interface HeldUpStream {
+  readonly source: string;
+  readonly target: string;
+  readonly vmid: number;
+  readonly isIncremental: boolean;
+  readonly at: number;
+}
 /** The same timeouts as in the agent's real replication client. */
 const CONNECT_WITHIN_MS = 10_000;
 const SILENCE_MS = 30_000;
@@ -44,10 +52,7 @@ export class Transfers {
   /** Hosts to which full replication streams are slow but incremental ones are not, as with large, idle disks. */
   readonly slowWhenFull = new Set<string>();
   /** Each stream that a slow link has held up, and when that last happened. */
-  readonly #heldUp = new Map<
-    object,
-    { readonly source: string; readonly isIncremental: boolean; readonly at: number }
-  >();
+  readonly #heldUp = new Map<object, HeldUpStream>();
   /** The streams in progress, including those whose receiver has died. */
   readonly streams = new Set<VolumeId & { from: string; to: string; receiver: Process; since: number }>();
   onStream: ((stream: VolumeStream, from: string) => void) | undefined;
@@ -153,7 +158,7 @@ export class Transfers {
   }
 
   /** The streams from a host that a slow link has held up after the virtual time `since`. */
-  heldUp(node: string, since: number): { readonly isIncremental: boolean }[] {
+  heldUp(node: string, since: number): HeldUpStream[] {
     return [...this.#heldUp.values()].filter(({ source, at }) => source === node && at > since);
   }
 
@@ -165,7 +170,13 @@ export class Transfers {
         const slowMs = () => (step.from !== undefined && this.slowWhenFull.has(node) ? undefined : this.slow.get(node));
         for (let pause = STREAM_MS; receiver.elapsedMs() - began < (slowMs() ?? 1); pause = POLL_MS) {
           if (slowMs() !== undefined)
-            this.#heldUp.set(step, { source: pool.node, isIncremental: step.from !== undefined, at: agent.time.now });
+            this.#heldUp.set(step, {
+              source: pool.node,
+              target: node,
+              vmid: volume.vmid,
+              isIncremental: step.from !== undefined,
+              at: agent.time.now,
+            });
           await receiver.sleep(pause, either).catch(() => {
             throw new QuorateError("Aborted", `the transfer to node "${node}" was aborted`);
           });

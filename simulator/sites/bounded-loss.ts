@@ -140,11 +140,20 @@ export class BoundedLoss {
   /** Whether slow streams and moves occupy all of `maxParallelRuns`, including the slot for incremental runs. */
   #hasNoSlot({ api }: World, source: string): boolean {
     const { disks, time } = this.#sites;
-    const streams = disks.transfers.heldUp(source, time.now - 2_000);
-    if (!streams.some(({ isIncremental }) => isIncremental)) return false;
+    const slow = disks.transfers.heldUp(source, time.now - 2_000);
+    if (slow.length === 0) return false;
     const moves = api
       .all(MIGRATIONS)
-      .filter(({ status }) => status?.sourceNodeName === source && !status.completionTime);
+      .filter(({ status }) => status?.sourceNodeName === source && status.state === "Running");
+    // A move that waits for a job's run has a slot, but no stream of its own.
+    const sending = moves.filter(({ status }) => status?.progress !== undefined);
+    const streams = slow.filter(
+      ({ vmid, target }) =>
+        !sending.some(
+          ({ spec }) => spec.targetNodeName === target && spec.guestName === disks.writerOf(vmid, source)?.name,
+        ),
+    );
+    if (!streams.some(({ isIncremental }) => isIncremental)) return false;
     return streams.length + moves.length >= (api.all(CLUSTERS)[0]?.spec.replication.maxParallelRuns ?? Infinity);
   }
 

@@ -64,6 +64,8 @@ export class SyncLinks {
   /** The source side of each synchronous replication connection, by `guest@node`. */
   readonly links = new Map<string, Link>();
   readonly clones = new Map<string, Clones>();
+  /** The unflushed writes that clones lost in a reboot, and their node. */
+  readonly droppedOn = new Map<Content, string>();
   readonly held = new WeakSet<object>();
   /** Nodes whose pools are not full, but lack the space to turn a synchronous copy into a guest's disks. */
   readonly nearlyFull = new Set<string>();
@@ -86,7 +88,10 @@ export class SyncLinks {
       if (clones.node !== node || clones.machine === machine) continue;
       clones.machine = machine;
       if (clones.state === "Exported" && this.defect !== "reconnects") clones.state = "Closed";
-      for (const disk of clones.disks) disk.content = disk.flushed;
+      for (const disk of clones.disks) {
+        if (!isFlushed(disk.content)) this.droppedOn.set(disk.content, node);
+        disk.content = disk.flushed;
+      }
     }
   }
 
