@@ -14,6 +14,7 @@ import { named } from "../../lib/named.ts";
 import { insistsOnLive } from "./live-moves.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest } from "./step/index.ts";
+import { watchdogProblem } from "./view.ts";
 
 export interface MigrationVerdict {
   readonly state: NonNullable<MigrationStatus["state"]>;
@@ -156,7 +157,8 @@ function underWay(migration: Migration, record: GuestRecord | undefined, facts: 
     return { state: "Succeeded", reason: "Arrived", message: `${shutDown}, and stays off on ${target}` };
   if (node === target)
     return record.withoutHa ? arrivedWithoutHa(migration, record, objects) : atTarget(migration, record);
-  const failure = result?.outcome === "Failed" ? result.message : undefined;
+  const targetNode = objects.nodes.find(({ metadata }) => metadata.name === target);
+  const failure = result?.outcome === "Failed" ? result.message : watchdogProblem(targetNode).watchdogProblem;
   const notLive = refusalOfLive(result);
   const byPolicy = isLiveOnly(guest, objects);
   if (notLive !== undefined && (byPolicy || insistsOnLive(migration)))

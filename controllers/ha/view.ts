@@ -172,7 +172,7 @@ function leaves(node: ClusterNode, { cluster, nodes }: ClusterObjects): boolean 
 }
 
 /** Why the node's watchdog cannot be armed, as reported by its agent, which keeps retrying. */
-function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdogProblem"> {
+export function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdogProblem"> {
   const armed = node?.status?.conditions?.find(({ type }) => type === "WatchdogArmed");
   const isUnusable = armed?.reason === "WatchdogUnavailable" || armed?.reason === "WatchdogDidNotFire";
   return isUnusable ? { watchdogProblem: armed.message } : {};

@@ -201,6 +201,8 @@ test("a relocated guest starts on its source if the target's watchdog has failed
   const endsOn = (n2) => step(moving, view({ nodes: { n1: node(), n2, n3: node() }, guests }), 21_000).state.guests.web;
   assert.partialDeepStrictEqual(endsOn(node()), { state: "Started", node: "n2" });
   assert.partialDeepStrictEqual(endsOn(node({ watchdogProblem: "EBUSY" })), { state: "Started", node: "n1" });
+  guests.web = { ...guests.web, owner: "n2" };
+  assert.equal(endsOn(node({ watchdogProblem: "EBUSY" })).node, "n2", "the record follows a written binding");
 });
 
 test("nothing is sent to a node whose watchdog cannot be armed, and what runs there stays", () => {

@@ -96,7 +96,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
   const staysOff = isOnDemand(view.withoutHa) && hasShutDown(view.result);
   const to: DecidedState = view.requested === "Started" && !staysOff ? "Started" : "RequestStop";
   const desiredState = staysOff && ({ desiredState: "Stopped" } as const);
-  switch (outcome === "Ok" && to === "Started" && hasUnguardedTarget(record, world) ? "Failed" : outcome) {
+  switch (outcome === "Ok" && to === "Started" && hasUnguardedTarget(guest, world) ? "Failed" : outcome) {
     case "Ok":
       if (target === undefined) return undefined;
       return {
@@ -134,7 +134,10 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
 }
 
 /** Whether the target's watchdog has failed during a relocation, so that only the source can start the guest. */
-function hasUnguardedTarget({ state, node, target = node, withoutHa }: GuestRecord, world: World): boolean {
+function hasUnguardedTarget({ record, view }: Case, world: World): boolean {
+  const { state, node, target = node, withoutHa } = record;
+  // An interrupted round may have bound the guest to the target already.
+  if (view.owner !== node) return false;
   return state !== "Migrate" && !withoutHa && !canGuard(world, target) && canGuard(world, node);
 }
 
