@@ -28,7 +28,7 @@ export interface Clones extends Session {
    * agent can finish the conversion.
    */
   stampOf?: Parameters<SyncTarget["applyClones"]>[1];
-  readonly disks: { readonly ref: VolumeRef; content: Content; flushed: Content }[];
+  readonly disks: { readonly ref: VolumeRef; content: Content; flushed: Content; dropped?: Content }[];
   /** The guest's volumes that are not replicated synchronously. A failover uses their ordinary copies. */
   others: readonly VolumeRef[];
 }
@@ -64,7 +64,7 @@ export class SyncLinks {
   /** The source side of each synchronous replication connection, by `guest@node`. */
   readonly links = new Map<string, Link>();
   readonly clones = new Map<string, Clones>();
-  /** The unflushed writes that clones lost in a reboot, and their node. */
+  /** The unflushed writes that clones lost in a reboot before a failover used them, and their node. */
   readonly droppedOn = new Map<Content, string>();
   readonly held = new WeakSet<object>();
   /** Nodes whose pools are not full, but lack the space to turn a synchronous copy into a guest's disks. */
@@ -89,7 +89,7 @@ export class SyncLinks {
       clones.machine = machine;
       if (clones.state === "Exported" && this.defect !== "reconnects") clones.state = "Closed";
       for (const disk of clones.disks) {
-        if (!isFlushed(disk.content)) this.droppedOn.set(disk.content, node);
+        if (!isFlushed(disk.content)) disk.dropped = disk.content;
         disk.content = disk.flushed;
       }
     }

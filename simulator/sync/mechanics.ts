@@ -225,6 +225,7 @@ class MemoryTarget implements SyncTarget {
     const refs = [...clones.disks.map(({ ref }) => ref), ...clones.others];
     if (clones.stampOf === undefined) this.#requireCopies(refs);
     for (const disk of clones.disks) disk.flushed = disk.content;
+    for (const { dropped } of clones.disks) if (dropped) disks.sync.droppedOn.set(dropped, node);
     clones.state = "Promoting";
     clones.stampOf = stampOf;
     for (const ref of refs) {
