@@ -245,7 +245,7 @@ export class VolumeRun {
     this.#log(
       kept === ""
         ? `the snapshots after ${base.name} on ${request.target} had the same data, and are removed`
-        : `the disk on ${request.target} had data that the guest lacks here; it continues from ${base.name}, and that data is kept there as ${kept}`,
+        : `the disk on ${request.target} has changed since ${base.name}, from which it continues; that data is kept there as ${kept}`,
     );
     return kept;
   }
