@@ -4,6 +4,7 @@ import {
   GUEST_MIRRORS,
   type Guest,
   type GuestMirror,
+  isStandby,
   MIRROR_ANNOTATION,
   missingRecordHold,
   receives,
@@ -124,6 +125,13 @@ export class NodeMirrors {
     await Promise.all([this.#sender.close(), this.#holder.close(), this.#links.close(), this.#receiver.abort()]);
     await Promise.all([...this.#contacts.values()].map((contact) => contact.close()));
     await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
+  }
+
+  /** Whether this site is the guest's standby, or cannot rule that out yet. */
+  mayBeStandby(name: string): boolean {
+    const guest = this.#parts.caches.guest(name);
+    if (this.#mirrors.synced) return isStandby(this.#parts.mirror(name), guest);
+    return guest?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
   }
 
   /** The Guest uids stored on this site's standby copies, for mirrors whose peer reports being the primary. */
