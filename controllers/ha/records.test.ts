@@ -102,7 +102,13 @@ it("shows the loss of a failover at the node to which a failed start moves the g
   const status = { ...RUNNING, state: "Relocate", targetNodeName: "n3", lastFailover };
   const resource = { metadata: { name: "web" }, spec: { state: "Started" }, status };
   const command = { uid: "next", action: "Start", data: { newest: true } };
-  const record = { ...guestRecordOf(resource, undefined, 0), state: "Started", node: "n3", command };
+  const record = {
+    ...guestRecordOf(resource, undefined, 0),
+    state: "Started",
+    node: "n3",
+    command,
+    triedNodes: ["n1"],
+  };
   const shown = guestStatus(resource, record, "2026-01-01T00:01:22Z", undefined, { runsOn: [], heard: true });
   assert.deepEqual(shown.lastFailover, { ...lastFailover, targetNodeName: "n3" });
 });

@@ -285,7 +285,9 @@ function withStart(
   if (planned.startTime !== undefined) return planned;
   // A move after a failed start takes the same data along.
   const hasMoved =
-    status?.nodeName === planned.targetNodeName && status?.targetNodeName === record.node && !status.command?.data;
+    record.triedNodes.at(-1) === planned.targetNodeName &&
+    status?.targetNodeName === record.node &&
+    !status.command?.data;
   const failover = corrected(hasMoved ? { ...planned, targetNodeName: record.node } : planned, record);
   const isStarting = failover.targetNodeName === record.node && record.state === "Started";
   if (!isStarting || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
