@@ -66,8 +66,9 @@ export async function restoreAsAsked(
     if (restore !== undefined && restore.request > (status?.restore?.request ?? 0)) await answer(i, restore);
   }
   for (const [i, object] of objects.entries()) {
-    const { restoreRequest: request = 0 } = object.spec;
     const { restore, nodeName } = object.status ?? {};
+    // An etcd restore can set the spec back behind the request that this host has begun.
+    const request = Math.max(object.spec.restoreRequest ?? 0, restore?.request ?? 0);
     if (nodeName !== node || (request <= (restore?.request ?? 0) && restore?.state !== "Running")) continue;
     try {
       if (restore?.request === request) throw refused("it was interrupted, and abandoned; request it again");
