@@ -255,6 +255,18 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: ({ world, health }) => world.time.now - health.restoredAt < START_MS,
   },
+  "deleted-during-start": {
+    rules: /^data\.(too-old|loss-not-shown)/,
+    because: "its HAResource had no age limit, and was deleted while the failover's process was starting",
+    see: "how-to/ha.md#limit-data-loss",
+    applies: ({ subject: name, world: { recorder, scenario } }) => {
+      const [begun = 0, dropped = 0, started = 0] = ["start.begin", "service.drop", "data.start"].map(
+        (wanted) => recorder.events.findLast(({ kind, subject }) => kind === wanted && subject === name)?.t,
+      );
+      const isDuringStart = begun < dropped && dropped <= started && (started - dropped) * 1000 < START_MS;
+      return isDuringStart && scenario.services[name]?.max_data_age === undefined;
+    },
+  },
   "move-erased": {
     rules: /^data\.copy-unusable/,
     because: "this restore of etcd set the guest back to a volume's former storage",
