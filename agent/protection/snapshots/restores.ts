@@ -18,6 +18,7 @@ import { updateStatus } from "./snapshot-status.ts";
 
 /**
  * Resumes an interrupted snapshot restore of the guest, then executes each new `spec.restoreRequest`.
+ * An etcd restore can set that field back behind the request in the status, so the higher one is answered.
  * @param objects the guest's GuestSnapshots, freshly read from the API server
  * @throws QuorateError if a restore has begun and could not be completed yet
  */
@@ -67,7 +68,6 @@ export async function restoreAsAsked(
   }
   for (const [i, object] of objects.entries()) {
     const { restore, nodeName } = object.status ?? {};
-    // An etcd restore can set the spec back behind the request that this host has begun.
     const request = Math.max(object.spec.restoreRequest ?? 0, restore?.request ?? 0);
     if (nodeName !== node || (request <= (restore?.request ?? 0) && restore?.state !== "Running")) continue;
     try {
