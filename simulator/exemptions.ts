@@ -258,12 +258,13 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "deleted-during-start": {
     rules: /^data\.(too-old|loss-not-shown)/,
     because: "its HAResource had no age limit, and was deleted while the failover's process was starting",
-    see: "how-to/ha.md#limit-data-loss",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: ({ subject: name, world: { recorder, scenario } }) => {
-      const [begun = 0, dropped = 0, started = 0] = ["start.begin", "service.drop", "data.start"].map(
-        (wanted) => recorder.events.findLast(({ kind, subject }) => kind === wanted && subject === name)?.t,
+      const [begun, dropped, started] = ["start.begin", "service.drop", "data.start"].map((wanted) =>
+        recorder.events.findLast(({ kind, subject }) => kind === wanted && subject === name),
       );
-      const isDuringStart = begun < dropped && dropped <= started && (started - dropped) * 1000 < START_MS;
+      if (!begun || !started || begun.at !== started.node || dropped?.reason !== "deleted") return false;
+      const isDuringStart = begun.t < dropped.t && dropped.t <= started.t && (started.t - dropped.t) * 1000 < START_MS;
       return isDuringStart && scenario.services[name]?.max_data_age === undefined;
     },
   },

@@ -597,7 +597,8 @@ test("in any history: no recovery without the lease in the CRM's hands, no two c
           assert.equal(result.state.guests[effect.guest]?.node, effect.node, "record and binding name one node");
           const old = named(before.guests, effect.guest);
           // A move to a fenced node and the recovery from there can happen in one step.
-          const arrives = old?.target === effect.node || nodes[old?.target as "n1"]?.lease === "crm";
+          const isDiverted = nodes[old?.target]?.lease === "crm" && [old.node, old.target].includes(effect.from);
+          const arrives = old?.target === effect.node || isDiverted;
           const moved = arrives && guests[effect.guest]?.result?.outcome === "Ok";
           // One that is adopted in this very step is where its binding says.
           const wasThere = effect.from === (old?.node ?? guests[effect.guest]?.owner) || effect.node === old?.target;
