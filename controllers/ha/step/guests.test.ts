@@ -52,6 +52,16 @@ test("a relocation after a failed start is counted", () => {
   assert.deepEqual([after.guests.web?.target, after.guests.web?.relocations], ["n2", 1]);
 });
 
+test("a move that the bound node refuses from a stale cache fails without an Error", () => {
+  const { queued: _queued, ...started } = record;
+  const result = { uid: "0.1", outcome: "WrongNode", nodeName: "n1" };
+  const refused = { ...given, guests: { web: guest("n1", { running: false, result }) } };
+  const moving = { ...started, state: "Relocate", target: "n2" };
+  const state = initialCrmState({ web: moving }, { n1: "Online", n2: "Online" }, 0);
+  const { web } = crmStep(state, refused, 5000, DEFAULT_CRM_PARAMETERS).state.guests;
+  assert.partialDeepStrictEqual(web, { state: "Started", node: "n1", moveBackoff: { failures: 1 } });
+});
+
 const stopped = { state: "RequestStart", command: { uid: "0.1", action: "None" } } as const;
 
 test("a guest that starts gives way to a running guest that it must be apart from", () => {

@@ -119,8 +119,9 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
     case "AlreadyRunning":
       return { events: [haEvent("guest.place.skipped", id, { reason: "already-running" })], to, shown: { node } };
     case "WrongNode":
-      return fail(guest, { what: "move", reason: "wrong-node" });
     case "Failed": {
+      // If the guest is bound to the node, the agent's cache was stale, and the move can be retried.
+      if (outcome === "WrongNode" && view.owner !== node) return fail(guest, { what: "move", reason: "wrong-node" });
       const instead = relocateInstead(guest, world);
       if (instead !== undefined) return instead;
       const moveBackoff = nextMove(record, world);
