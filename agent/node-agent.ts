@@ -188,9 +188,7 @@ export class NodeAgent {
       every(TICK_MS, "inventory", () => this.#parts.guest.inventory.reconcile()),
       every(LOAD_MS, "storage-trials", async () => void this.#parts.guest.trials?.reconcile(whileUp)),
       every(TICK_MS, "lineage", async () => {
-        // Only a promotion may turn a standby's copies into disks.
-        const isStopped = (name: string) =>
-          caches.record(name)?.state === "Stopped" && !this.#parts.guest.mirrors?.mayBeStandby(name);
+        const isStopped = (name: string) => caches.record(name)?.state === "Stopped";
         if (caches.isAdopted() && caches.readable) await owner.keepLineage(caches.guests(), isStopped);
       }),
       every(TRANSFER_MS, "transfer", () => replication.serve()),

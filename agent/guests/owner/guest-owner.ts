@@ -265,7 +265,7 @@ export class GuestOwner {
    * @param isStopped whether the CRM's state for the guest is Stopped
    */
   async keepLineage(guests: readonly Guest[], isStopped: (name: string) => boolean): Promise<void> {
-    const { node, inventory, locks, guest: latest } = this.#options;
+    const { node, checks, inventory, locks, guest: latest } = this.#options;
     for (const { metadata, status } of guests) {
       const guest = status?.nodeName === node ? latest(metadata.name) : undefined;
       if (guest === undefined) continue;
@@ -274,7 +274,11 @@ export class GuestOwner {
       const hasFinal = disks.some(
         ({ final, syncId, run }) => (final === true || syncId !== undefined) && run === currentRun(guest),
       );
-      const hasArrived = guest.status?.lastNodeName !== node && hasFinal && isStopped(metadata.name);
+      const hasArrived =
+        guest.status?.lastNodeName !== node &&
+        hasFinal &&
+        isStopped(metadata.name) &&
+        checks.mayActivate(metadata.name);
       if (hasArrived || unstamped(guest, disks, this.#options).length > 0) await this.#settle(guest);
     }
   }
@@ -294,6 +298,7 @@ export class GuestOwner {
       await finalizePromoted(guest, inventory.disksOf(guest), this.#options);
       if (behind.length > 0) await inventory.flush();
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
+      if (!this.#options.checks.mayActivate(name)) return;
       await this.#options.replication.abortReceives(vmidOf(guest));
       await this.#options.sync.applyClones(name);
       // Check again that this node has the newest data: `applyClones` may have found the synchronous copy outdated.

@@ -49,7 +49,7 @@ interface StartChecksOptions {
   readonly storages: Pick<NodeContext["storages"], "of" | "localVolumes">;
   readonly sources: DiskGuard;
   /** Refuses a start if a mirror forbids this site to write. Undefined only on a simulated host with no peer. */
-  readonly mirrors: DiskGuard | undefined;
+  readonly mirrors: (DiskGuard & { mayBeStandby(name: string): boolean }) | undefined;
   readonly inventory: LocalInventory;
 }
 
@@ -76,6 +76,11 @@ export class StartChecks {
 
   beforeTakeOver(guest: Guest, chosen: ChosenData): Promise<void> {
     return requireChosen(guest, chosen, this.#options.inventory, this.#options.storages);
+  }
+
+  /** Whether a stopped guest's copies may become its disks. At a standby, that requires a promotion. */
+  mayActivate(name: string): boolean {
+    return this.#options.mirrors?.mayBeStandby(name) !== true;
   }
 
   beforeLaunch(name: string): void {

@@ -130,7 +130,8 @@ export class NodeMirrors {
   /** Whether this site is the guest's standby, or cannot rule that out yet. */
   mayBeStandby(name: string): boolean {
     const guest = this.#parts.caches.guest(name);
-    if (this.#mirrors.synced) return isStandby(this.#parts.mirror(name), guest);
+    const mirror = this.#mirrors.synced ? this.#parts.mirror(name) : undefined;
+    if (mirror?.status?.role !== undefined) return isStandby(mirror, guest);
     return guest?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
   }
 
