@@ -157,17 +157,15 @@ function underWay(migration: Migration, record: GuestRecord | undefined, facts: 
     return { state: "Succeeded", reason: "Arrived", message: `${shutDown}, and stays off on ${target}` };
   if (node === target)
     return record.withoutHa ? arrivedWithoutHa(migration, record, objects) : atTarget(migration, record);
-  const targetNode = objects.nodes.find(({ metadata }) => metadata.name === target);
+  const isLost = state === "Fence" || state === "Recovery";
+  const targetNode = isLost ? undefined : objects.nodes.find(({ metadata }) => metadata.name === target);
   const failure = result?.outcome === "Failed" ? result.message : watchdogProblem(targetNode).watchdogProblem;
   const notLive = refusalOfLive(result);
   const byPolicy = isLiveOnly(guest, objects);
   if (notLive !== undefined && (byPolicy || insistsOnLive(migration)))
     return failed("LiveUnavailable", `${notLive}. ${orRelocate(byPolicy)}`);
   const why = failure === undefined ? "" : ` (${failure})`;
-  const now =
-    state === "Fence" || state === "Recovery"
-      ? `${node} was lost during the move, and HA recovers it`
-      : `it is on ${node}`;
+  const now = isLost ? `${node} was lost during the move, and HA recovers it` : `it is on ${node}`;
   return failed("MoveFailed", `"${guest}" did not get to ${target}: ${now}${why}; see kubectl quorate why ${guest}`);
 }
 
