@@ -61,7 +61,7 @@ test("a node has never joined if it has no votes, and the Cluster has seen every
 describe("a guest under HA whose Guest is missing", () => {
   const wanted = { ...(object("HAResource", "web", {}) as HAResource), status: { state: "Started", nodeName: "n2" } };
   const away = (resource: unknown, guests: readonly unknown[] = []) => [
-    ...(view([resource], guests).withoutGuest ?? []),
+    ...(view([resource], guests).withoutGuest?.keys() ?? []),
   ];
 
   it("is under HA still: the Guest is not there, or it has no node", () => {

@@ -100,6 +100,7 @@ export function crmView(input: ViewInput): CrmView {
     name,
     { ...nodeView(name, input), ...moves.ofNode(name) },
   ]);
+  const running = runningOn(input, moves);
   return {
     incarnation: input.incarnation,
     quorate: input.quorate,
@@ -108,8 +109,8 @@ export function crmView(input: ViewInput): CrmView {
     ...(input.strangers === undefined ? {} : { strangers: input.strangers }),
     ...(input.overriddenAt === undefined ? {} : { overriddenAt: input.overriddenAt }),
     nodes: Object.fromEntries(nodes),
-    guests: guestViews(input, runningOn(input, moves), moves),
-    withoutGuest: withoutGuest(objects),
+    guests: guestViews(input, running, moves),
+    withoutGuest: new Map(withoutGuest(objects).map((name) => [name, running.get(name) ?? []])),
     groups: groupsOf(objects),
     rules: rulesOf(objects),
     policy: policyOf(objects),
@@ -291,12 +292,12 @@ function runningOn({ objects, observations }: ViewInput, moves: LiveMigrationVie
 }
 
 /** The names of active HAResources whose Guest is missing or unbound. */
-function withoutGuest(objects: ClusterObjects): Set<string> {
+function withoutGuest(objects: ClusterObjects): string[] {
   const guests = guestsByName(objects.guests);
   const wanted = objects.resources.filter(
     ({ metadata, spec }) => metadata.deletionTimestamp === undefined && spec.state !== "Ignored",
   );
-  return new Set(wanted.map(({ metadata }) => metadata.name).filter((name) => !guests.get(name)?.status?.nodeName));
+  return wanted.map(({ metadata }) => metadata.name).filter((name) => !guests.get(name)?.status?.nodeName);
 }
 
 function guestView(resource: HAResource, guest: Guest, owner: string, spentUid: string | undefined): GuestView {

@@ -287,7 +287,7 @@ test("a fence that a dead leader began for a node alone ends when the node is ba
 
 /** Failed over to n2, where its agent has started it. */
 const failedOver = (): CrmState => started(view({ guests: { web: guest("n2") } }));
-const away = view({ guests: {}, withoutGuest: new Set(["web"]) });
+const away = view({ guests: {}, withoutGuest: new Map([["web", []]]) });
 
 test("a recovery that a previous leader has bound keeps its target, which is not fenced", () => {
   const given = started();

@@ -64,7 +64,7 @@ describe("after an etcd restore", () => {
 
   test("a guest whose Guest is deleted is recorded where it runs", () => {
     const nodes = spoken(2000, { n2: { guests: new Set(["web"]) } });
-    const given = view({ ...sign, nodes, guests: {}, withoutGuest: new Set(["web"]) });
+    const given = view({ ...sign, nodes, guests: {}, withoutGuest: new Map([["web", ["n2"]]]) });
     for (const before of ["Started", "Stopped", "Recovery"]) {
       const { web } = step(waiting(record(before, "n1")), given, 5000).state.guests;
       assert.partialDeepStrictEqual(web, { state: "Started", node: "n2", guarded: false });

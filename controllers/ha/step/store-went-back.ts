@@ -182,9 +182,7 @@ function adoptReportedState(guest: string, world: World): GuestChange {
 
 /** Corrects the node of a running guest whose Guest is deleted or unbound. A stale node would block its adoption. */
 function locateWithoutGuest(guest: string, { node: was, state }: GuestRecord, { view }: World): Change | undefined {
-  const [node, ...others] = Object.entries(view.nodes).flatMap(([name, { agentAlive, guests }]) =>
-    agentAlive && guests?.has(guest) ? name : [],
-  );
+  const [node, ...others] = view.withoutGuest?.get(guest) ?? [];
   if (node === undefined || node === was || others.length > 0) return undefined;
   const events = [haEvent("guest.believed", guest, { node, was })];
   return { events, to: STAYS.has(state) ? state : "Started", record: { guarded: false, node }, shown: { node } };

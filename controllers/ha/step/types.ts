@@ -414,8 +414,8 @@ export interface CrmView {
   readonly overriddenAt?: Milliseconds;
   readonly nodes: Readonly<Record<string, NodeView>>;
   readonly guests: Readonly<Record<string, GuestView>>;
-  /** HAResources whose Guest is deleted or unbound. The CRM keeps tracking these guests, which may still be running. */
-  readonly withoutGuest?: ReadonlySet<string>;
+  /** HAResources whose Guest is deleted or unbound, each with the nodes that still run the guest. */
+  readonly withoutGuest?: ReadonlyMap<string, readonly string[]>;
   readonly groups: Readonly<Record<string, Group>>;
   readonly rules: readonly Rule[];
   readonly policy: HaPolicy;
