@@ -1,7 +1,7 @@
 /** Operations of a scenario that change hosts, their processes or their network. */
 import { CLUSTERS, findCondition, STORE_WENT_BACK } from "../crds/index.ts";
 import { QuorateError } from "../lib/errors.ts";
-import { administer, create } from "./administration.ts";
+import { administer, create, remove } from "./administration.ts";
 import { declaredObjects } from "./cluster-objects.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
@@ -142,19 +142,24 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     administer({ op: "arm" }, world);
     administer({ op: "quorum.override" }, world);
     for (const service of world.lockedServices()) administer({ op: "service.unlock", service }, world);
-    applyErasedNodes(world);
+    correctNodes(world);
   },
   "coordinator.stop": (_op, world) => world.crashLeader({ afterMs: 5000, withStandby: false }),
   "coordinator.start": () => undefined,
   "skip-round": () => undefined,
 };
 
-/** Applies the ClusterNodes that an etcd restore erased, if the Cluster's condition asks for one. */
-function applyErasedNodes(world: Stage): void {
-  if (!findCondition(world.api.all(CLUSTERS)[0], STORE_WENT_BACK)?.message.includes("apply its ClusterNode")) return;
-  for (const { type, object } of declaredObjects(world.scenario))
-    if (type.kind === "ClusterNode" && world.isMember(object.metadata.name) && !world.api.peek(type, object.metadata))
-      create(world, type, object);
+/** Applies erased ClusterNodes, and deletes one without a host, if the condition StoreWentBack asks for that. */
+function correctNodes(world: Stage): void {
+  const { message = "" } = findCondition(world.api.all(CLUSTERS)[0], STORE_WENT_BACK) ?? {};
+  for (const { type, object } of declaredObjects(world.scenario)) {
+    if (type.kind !== "ClusterNode") continue;
+    const { name } = object.metadata;
+    const isErased = world.isMember(name) && !world.api.peek(type, object.metadata);
+    if (isErased && message.includes("apply its ClusterNode")) create(world, type, object);
+    const isAwaited = message.includes(`node ${name} `) && message.includes("delete its ClusterNode");
+    if (isAwaited && !world.scenario.nodes[name]?.joined) remove(world, type, name);
+  }
 }
 
 /** Injects a fault into hosts, processes or the network. @throws QuorateError UnknownOperation */
