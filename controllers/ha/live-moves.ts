@@ -76,6 +76,11 @@ export class LiveMigrationView {
     return { ...incoming, arrival: { source, target, run, armed: this.#at(target, sent)?.armed === true } };
   }
 
+  /** The target of a live migration whose source has handed the guest over. It may not have resumed the guest yet. */
+  handedTo(guest: string): string[] {
+    return (this.#reports.get(guest) ?? []).filter(({ phase }) => phase === "HandedOver").map(({ target }) => target);
+  }
+
   ofNode(node: string): Pick<NodeView, "leftByMoves" | "withoutLiveMoves"> {
     if (!this.#takesPart(node)) return { withoutLiveMoves: true };
     const left = [...this.#reports.values()].flat().filter((report) => report.node === node && this.#isLeft(report));

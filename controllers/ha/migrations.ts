@@ -75,7 +75,8 @@ export class Migrations {
       const { request } = record.command;
       if (request === undefined) continue;
       const { outcome, message } = answerOf(record, named(view.guests, guest)?.result) ?? {};
-      if (outcome === "Failed" && message !== undefined) this.#failures.set(request, message);
+      if ((outcome === "Failed" || outcome === "WrongNode") && message !== undefined)
+        this.#failures.set(request, message);
       else this.#failures.delete(request);
     }
   }

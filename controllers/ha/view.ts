@@ -110,7 +110,7 @@ export function crmView(input: ViewInput): CrmView {
     ...(input.overriddenAt === undefined ? {} : { overriddenAt: input.overriddenAt }),
     nodes: Object.fromEntries(nodes),
     guests: guestViews(input, running, moves),
-    withoutGuest: new Map(withoutGuest(objects).map((name) => [name, running.get(name) ?? []])),
+    withoutGuest: new Map(withoutGuest(objects).map((name) => [name, running.get(name) ?? moves.handedTo(name)])),
     groups: groupsOf(objects),
     rules: rulesOf(objects),
     policy: policyOf(objects),
