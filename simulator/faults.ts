@@ -149,16 +149,17 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "skip-round": () => undefined,
 };
 
-/** Applies erased ClusterNodes, and deletes one without a host, if the condition StoreWentBack asks for that. */
+/** Does what StoreWentBack asks for: applies erased ClusterNodes or, after a quorum override, deletes hostless ones. */
 function correctNodes(world: Stage): void {
   const { message = "" } = findCondition(world.api.all(CLUSTERS)[0], STORE_WENT_BACK) ?? {};
+  const hadOverride = world.scenario.batches.some(({ ops }) => ops.some((op) => op.expected_votes !== undefined));
   for (const { type, object } of declaredObjects(world.scenario)) {
     if (type.kind !== "ClusterNode") continue;
     const { name } = object.metadata;
     const isErased = world.isMember(name) && !world.api.peek(type, object.metadata);
     if (isErased && message.includes("apply its ClusterNode")) create(world, type, object);
     const isAwaited = message.includes(`node ${name} `) && message.includes("delete its ClusterNode");
-    if (isAwaited && !world.scenario.nodes[name]?.joined) remove(world, type, name);
+    if (isAwaited && hadOverride && !world.scenario.nodes[name]?.joined) remove(world, type, name);
   }
 }
 
