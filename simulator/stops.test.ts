@@ -10,12 +10,12 @@ const force = (action: string) => ({ op: "guest.request", service, action, force
 const RELOCATE = { op: "service.move", service, target: "n2", mode: "restart" };
 
 /** Plays operations, by second, on guests that need 90 s to shut down. @returns a query for the times of events */
-async function play(ops: Record<number, Op[]>, end_time: number, names = [service]) {
+async function play(ops: Record<number, Op[]>, end_time: number, names = [service], others = {}) {
   const host = { power: true, network: true };
   const slow = { node: "n1", volumes: 1, jobs: { n2: {} }, failure_model: { stops_after: 90 } };
   const setup = {
     nodes: { n1: host, n2: host, n3: host },
-    services: Object.fromEntries(names.map((name) => [name, slow])),
+    services: { ...Object.fromEntries(names.map((name) => [name, slow])), ...others },
   };
   const all = { 1: names.map((name) => ({ op: "guest.set", service: name, stopTimeoutSeconds: 600 })), ...ops };
   const events = await simulate(
@@ -68,4 +68,10 @@ describe("a guest that needs 90 s to shut down", () => {
     const ops = { 20: [want("stopped", "vm102")], 22: [{ op: "node.ring", node: "n1", up: false }] };
     assert.equal((await play(ops, 55, [service, "vm102"]))("start.ok").length, 1);
   });
+});
+
+it("a hanging start does not delay the failover of an isolated host's other guests", async () => {
+  const vm102 = { node: "n1", max_restart: 0, max_relocate: 0, failure_model: { start_hangs: true } };
+  const ops = { 20: [{ op: "node.ring", node: "n1", up: false }] };
+  assert.equal((await play(ops, 50, [service], { vm102 }))("start.ok").length, 1);
 });

@@ -47,6 +47,8 @@ export interface GuestUnitsParts {
  */
 export class GuestUnits implements GuestDriver {
   readonly #parts: GuestUnitsParts;
+  /** By guest: ends its hanging start. */
+  readonly #hanging = new Map<string, AbortController>();
   /** Virtual start time -> its RFC 3339 form. Cached because a guest's reported start time must never vary. */
   readonly #startTimes = new Map<number, string>();
   readonly name: "Service" | "QEMU";
@@ -85,6 +87,7 @@ export class GuestUnits implements GuestDriver {
     return guests.map(({ name }) => {
       if (all.isHeld(name, node)) return { state: "Paused" };
       if (all.hangs(name, node)) return { state: "Unknown", unresponsive: "Hangs" };
+      if (this.#hanging.has(name)) return { state: "Starting" };
       const since = all.startedAt(name, node);
       if (since === undefined) return { state: "Stopped", ...(all.hasPanicked(name, node) && { fault: PANICKED }) };
       const startedAt = this.#startTimes.get(since) ?? rfc3339(agent.wallMs() - (agent.time.now - since));
@@ -133,7 +136,12 @@ export class GuestUnits implements GuestDriver {
     const { guests, disks, node, machine, onStarted } = this.#parts;
     await machine.sleep(START_MS);
     const started = disks.canOpen(name, node) && guests.start(name, node);
-    if (started === "hangs") await machine.sleep(START_LIMIT_MS);
+    if (started === "hangs") {
+      const kill = new AbortController();
+      this.#hanging.set(name, kill);
+      await machine.sleep(START_LIMIT_MS, kill.signal).catch(() => undefined);
+      this.#hanging.delete(name);
+    }
     if (started !== true) throw new QuorateError("StartFailed", `${name} does not start, as the scenario says`);
     if (isHeld) disks.sync.hold(name, node);
     onStarted(name);
@@ -148,6 +156,7 @@ export class GuestUnits implements GuestDriver {
   async #stop(name: string, timeoutSeconds: number): Promise<void> {
     const { guests, disks, node, machine } = this.#parts;
     guests.dismiss(name, node);
+    this.#hanging.get(name)?.abort();
     if (!guests.runsOn(name, node)) return;
     const since = guests.startedAt(name, node);
     const until = machine.time.now + STOP_MS + Math.min(guests.stopsAfter(name, node), timeoutSeconds * 1000);

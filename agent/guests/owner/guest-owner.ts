@@ -146,7 +146,8 @@ export class GuestOwner {
       await permit.announce(name, signal);
       if (definition.volumes.length > 0) lastRead = await permit.confirm(name, command, guest);
       const disks = await activateVolumes(host, definition, storage);
-      await drivers.start(definition, { disks, media, signal, beforeLaunch, isHeld: this.#options.sync.pauses(known) });
+      const options = { disks, media, signal, beforeLaunch, isHeld: this.#options.sync.pauses(known) };
+      await this.#options.stops.awaitStart(known, drivers.start(definition, options), signal);
     } finally {
       permit.ended(name);
     }
@@ -179,7 +180,7 @@ export class GuestOwner {
     if (isNewest && this.#newestHere(guest).length > 0) await replication.finalSync(guest, signal);
   }
 
-  /** Cuts the power of a guest whose stop is in progress. Its last writes are still replicated. */
+  /** Cuts the power of a guest whose start or stop is in progress. Its last writes are still replicated. */
   forceStop(name: string): void {
     this.#options.stops.force(name);
   }
@@ -278,7 +279,7 @@ export class GuestOwner {
         guest.status?.lastNodeName !== node &&
         hasFinal &&
         isStopped(metadata.name) &&
-        checks.mayActivate(metadata.name);
+        checks.isStandby(metadata.name) === false;
       if (hasArrived || unstamped(guest, disks, this.#options).length > 0) await this.#settle(guest);
     }
   }
@@ -298,7 +299,11 @@ export class GuestOwner {
       await finalizePromoted(guest, inventory.disksOf(guest), this.#options);
       if (behind.length > 0) await inventory.flush();
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
-      if (!this.#options.checks.mayActivate(name)) return;
+      const isStandby = this.#options.checks.isStandby(name);
+      if (isStandby) return;
+      // A move must fail here, or it would leave the newest data behind.
+      if (isStandby === undefined)
+        throw new StartRefused("MirrorMissing", `Guest "${name}" has no known role at this site; see its GuestMirror`);
       await this.#options.replication.abortReceives(vmidOf(guest));
       await this.#options.sync.applyClones(name);
       // Check again that this node has the newest data: `applyClones` may have found the synchronous copy outdated.

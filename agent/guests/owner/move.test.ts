@@ -82,6 +82,28 @@ describe("a guest that moves", () => {
     assert.deepEqual(calls, ["send to n2", "stop", "final sync to n2", "deactivate"]);
   });
 
+  it("leaves a standby's newest copy inactive, and fails if the site's role is unknown", async () => {
+    using host = new FakeHost();
+    const object = guest("machine", ["root"]);
+    const moveAt = (isStandby) => {
+      const owner = new OwnerWithFakeDisks({
+        ...{ clock: new ManualClock(), host, node: "n1", namespace: "lab", drivers: { stop: async () => {} } },
+        guest: () => ({
+          ...object,
+          status: { ...object.status, nodeName: "n1", lastNodeName: "n3", run: { number: 2 } },
+        }),
+        mirrors: { isStandby: () => isStandby },
+        inventory: { dataOf: async () => ({ is: "Newest" }) },
+        abortReceives: () => assert.fail("the copy is activated"),
+      });
+      owner.storages.played = () => ({ shared: false });
+      return owner.move("web1", "n2", "restart", takenBack.signal);
+    };
+    await moveAt(true);
+    await assert.rejects(moveAt(undefined), { reason: "MirrorMissing" });
+    await assert.rejects(moveAt(false), /the copy is activated/);
+  });
+
   it("is not stopped if the transfer fails", async () => {
     fails = new QuorateError({ class: "user", reason: "TargetModified" }, "n2 has an old disk");
     await assert.rejects(move(guest("machine", ["root"])), { reason: "TargetModified" });

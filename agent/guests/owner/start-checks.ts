@@ -49,7 +49,7 @@ interface StartChecksOptions {
   readonly storages: Pick<NodeContext["storages"], "of" | "localVolumes">;
   readonly sources: DiskGuard;
   /** Refuses a start if a mirror forbids this site to write. Undefined only on a simulated host with no peer. */
-  readonly mirrors: (DiskGuard & { mayBeStandby(name: string): boolean }) | undefined;
+  readonly mirrors: (DiskGuard & { isStandby(name: string): boolean | undefined }) | undefined;
   readonly inventory: LocalInventory;
 }
 
@@ -78,9 +78,10 @@ export class StartChecks {
     return requireChosen(guest, chosen, this.#options.inventory, this.#options.storages);
   }
 
-  /** Whether a stopped guest's copies may become its disks. At a standby, that requires a promotion. */
-  mayActivate(name: string): boolean {
-    return this.#options.mirrors?.mayBeStandby(name) !== true;
+  /** Whether only a promotion may turn the guest's copies into disks. Undefined if its mirror's role is not known. */
+  isStandby(name: string): boolean | undefined {
+    const { mirrors } = this.#options;
+    return mirrors !== undefined && mirrors.isStandby(name);
   }
 
   beforeLaunch(name: string): void {

@@ -1,6 +1,6 @@
 import { type Guest, isStopForced, stopTimeoutOf } from "../../../crds/index.ts";
 import type { NodeCaches } from "../../caches.ts";
-import { type Guests, guestDefinition } from "../drivers/index.ts";
+import { type Guests, guestDefinition, StartRefused } from "../drivers/index.ts";
 
 interface StopsContext {
   readonly namespace: string;
@@ -10,10 +10,10 @@ interface StopsContext {
 /** Stops guests within their timeouts. A forced stop interrupts the wait for a guest's own shutdown. */
 export class GuestStops {
   readonly #context: StopsContext;
-  readonly #drivers: Pick<Guests, "stop">;
+  readonly #drivers: Pick<Guests, "states" | "stop">;
   readonly #waits = new Set<{ readonly name: string; readonly force: () => void }>();
 
-  constructor(context: StopsContext, drivers: Pick<Guests, "stop">) {
+  constructor(context: StopsContext, drivers: Pick<Guests, "states" | "stop">) {
     this.#context = context;
     this.#drivers = drivers;
   }
@@ -40,9 +40,32 @@ export class GuestStops {
     return work;
   }
 
-  /** Cuts the power of a guest whose stop is in progress. */
+  /**
+   * Awaits a driver's start. `force` kills the guest instead of abandoning the start, which could then finish unnoticed.
+   * @throws StartRefused if the guest was killed, which does not count as a failed start
+   */
+  async awaitStart(guest: Guest, start: Promise<void>, signal: AbortSignal): Promise<void> {
+    const { name } = guest.metadata;
+    const isForced = () => this.#isForcedDuring(name, start, () => false);
+    if (!(await isForced())) return start;
+    do await this.#killIfLaunched(guest, signal).catch(() => undefined);
+    while (await isForced());
+    await this.#stop(guest, 0, signal);
+    throw new StartRefused(
+      "Aborted",
+      `the start of Guest "${name}" was aborted, because its host must stop its guests`,
+    );
+  }
+
+  /** Cuts the power of a guest whose start or stop is in progress. */
   force(name: string): void {
     for (const wait of this.#waits) if (wait.name === name) wait.force();
+  }
+
+  /** Before the launch, a stop would only remove what the driver is preparing. */
+  async #killIfLaunched(guest: Guest, signal: AbortSignal): Promise<void> {
+    const [status] = await this.#drivers.states([guestDefinition(guest, this.#context.namespace)]);
+    if (status?.state !== "Stopped") await this.#stop(guest, 0, signal);
   }
 
   #stop(guest: Guest, timeoutSeconds: number, signal: AbortSignal): Promise<void> {
@@ -54,10 +77,14 @@ export class GuestStops {
     return guest !== undefined && isStopForced(guest);
   }
 
-  async #isForcedDuring(name: string, work: Promise<unknown>): Promise<boolean> {
+  async #isForcedDuring(
+    name: string,
+    work: Promise<unknown>,
+    isRequested = () => this.#isForced(name),
+  ): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const wait = { name, force: () => resolve(true) };
-    const check = () => this.#isForced(name) && wait.force();
+    const check = () => isRequested() && wait.force();
     const unsubscribe = this.#context.caches.subscribe(check);
     this.#waits.add(wait);
     check();

@@ -127,12 +127,12 @@ export class NodeMirrors {
     await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
   }
 
-  /** Whether this site is the guest's standby, or cannot rule that out yet. */
-  mayBeStandby(name: string): boolean {
+  /** Whether this site is the guest's standby. Undefined for a mirrored guest whose role is not known. */
+  isStandby(name: string): boolean | undefined {
     const guest = this.#parts.caches.guest(name);
     const mirror = this.#mirrors.synced ? this.#parts.mirror(name) : undefined;
     if (mirror?.status?.role !== undefined) return isStandby(mirror, guest);
-    return guest?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
+    return guest?.metadata.annotations?.[MIRROR_ANNOTATION] === undefined ? false : undefined;
   }
 
   /** The Guest uids stored on this site's standby copies, for mirrors whose peer reports being the primary. */

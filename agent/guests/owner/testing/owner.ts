@@ -13,11 +13,14 @@ import { GuestStops } from "../stops.ts";
 type Options = Pick<GuestOwnerOptions, "node" | "namespace" | "host" | "clock" | "log" | "drivers" | "guest"> & {
   permit: () => StartPermit;
 } & GuestOwnerOptions["replication"] &
-  Partial<Pick<GuestOwnerOptions, "holds"> & Pick<NodeContext["caches"], "twinsOf">>;
+  Partial<Pick<GuestOwnerOptions, "holds"> & Pick<NodeContext["caches"], "twinsOf">> & {
+    mirrors?: ConstructorParameters<typeof StartChecks>[1]["mirrors"];
+    inventory?: GuestOwnerOptions["inventory"];
+  };
 
 const nothing = async () => undefined;
 /** An inventory that lists no disks. */
-const inventory = { disksOf: () => [], dataOf: async () => ({ is: "NoCopy" }) as never, flush: nothing };
+const EMPTY = { disksOf: () => [], dataOf: async () => ({ is: "NoCopy" }) as never, flush: nothing };
 
 /** Fake storages whose `activate` and `grow` succeed, unless the test overrides them. */
 class UsableStorages extends FakeStorages {
@@ -37,7 +40,7 @@ export class OwnerWithFakeDisks extends GuestOwner {
 
   constructor(options: Options) {
     const { clock, host, log, namespace, node, drivers, guest, permit } = options;
-    const { twinsOf = () => undefined, holds = nothing } = options;
+    const { twinsOf = () => undefined, holds = nothing, mirrors, inventory = EMPTY } = options;
     const [locks, storages] = [new GuestLocks(clock), new UsableStorages()];
     const context = { node, namespace, host, clock, log, locks, storages, caches: { isAdopted: () => true, twinsOf } };
     const guestRecords = new GuestRecords(host, namespace);
@@ -47,7 +50,7 @@ export class OwnerWithFakeDisks extends GuestOwner {
       holds,
       inventory,
       guestRecords,
-      checks: new StartChecks(context, { sources: { requireDisks: nothing }, mirrors: undefined, inventory }),
+      checks: new StartChecks(context, { sources: { requireDisks: nothing }, mirrors, inventory }),
       departures: new Departures(context, { slots: new TransferSlots(() => 4), record: () => undefined }),
       stops: new GuestStops(
         { namespace, caches: { guest, resource: () => undefined, subscribe: () => nothing } },

@@ -23,16 +23,17 @@ export function relinquishGuests(world: World): readonly Change[] {
   const givenUpEvents =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
   const begun = begunWork(world);
+  const starting = mayRun(world).filter((id) => named(view.work, id)?.action === "start");
   // Before this host gives up its guests, `handOver` stops each running one and replicates its last writes. Include
-  // guests whose migration was cancelled: they may already be stopped, with those writes still unsent.
-  const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world)])];
+  // guests whose start or migration was cancelled: they may already be stopped, with those writes still unsent.
+  const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world), ...starting])];
   const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
   const ends = [...new Set([...runningHere(view), ...unsent])].filter(
     (id) => !guests.includes(id) && named(view.work, id) === undefined && !begun.includes(id),
   );
-  // A slow shutdown of one guest would delay the failover of all.
+  // A slow start or shutdown of one guest would delay the failover of all.
   const forced = forceStops(
-    runningHere(view).filter((id) => !guests.includes(id)),
+    [...new Set([...runningHere(view), ...starting])].filter((id) => !guests.includes(id)),
     world,
   );
   const begins: Change = {

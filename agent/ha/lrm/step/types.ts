@@ -207,7 +207,7 @@ export interface LrmState {
   readonly isolation?: {
     readonly since: Milliseconds;
     readonly guests: readonly string[];
-    /** Guests whose move was cancelled because this host lost quorum. Their last writes must still be replicated. */
+    /** Guests whose start or move the loss of quorum cancelled. Their last writes must still be replicated. */
     readonly cancelled?: readonly string[];
   };
   /** Guests that the LRM has stopped, or tried to stop, because the host is shutting down. */
@@ -244,7 +244,7 @@ export type LrmEffect =
     }
   /** Cancel the guest's move to another node. The move may already have stopped the guest. */
   | { readonly type: "giveUpMove"; readonly guest: string }
-  /** Cuts the power of a guest whose stop is in progress. */
+  /** Cuts the power of a guest whose start or stop is in progress. */
   | { readonly type: "forceStop"; readonly guest: string }
   | {
       readonly type: "report";
