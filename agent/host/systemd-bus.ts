@@ -40,7 +40,7 @@ export class SystemdBus {
 
   /**
    * Reads unit properties for frequent polling, caching them until systemd signals a change. For an inactive unit, it
-   * returns only the name and state.
+   * returns only the name, the state and any job.
    * @param counters service properties that change without a signal, and so are never cached
    */
   async watch(
@@ -52,10 +52,13 @@ export class SystemdBus {
       const [listed] = await connection.call(ROOT, `${NAME}.Manager`, "ListUnitsByNames", [units]);
       const rows = new Map((listed as readonly (readonly string[])[]).map((row) => [row[0], row]));
       const read = async (unit: string) => {
-        const [, , LoadState = "", ActiveState, SubState = ""] = rows.get(unit) ?? [];
+        const [, , LoadState = "", ActiveState, SubState = "", , , job] = rows.get(unit) ?? [];
         const path = pathOf(unit);
         if (ActiveState !== "active") connection.unchanged.delete(path);
-        if (ActiveState === "inactive") return new Map(Object.entries({ Id: unit, LoadState, ActiveState, SubState }));
+        if (ActiveState === "inactive" || (ActiveState === "failed" && job))
+          return new Map(
+            Object.entries({ Id: unit, LoadState, ActiveState, SubState, ...(job ? { Job: `${job}` } : {}) }),
+          );
         const unchanged = connection.unchanged.get(path) ?? new WeakMap<object, Promise<Map<string, string>>>();
         connection.unchanged.set(path, unchanged);
         const known = await unchanged.get(properties);

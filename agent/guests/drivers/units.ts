@@ -16,6 +16,7 @@ const PROPERTIES = [
   "SubState",
   "NRestarts",
   "UnitFileState",
+  "Job",
 ];
 const CONTAINER = /^([^.]+\.[^.]+)\.container\.service$/;
 const KNOWN = ["active", "inactive", "failed", "activating", "deactivating"] as const;
@@ -25,6 +26,8 @@ export const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", o
 
 export interface UnitStatus {
   readonly active: (typeof KNOWN)[number] | "other";
+  /** Set if the unit's start still waits for another unit. */
+  readonly isQueued?: true;
   /** False when systemd has no such unit. */
   readonly loaded: boolean;
   readonly mainPid: number;
@@ -73,6 +76,7 @@ export class HostUnits {
     const blocks = watched ?? (await this.#show(asked));
     if (blocks.length !== asked.length)
       throw unknown(asked.join(", "), new Error(`systemctl show reported ${blocks.length} units`));
+    const queued = await this.#queuedStarts(blocks);
     return new Map(
       asked.flatMap((unit, i) => {
         const block = blocks[i];
@@ -81,9 +85,20 @@ export class HostUnits {
         if (block === undefined || !isOfUnit) return [];
         const status = parsed.get(block) ?? statusOf(block, unit);
         parsed.set(block, status);
-        return status === undefined ? [] : [[unit, status] as const];
+        if (status === undefined) return [];
+        return [[unit, queued.includes(block) ? { ...status, active: "activating", isQueued: true } : status] as const];
       }),
     );
+  }
+
+  /** Stopped units whose start waits for another unit. They count as starting: systemd may launch them at any time. */
+  async #queuedStarts(blocks: readonly ReadonlyMap<string, string>[]): Promise<ReadonlyMap<string, string>[]> {
+    const waiting = blocks.filter((block) => block.get("Job") && isStopped(block.get("ActiveState")));
+    if (waiting.length === 0) return [];
+    const { stdout } = await this.#systemctl("list-jobs", "--full", "--no-legend");
+    // A job that has ended meanwhile may have been a start.
+    const stops = [...stdout.matchAll(/^\s*(\d+)\s+\S+\s+stop\s/gm)].map(([, id]) => id);
+    return waiting.filter((block) => !stops.includes(block.get("Job")));
   }
 
   /** The states of guests, from a single query. Never throws: a state that cannot be determined is `Unknown`. */
@@ -172,7 +187,7 @@ export class HostUnits {
 
   async #notEnded(pattern: string): Promise<string[]> {
     const units = (await this.#host.systemd?.list(pattern)) ?? (await this.#list(pattern));
-    return units.flatMap(({ name, active }) => (active === "inactive" || active === "failed" ? [] : name));
+    return units.flatMap(({ name, active }) => (isStopped(active) ? [] : name));
   }
 
   async #list(pattern: string): Promise<{ name: string; active: string }[]> {
@@ -189,6 +204,8 @@ export class HostUnits {
     });
   }
 }
+
+const isStopped = (active: string | undefined): boolean => active === "inactive" || active === "failed";
 
 /** Caches parsed statuses. The D-Bus client returns the same object while a unit is unchanged. */
 const parsed = new WeakMap<object, UnitStatus | undefined>();

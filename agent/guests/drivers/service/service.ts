@@ -125,7 +125,9 @@ export class ServiceDriver implements GuestDriver {
     await beforeLaunch?.();
     this.#loops.forget(unit);
     await this.#mark(guest);
-    await this.#units.change("start", unit, START_WITHIN_MS).catch((error: unknown) => {
+    await this.#units.change("start", unit, START_WITHIN_MS).catch(async (error: unknown) => {
+      // A start that is still queued may never run. Cancel it, so that another node is tried.
+      if ((await this.#units.status(unit)).isQueued) await this.#units.change("stop", unit, KILL_WITHIN_MS);
       throw new QuorateError("StartFailed", classify(error).message, { cause: error });
     });
   }
