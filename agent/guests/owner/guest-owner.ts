@@ -87,7 +87,8 @@ export class GuestOwner {
       throw new StartRefused("Locked", classify(error).message);
     });
     try {
-      await this.#start(name, command, signal, permit, chosen);
+      const start = (aborted: AbortSignal) => this.#start(name, command, { signal, aborted }, permit, chosen);
+      await this.#options.stops.abortable(name, signal, start);
       this.#options.health.startEnded(name);
     } catch (error) {
       this.#options.health.startEnded(name, error);
@@ -104,7 +105,7 @@ export class GuestOwner {
   async #start(
     name: string,
     command: string,
-    signal: AbortSignal,
+    { signal, aborted }: { signal: AbortSignal; aborted: AbortSignal },
     permit: StartPermit,
     chosen: ChosenData | undefined,
   ): Promise<void> {
@@ -133,6 +134,7 @@ export class GuestOwner {
     // Record the start in Guest.status only just before the driver launches the guest. If the start fails earlier, the
     // disks on the guest's previous node must still count as the newest.
     const beforeLaunch = async (hardware?: GuestHardware) => {
+      aborted.throwIfAborted();
       // To save an API request, try the status write with the Guest as last read, and reread it only on a conflict.
       const run = await recordStart(hardware, lastRead).catch((error: unknown) => {
         if (error instanceof StartRefused && error.cause instanceof ConflictError) return recordStart(hardware);
@@ -146,8 +148,7 @@ export class GuestOwner {
       await permit.announce(name, signal);
       if (definition.volumes.length > 0) lastRead = await permit.confirm(name, command, guest);
       const disks = await activateVolumes(host, definition, storage);
-      const options = { disks, media, signal, beforeLaunch, isHeld: this.#options.sync.pauses(known) };
-      await this.#options.stops.awaitStart(known, drivers.start(definition, options), signal);
+      await drivers.start(definition, { disks, media, signal, beforeLaunch, isHeld: this.#options.sync.pauses(known) });
     } finally {
       permit.ended(name);
     }

@@ -41,20 +41,20 @@ export class GuestStops {
   }
 
   /**
-   * Awaits a driver's start. `force` kills the guest instead of abandoning the start, which could then finish unnoticed.
-   * @throws StartRefused if the guest was killed, which does not count as a failed start
+   * Runs a start that `force` can abort. A launched guest is killed, and the start is still awaited, so that it cannot
+   * finish unnoticed.
+   * @param start must check `aborted` just before the launch
+   * @throws StartRefused after an abort, which does not count as a failed start
    */
-  async awaitStart(guest: Guest, start: Promise<void>, signal: AbortSignal): Promise<void> {
-    const { name } = guest.metadata;
-    const isForced = () => this.#isForcedDuring(name, start, () => false);
-    if (!(await isForced())) return start;
-    do await this.#killIfLaunched(guest, signal).catch(() => undefined);
-    while (await isForced());
-    await this.#stop(guest, 0, signal);
-    throw new StartRefused(
-      "Aborted",
-      `the start of Guest "${name}" was aborted, because its host must stop its guests`,
-    );
+  async abortable(name: string, signal: AbortSignal, start: (aborted: AbortSignal) => Promise<void>): Promise<void> {
+    const abort = new AbortController();
+    const starting = start(abort.signal);
+    while (await this.#isForcedDuring(name, starting, () => false)) {
+      abort.abort(new StartRefused("Aborted", `the start of Guest "${name}" was aborted: its host has no quorum`));
+      // The LRM repeats `force`, and stops the guest if the start succeeds after all.
+      await this.#killIfLaunched(name, signal).catch(() => undefined);
+    }
+    return starting.finally(() => abort.signal.throwIfAborted());
   }
 
   /** Cuts the power of a guest whose start or stop is in progress. */
@@ -63,7 +63,9 @@ export class GuestStops {
   }
 
   /** Before the launch, a stop would only remove what the driver is preparing. */
-  async #killIfLaunched(guest: Guest, signal: AbortSignal): Promise<void> {
+  async #killIfLaunched(name: string, signal: AbortSignal): Promise<void> {
+    const guest = this.#context.caches.guest(name);
+    if (guest === undefined) return;
     const [status] = await this.#drivers.states([guestDefinition(guest, this.#context.namespace)]);
     if (status?.state !== "Stopped") await this.#stop(guest, 0, signal);
   }

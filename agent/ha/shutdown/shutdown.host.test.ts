@@ -16,7 +16,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { ServiceDriver } from "../../guests/drivers/service/index.ts";
+import { GuestStops } from "../../guests/owner/stops.ts";
 import { type Host, podHost } from "../../host/index.ts";
+import { SystemdBus } from "../../host/systemd-bus.ts";
 import { installShutdownUnit, removeShutdownUnit } from "./install.ts";
 import { answerShutdown, readShutdownRequest } from "./request.ts";
 import { SHUTDOWN_UNIT } from "./unit.ts";
@@ -131,6 +134,37 @@ describe("a systemd shutdown", { skip: MISSING }, () => {
     if (manager.exitCode === null && manager.signalCode === null) await once(manager, "exit");
     await until("an empty control group", () => removedGroup(group));
     rmSync(folder, { recursive: true, force: true });
+  });
+
+  test("a service's start can be aborted while it is slow or queued, and never launches afterwards", async () => {
+    const units = {
+      gate: "[Service]\nType=oneshot\nExecStart=/bin/sleep 100",
+      queued: "[Unit]\nWants=gate.service\nAfter=gate.service\n[Service]\nExecStart=/bin/sleep 100",
+      slow: "[Service]\nRestart=always\nExecStartPre=/bin/sleep 100\nExecStart=/bin/sleep 100",
+    };
+    const root = `/proc/${manager.pid}/root`;
+    for (const [name, text] of Object.entries(units)) writeFileSync(`${root}/etc/systemd/system/${name}.service`, text);
+    await systemctl("daemon-reload");
+    const bus = new SystemdBus(() => `${root}/run/user/0/systemd/private`);
+    assert.ok(await bus.state());
+    for (const systemd of [bus, undefined])
+      for (const name of ["queued", "slow"]) {
+        const [unit, key] = [`${name}.service`, { namespace: "lab", name }];
+        const driver = new ServiceDriver({ host: Object.assign(podHost(manager.pid), { systemd }) });
+        const guest = {
+          metadata: key,
+          spec: { service: { unit }, resources: { cpu: 1, memory: "64Mi" } },
+          status: { vmid: 100 },
+        };
+        const caches = { guest: () => guest, subscribe: () => () => {} };
+        const stops = new GuestStops({ namespace: "lab", caches }, driver);
+        const start = stops.abortable(name, undefined, () => driver.start({ ...key, unit }, { disks: [] }));
+        const state = async () => (await driver.states([{ ...key, unit }]))[0].state;
+        await until(`${unit} starts`, async () => (await state()) === "Starting");
+        stops.force(name);
+        await assert.rejects(start, { reason: "Aborted" });
+        assert.deepEqual([await state(), await systemctl("list-jobs", "--no-legend", unit)], ["Stopped", ""]);
+      }
   });
 
   test("waits for the agent; guests and what they need end after that, and nothing new can start", async () => {

@@ -33,13 +33,14 @@ export function relinquishGuests(world: World): readonly Change[] {
   );
   // A slow start or shutdown of one guest would delay the failover of all.
   const forced = forceStops(
-    [...new Set([...runningHere(view), ...starting])].filter((id) => !guests.includes(id)),
+    runningHere(view).filter((id) => !guests.includes(id)),
     world,
   );
   const begins: Change = {
     events: givenUpEvents,
     effects: [
       ...forced,
+      ...starting.map((guest) => ({ type: "forceStop" as const, guest })),
       ...ends.map((guest) => ({ type: "handOver" as const, guest, uid: named(view.guests, guest)?.command.uid ?? "" })),
     ],
     state: { isolation: { since, guests: [...guests, ...ends], ...(cancelled.length > 0 && { cancelled }) } },

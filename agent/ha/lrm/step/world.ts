@@ -40,11 +40,9 @@ export function needsWorker(type: LrmEffect["type"] | undefined, { policy }: Wor
   return type !== "stop" || !policy.stopsNeedNoWorker;
 }
 
-/** Cuts the power of each of these guests whose start or stop is in progress. */
+/** Cuts the power of each of these guests whose stop is in progress. */
 export function forceStops(ids: readonly string[], { view }: World): LrmEffect[] {
-  return ids
-    .filter((id) => ["start", "stop"].includes(named(view.work, id)?.action ?? ""))
-    .map((guest) => ({ type: "forceStop", guest }));
+  return ids.filter((id) => named(view.work, id)?.action === "stop").map((guest) => ({ type: "forceStop", guest }));
 }
 
 /** Whether arming the watchdog has taken so long that guest starts and command results stop waiting for it. */
