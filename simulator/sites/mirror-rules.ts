@@ -5,8 +5,10 @@
  * - data.promotion-loses: after a planned promotion, the new primary lacks some of the guest's writes.
  * - status.restored-at-standby: an in-place Restore is Completed at a standby, where the mirror will overwrite it.
  */
+
 import { findCondition, GUEST_MIRRORS, type GuestMirror, RESTORES, type Restore } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
+import { isAdopted } from "../cluster-objects.ts";
 import { numberOf } from "../disks/records.ts";
 import type { World } from "../world.ts";
 import { boundNode, openPromotions, type Sites } from "./sites.ts";
@@ -29,9 +31,10 @@ export class MirrorRules {
     this.#sites = sites;
   }
 
-  /** Whether the guest must stay stopped because its site cannot reach the peer to rule out a promotion there. */
+  /** Whether the guest must stay stopped because the peer is unreachable or not adopted, and may have promoted it. */
   awaitsPeer(cluster: World, guest: string): boolean {
-    return waitsForPeer(this.#sites.record(cluster, guest)) && !this.#areConnected([...this.#disconnectedAt.keys()]);
+    if (!waitsForPeer(this.#sites.record(cluster, guest))) return false;
+    return !this.#areConnected([...this.#disconnectedAt.keys()]) || !isAdopted(this.#sites.peerOf(cluster).api);
   }
 
   /**
