@@ -4,10 +4,19 @@ import { crdManifests, schemaOf } from "../../crds/index.ts";
 import { CONFIG_MAPS } from "../../lib/kube/index.ts";
 import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { ApiLink } from "./api-link.ts";
+import { ATOMIC_STATUS } from "./atomic-status.ts";
 import { MemoryApi } from "./memory-api.ts";
 import { apiConformance } from "./testing/api-conformance.ts";
 
 apiConformance("the API in memory", () => ({ api: new MemoryApi(new ManualClock()).client(), namespace: "lab" }));
+
+it("the atomic status fields are those of the CRDs", () => {
+  for (const crd of crdManifests()) {
+    const fields = Object.entries(schemaOf(crd).properties.status?.properties ?? {});
+    const atomic = fields.flatMap(([name, field]) => (field["x-kubernetes-map-type"] === "atomic" ? name : []));
+    assert.deepEqual(ATOMIC_STATUS[crd.spec.names.kind] ?? [], atomic);
+  }
+});
 
 it("a new object has the default status of its CRD", async () => {
   const api = new MemoryApi(new ManualClock()).client();

@@ -13,6 +13,7 @@ import {
 } from "../../lib/kube/index.ts";
 import type { RemoteClock } from "../../lib/remote-clock.ts";
 import { ApiLink } from "./api-link.ts";
+import { withAtomicStatus } from "./atomic-status.ts";
 import { askBadly, type Call, type Caller } from "./bad-link.ts";
 import { defaultStatus } from "./default-status.ts";
 import { conflicts, fieldsOf, isEqual, merged, type Owner, withoutPath } from "./owned-fields.ts";
@@ -359,7 +360,7 @@ export class MemoryApi {
     const object = before?.object ?? this.#made(type, { metadata: place } as KubeObject);
     const manager = `${how.fieldManager} ${part}`;
     const next = appliedPart(applied, part);
-    const wanted = fieldsOf(next, LIST_KEYS, part === "status");
+    const wanted = withAtomicStatus(type, fieldsOf(next, LIST_KEYS, part === "status"));
     const mine = before?.owners.find((owner) => owner.manager === manager)?.fields;
     let others = (before?.owners ?? []).filter((owner) => owner.manager !== manager);
     const taken = conflicts(object, next, wanted, others, LIST_KEYS);

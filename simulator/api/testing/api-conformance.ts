@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CLUSTER_NODES, type ClusterNode } from "../../../crds/index.ts";
+import { CLUSTER_NODES, type ClusterNode, GUEST_SNAPSHOTS } from "../../../crds/index.ts";
 import {
   CONFIG_MAPS,
   ConflictError,
@@ -169,6 +169,17 @@ function applies(make: Make): void {
     // The second manager owns x, so the first one's omission does not remove it.
     const now = await api.apply(CONFIG_MAPS, { metadata: id, data: { y: "1" } }, { fieldManager: "one" });
     assert.deepEqual(now.data, { x: "2", y: "1" });
+  });
+
+  it("an atomic status field is replaced whole, whoever wrote it", async () => {
+    const { api, namespace } = await make();
+    const metadata = key(namespace, "before");
+    await api.create(GUEST_SNAPSHOTS, { metadata, spec: { guestName: "web" } } as never);
+    const first = { restore: { request: 1, state: "Failed", message: "incomplete" } } as const;
+    await api.applyStatus(GUEST_SNAPSHOTS, { metadata, status: first }, { fieldManager: "one" });
+    const status = { restore: { request: 2, state: "Running" } } as const;
+    const now = await api.applyStatus(GUEST_SNAPSHOTS, { metadata, status }, { fieldManager: "two", force: true });
+    assert.deepEqual(now.status, status);
   });
 
   it("conditions are applied one by one, by their type", async () => {
