@@ -75,3 +75,9 @@ it("a hanging start does not delay the failover of an isolated host's other gues
   const ops = { 20: [{ op: "node.ring", node: "n1", up: false }] };
   assert.equal((await play(ops, 50, [service], { vm102 }))("start.ok").length, 1);
 });
+
+it("a guest that has never run can be moved, and gets its disks at the target", async () => {
+  const created = { [service]: { node: "n1", want: "stopped", volumes: 1, jobs: { n2: {} } } };
+  const times = await play({ 20: [RELOCATE], 25: [want("started")] }, 35, [], created);
+  assert.deepEqual([times("move.ok").length, times("move.fail"), times("start.ok").length], [1, [], 1]);
+});

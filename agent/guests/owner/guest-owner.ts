@@ -24,7 +24,14 @@ import type { Departures } from "./departures.ts";
 import { finalizePromoted, stampRun, unstamped } from "./lineage.ts";
 import type { GuestMedia } from "./media.ts";
 import type { StartChecks, StartPermit } from "./start-checks.ts";
-import { activateAll, prepareDisks, prepareForward, type StartDisksOptions, takeOver } from "./start-disks.ts";
+import {
+  activateAll,
+  awaitsFirstDisks,
+  prepareDisks,
+  prepareForward,
+  type StartDisksOptions,
+  takeOver,
+} from "./start-disks.ts";
 import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./stopped-guests.ts";
 import type { GuestStops } from "./stops.ts";
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
@@ -219,7 +226,7 @@ export class GuestOwner {
     const guest = this.#owned(name);
     // Send nothing if the guest last ran on another node: this node's data may be older than the target's copy.
     const lastOn = guest.status?.lastNodeName;
-    if (lastOn !== undefined && lastOn !== node) {
+    if ((lastOn !== undefined && lastOn !== node) || (await awaitsFirstDisks(guest, this.#options))) {
       await beforeStop?.();
       return this.#end(name, {}, signal);
     }

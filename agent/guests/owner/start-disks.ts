@@ -91,6 +91,15 @@ async function emptied(guest: Guest, { node, storages }: StartDisksOptions): Pro
   return volumes.map(({ name }) => name);
 }
 
+/** Whether the guest's first start is still to create all its disks, which it can do on any node. */
+export async function awaitsFirstDisks(guest: Guest, { storages }: StartDisksOptions): Promise<boolean> {
+  const volumes = storages.localVolumes(guest);
+  if (hadDisks(guest) || guest.spec.source !== undefined || volumes.length === 0) return false;
+  // A recreated Guest may have disks that its status does not show.
+  const states = await Promise.all(volumes.map((ref) => storages.of(ref.storage)?.inspect([ref])));
+  return states.every((each) => each?.[0]?.exists === false);
+}
+
 /** Rejects disks that belong to another guest with the same vmid. */
 async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promise<void> {
   const vmid = vmidOf(guest);
