@@ -10,7 +10,7 @@ import { guestProcess } from "./definition.ts";
 import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
 import type { Guests } from "./guests.ts";
 import { Hangs } from "./hangs.ts";
-import { CRASH_LOOP } from "./unit-faults.ts";
+import { CRASH_LOOP, UNIT_FAILED } from "./unit-faults.ts";
 
 export interface GuestPollOptions extends Pick<NodeContext, "node" | "namespace" | "clock" | "log"> {
   readonly drivers: Guests;
@@ -72,7 +72,7 @@ export class GuestPoll {
     const reported = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
     if (reported === undefined) return {};
     const { state, fault, startedAt } = reported;
-    if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP))
+    if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP || fault.reason === UNIT_FAILED))
       return { failure: `${fault.reason}: ${fault.message}`.slice(0, 1000) };
     const ranMs =
       state === "Running" && startedAt ? hostClock(this.#options.clock).wallMs() - Date.parse(startedAt) : 0;

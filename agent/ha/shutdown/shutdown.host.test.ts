@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { ServiceDriver } from "../../guests/drivers/service/index.ts";
 import { GuestStops } from "../../guests/owner/stops.ts";
 import { type Host, podHost } from "../../host/index.ts";
@@ -147,10 +148,11 @@ describe("a systemd shutdown", { skip: MISSING }, () => {
     await systemctl("daemon-reload");
     const bus = new SystemdBus(() => `${root}/run/user/0/systemd/private`);
     assert.ok(await bus.state());
+    const clock = new ManualClock();
     for (const systemd of [bus, undefined])
       for (const name of ["queued", "slow"]) {
         const [unit, key] = [`${name}.service`, { namespace: "lab", name }];
-        const driver = new ServiceDriver({ host: Object.assign(podHost(manager.pid), { systemd }) });
+        const driver = new ServiceDriver({ host: Object.assign(podHost(manager.pid), { systemd }), clock });
         const guest = {
           metadata: key,
           spec: { service: { unit }, resources: { cpu: 1, memory: "64Mi" } },
@@ -161,6 +163,9 @@ describe("a systemd shutdown", { skip: MISSING }, () => {
         const start = stops.abortable(name, undefined, () => driver.start({ ...key, unit }, { disks: [] }));
         const state = async () => (await driver.states([{ ...key, unit }]))[0].state;
         await until(`${unit} starts`, async () => (await state()) === "Starting");
+        await clock.advance(120_000);
+        const [{ fault }] = await driver.states([{ ...key, unit }]);
+        assert.equal(fault?.reason, name === "queued" ? "UnitFailed" : undefined);
         stops.force(name);
         await assert.rejects(start, { reason: "Aborted" });
         assert.deepEqual([await state(), await systemctl("list-jobs", "--no-legend", unit)], ["Stopped", ""]);

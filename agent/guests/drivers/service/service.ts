@@ -35,6 +35,9 @@ export class ServiceDriver implements GuestDriver {
   readonly #host: Host;
   readonly #units: HostUnits;
   readonly #loops: CrashLoops;
+  readonly #clock: Clock;
+  /** By unit: since when its start has been queued. */
+  readonly #queuedSince = new Map<string, number>();
   readonly #ownerOfUnit: (unit: string) => string | undefined;
   /** Caches the files that `#mark` has written: systemd unit -> `namespace/name` of its Guest. */
   readonly #marked = new RecentMap<string, string>();
@@ -44,6 +47,7 @@ export class ServiceDriver implements GuestDriver {
 
   constructor({ host, ownerOfUnit, clock = systemClock }: ServiceOptions) {
     this.#loops = new CrashLoops(clock);
+    this.#clock = clock;
     this.#host = host;
     this.#ownerOfUnit = ownerOfUnit ?? (() => undefined);
     this.#units = new HostUnits(host);
@@ -125,9 +129,7 @@ export class ServiceDriver implements GuestDriver {
     await beforeLaunch?.();
     this.#loops.forget(unit);
     await this.#mark(guest);
-    await this.#units.change("start", unit, START_WITHIN_MS).catch(async (error: unknown) => {
-      // A start that is still queued may never run. Cancel it, so that another node is tried.
-      if ((await this.#units.status(unit)).isQueued) await this.#units.change("stop", unit, KILL_WITHIN_MS);
+    await this.#units.change("start", unit, START_WITHIN_MS).catch((error: unknown) => {
       throw new QuorateError("StartFailed", classify(error).message, { cause: error });
     });
   }
@@ -161,8 +163,18 @@ export class ServiceDriver implements GuestDriver {
     const unit = guest.unit;
     if (unitStatus === undefined)
       return { state: "Unknown", message: `systemd of this host does not report the state of ${unit}` };
-    const fault = this.#loops.see(unit, unitStatus) ?? faultOf(unit, unitStatus);
+    const fault = this.#stuck(unit, unitStatus) ?? this.#loops.see(unit, unitStatus) ?? faultOf(unit, unitStatus);
     return { ...(await this.#plainState(guest, unitStatus)), ...(fault && { fault }) };
+  }
+
+  /** A start that stays queued counts as failed, so that the LRM cancels it and tries another node. */
+  #stuck(unit: string, { isQueued }: UnitStatus): GuestFault | undefined {
+    if (!isQueued) return void this.#queuedSince.delete(unit);
+    const now = this.#clock.elapsedMs();
+    const since = this.#queuedSince.get(unit) ?? now;
+    this.#queuedSince.set(unit, since);
+    if (now - since < START_WITHIN_MS) return undefined;
+    return { reason: UNIT_FAILED, message: `${unit} waits for another unit; see systemctl list-jobs` };
   }
 
   async #plainState(guest: GuestProcess, unitStatus: UnitStatus): Promise<GuestStatus> {
