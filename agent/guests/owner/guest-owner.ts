@@ -130,6 +130,7 @@ export class GuestOwner {
       throw error;
     });
     await data?.verify();
+    aborted.throwIfAborted();
     if (await prepareDisks(known, this.#options, data)) await guestRecords.hardware.endGeneration(guest);
     const definition = guestDefinition(await guestRecords.complete(guest, false), namespace);
     let lastRead = guest;

@@ -81,7 +81,7 @@ export class StartChecks {
   /** Whether only a promotion may turn the guest's copies into disks. Undefined if its mirror's role is not known. */
   isStandby(name: string): boolean | undefined {
     const { mirrors } = this.#options;
-    return mirrors !== undefined && mirrors.isStandby(name);
+    return mirrors === undefined ? false : mirrors.isStandby(name);
   }
 
   beforeLaunch(name: string): void {
