@@ -2346,6 +2346,7 @@ spec:
                   title: HAResult
                   type: object
                   required: [uid, outcome]
+                  x-kubernetes-map-type: atomic
                   description: The result of the command in status.lifecycle. Written by the agent.
                   properties:
                     uid:

@@ -276,6 +276,7 @@ spec:
                   title: HAResult
                   type: object
                   required: [uid, outcome]
+                  x-kubernetes-map-type: atomic
                   description: The result of the last command. Written by the agent.
                   properties:
                     uid:

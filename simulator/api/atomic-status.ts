@@ -5,9 +5,10 @@ import type { Fields } from "./owned-fields.ts";
 export const ATOMIC_STATUS: Readonly<Record<string, readonly string[]>> = {
   ClusterNode: ["machines", "containers", "usage"],
   FailoverTest: ["current", "lastRun"],
-  Guest: ["lifecycle", "run", "source", "hardware"],
+  Guest: ["lifecycle", "commandResult", "run", "source", "hardware"],
   GuestMirror: ["clearance", "settings", "peer", "sent", "transfer"],
   GuestSnapshot: ["definition", "restore"],
+  HAResource: ["result"],
   ReplicationJob: ["lastRun", "snapshot"],
 };
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { bytesOf, type Guest, nodeOfDisk, REPLICATION_JOBS, type ReplicationJob } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { counter, type KubeClient, rfc3339 } from "../../../lib/kube/index.ts";
-import { writeStatus } from "../../runtime/index.ts";
+import { patchStatus, writeStatus } from "../../runtime/index.ts";
 import type { Retention } from "./cleanup-plan.ts";
 import type { FirstCopies, Sender } from "./first-copies.ts";
 import type { IntervalScheduler } from "./interval-scheduler.ts";
@@ -241,7 +241,10 @@ export class JobExecutor {
   }
 
   async write(job: ReplicationJob, status: AgentJobStatus): Promise<void> {
-    await writeStatus(this.#options, REPLICATION_JOBS, job, status);
+    const written = await writeStatus(this.#options, REPLICATION_JOBS, job, status);
+    // An apply cannot remove the progress of a former source that died during its run.
+    if (status.progress === undefined && written.status?.progress !== undefined)
+      await patchStatus(this.#options, REPLICATION_JOBS, job, { progress: null });
   }
 
   senderOf(job: ReplicationJob, guest: Guest): Sender {

@@ -2511,6 +2511,7 @@ spec:
                   required:
                     - uid
                     - outcome
+                  x-kubernetes-map-type: atomic
                   description: The result of the command in status.lifecycle. Written by the agent.
                   properties:
                     uid:

@@ -337,6 +337,7 @@ spec:
                   required:
                     - uid
                     - outcome
+                  x-kubernetes-map-type: atomic
                   description: The result of the last command. Written by the agent.
                   properties:
                     uid:
