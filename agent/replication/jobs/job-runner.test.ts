@@ -42,7 +42,7 @@ class Lab extends FakeCopies {
         if (this.isApiAway) throw new Error("no answer");
         if (status.progress !== undefined) await this.progressWritten;
         this.written.push(status);
-        if (metadata.name !== this.job.metadata.name) return;
+        if (metadata.name !== this.job.metadata.name) return { metadata, status };
         const { jobId, sourceNodeName, targetNodeName, nextSyncTime } = this.job.status ?? {};
         const controllers = Object.fromEntries(
           Object.entries({ jobId, sourceNodeName, targetNodeName, nextSyncTime }).filter(
@@ -55,6 +55,7 @@ class Lab extends FakeCopies {
           ...this.job,
           status: { ...controllers, ...status, ...(conditions.length > 0 ? { conditions } : {}) },
         };
+        return this.job;
       },
       mergePatch: async (_: unknown, __: unknown, { status }: { status: Record<string, unknown> }) => {
         const merged = { ...this.job.status, ...status };

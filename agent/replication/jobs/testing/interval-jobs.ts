@@ -22,6 +22,7 @@ export class IntervalJobs {
     const applyStatus = async (_: unknown, { metadata, status }: ReplicationJob) => {
       const job = this.#jobs.get(metadata.name);
       if (job !== undefined) this.#jobs.set(metadata.name, { ...job, status: { ...job.status, ...status } });
+      return { metadata, status };
     };
     const status = { nodeName: "n1", lastNodeName: "n1", volumes: [{ name: "root" }] };
     this.#runner = new JobRunner({
