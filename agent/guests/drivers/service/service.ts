@@ -129,7 +129,10 @@ export class ServiceDriver implements GuestDriver {
     await beforeLaunch?.();
     this.#loops.forget(unit);
     await this.#mark(guest);
-    await this.#units.change("start", unit, START_WITHIN_MS).catch((error: unknown) => {
+    await this.#units.change("start", unit, START_WITHIN_MS).catch(async (error: unknown) => {
+      // Cancel a start that is still queued, or the unit could launch after its reported failure.
+      const { isQueued } = (await this.#units.status(unit).catch(() => undefined)) ?? {};
+      if (isQueued) await this.#units.change("stop", unit, KILL_WITHIN_MS).catch(() => {});
       throw new QuorateError("StartFailed", classify(error).message, { cause: error });
     });
   }
@@ -167,7 +170,7 @@ export class ServiceDriver implements GuestDriver {
     return { ...(await this.#plainState(guest, unitStatus)), ...(fault && { fault }) };
   }
 
-  /** A start that stays queued counts as failed, so that the LRM cancels it and tries another node. */
+  /** Fails a start that stays queued, so that the LRM cancels one that an earlier agent left. */
   #stuck(unit: string, { isQueued }: UnitStatus): GuestFault | undefined {
     if (!isQueued) return void this.#queuedSince.delete(unit);
     const now = this.#clock.elapsedMs();
