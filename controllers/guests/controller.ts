@@ -190,7 +190,7 @@ function isMarked({ metadata }: Guest): boolean {
 }
 
 /** Records that the guest has disks in `PROVISIONED_ANNOTATION`, which survives a loss of the Guest's status. */
-function markProvisioned({ metadata }: Guest): Work {
+export function markProvisioned({ metadata }: Guest): Work {
   const { uid, resourceVersion } = metadata;
   const marked = { metadata: { uid, resourceVersion, annotations: { [PROVISIONED_ANNOTATION]: "true" } } };
   return patch(GUESTS, metadata, marked, MANAGERS.guests);

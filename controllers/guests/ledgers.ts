@@ -2,6 +2,7 @@ import {
   GUESTS,
   type Guest,
   type GuestVolumeStatus,
+  hadDisks,
   LEDGER_ANNOTATION,
   type LedgerEntry,
   MANAGERS,
@@ -11,9 +12,11 @@ import {
   nodeOfLease,
   parseLedger,
   releasesOf,
+  volumesOf,
 } from "../../crds/index.ts";
-import { type Lease, patch, type Write } from "../../lib/kube/index.ts";
-import { apart, type Controller } from "../runtime/index.ts";
+import { type Lease, patch } from "../../lib/kube/index.ts";
+import { apart, type Controller, type Work } from "../runtime/index.ts";
+import { markProvisioned } from "./controller.ts";
 
 /**
  * After an etcd restore, corrects a Guest's run number, last node and mirror annotation from the ledger that each agent
@@ -42,17 +45,19 @@ function entriesIn(lease: Lease | undefined): LedgerEntry[] {
 function comparedFields(guest: Guest): string {
   const { metadata, status } = guest;
   const mirror = [metadata.annotations?.[MIRROR_ANNOTATION], releasesOf(guest)];
-  return JSON.stringify([metadata.uid, status?.adoptedFrom, status?.run?.number, mirror]);
+  return JSON.stringify([metadata.uid, status?.adoptedFrom, status?.run?.number, hadDisks(guest), mirror]);
 }
 
 /**
  * Gives a Guest back the run number or mirror ID that an etcd restore erased, from the records (ledgers) that agents
  * keep on their hosts. A resourceVersion precondition keeps the write from replacing a newer value.
  */
-function repair(guest: Guest, entries: readonly LedgerEntry[]): Write | undefined {
+function repair(guest: Guest, entries: readonly LedgerEntry[]): Work | undefined {
   const { uid, resourceVersion } = guest.metadata;
   const run = missingRun(guest, entries);
   if (run !== undefined) {
+    // A guest that has run has disks. Record that first, or its next start could create empty ones on another node.
+    if (!hadDisks(guest) && volumesOf(guest).length > 0) return markProvisioned(guest);
     const startTime = guest.status?.startTime ?? null;
     const volumes = run.moved && guest.status?.volumes?.map((volume) => withMove(volume, run.moved));
     const status = { lastNodeName: run.nodeName, run: { number: run.number, startTime }, ...(volumes && { volumes }) };

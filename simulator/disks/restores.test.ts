@@ -64,6 +64,14 @@ describe("a guest that has moved since the backup of etcd", () => {
     assert.deepEqual(starts, [["node2", 0]]);
   });
 
+  it("gets no empty disks if the backup predates its first start", async () => {
+    const want = (state) => ({ op: "service.want", service, state });
+    const move = { ...MOVED[22], mode: "restart" };
+    const steps = { ...MOVED, 22: move, 25: want("started"), 32: want("stopped"), 38: restore, 65: want("started") };
+    const { starts } = await play({ guest: { want: "stopped", jobs: {} }, steps, until: 85 });
+    assert.deepEqual(starts, [["node2", 0]]);
+  });
+
   it("starts from its disk after a power cut of all hosts", async () => {
     const steps = { ...MOVED, 35: [power(false, ...THREE), controllersDie(5)], 37: restore, 40: power(true, ...THREE) };
     const { starts } = await play({ guest: { jobs: {} }, steps, until: 85 }, ["runs-forgotten", "data.loss-not-shown"]);
