@@ -320,6 +320,7 @@ export class Lrm {
       release: () => this.#release(inputs, signal),
       beat: () => this.#options.lease.beat({ ...this.#heartbeat.beat(inputs), onlyIfFree: true }, signal),
       guestsUnderHa: guestsUnderHa(inputs),
+      listsGuests: inputs.processes.size > 0,
     });
   }
 
@@ -364,8 +365,10 @@ export class Lrm {
 }
 
 /** Whether to report the host as vacated. After a cluster shutdown, guests wait even for a host whose agent is late. */
-function vacates({ shutdown, processes }: LrmInputs): boolean {
-  return shutdown?.kind !== "agent-restart" && shutdown?.cluster === undefined && processes.size === 0;
+function vacates({ shutdown, processes, guests }: LrmInputs): boolean {
+  // A guest whose start has just failed stays listed until the next poll.
+  const areStopped = processes.keys().every((name) => guests[name]?.running === false);
+  return shutdown?.kind !== "agent-restart" && shutdown?.cluster === undefined && areStopped;
 }
 
 function guestsUnderHa({ guests }: LrmInputs): string[] {

@@ -23,6 +23,8 @@ interface ShutdownActions {
   /** Writes a heartbeat to the node's Lease, which publishes the guests that the shutdown bars from starting here. */
   readonly beat: () => Promise<void>;
   readonly guestsUnderHa: readonly string[];
+  /** Whether the Lease still lists a guest as running, and so cannot report the host as vacated. */
+  readonly listsGuests: boolean;
 }
 
 /** How long a shutdown retries disarming the watchdog and releasing the Lease before it proceeds regardless. */
@@ -68,7 +70,7 @@ export class ShutdownEnd {
   async runPending(means: ShutdownActions): Promise<void> {
     if (this.#pending.has("disarmWatchdog")) await means.disarm();
     if (this.#pending.has("releaseLease")) await means.release();
-    if (this.#pending.has("vacate")) await this.#vacate(means);
+    if (this.#pending.has("vacate") && !means.listsGuests) await this.#vacate(means);
   }
 
   async liftBar(guestsUnderHa: readonly string[]): Promise<void> {
