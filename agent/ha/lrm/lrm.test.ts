@@ -9,6 +9,7 @@ import {
   MEMBERSHIP_ANNOTATION,
   parseBeat,
   parseRunningGuests,
+  parseVacated,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
@@ -709,4 +710,15 @@ describe("the LRM and stale objects", () => {
     await live(20, (second) => ({ storeWentBack: second < 10, guests: { web: stopped } }), armed(server, started));
     assert.ok(started.length > 0 && started.every((each) => Number(each.split("@")[1]) >= 10), `${started}`);
   });
+});
+
+it("a host is reported as vacated once a failed start has left the list of running guests", async () => {
+  const server = new LeaseServer();
+  const at = (second) => ({
+    guests: { web: { ...web, state: second < 4 ? "Started" : "Freeze", running: second < 4 } },
+    processes: new Map(second < 9 ? [["web", ""]] : []),
+    ...(second >= 4 && { shutdown: { kind: "reboot", policy: "conditional" } }),
+  });
+  await live(14, at, { server, armed: () => true, disarm: () => {} });
+  assert.deepEqual(parseVacated(server.lease?.metadata.annotations), ["web"]);
 });
