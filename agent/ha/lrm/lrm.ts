@@ -367,7 +367,7 @@ export class Lrm {
 /** Whether to report the host as vacated. After a cluster shutdown, guests wait even for a host whose agent is late. */
 function vacates({ shutdown, processes, guests }: LrmInputs): boolean {
   // A guest whose start has just failed stays listed until the next poll.
-  const areStopped = processes.keys().every((name) => guests[name]?.running === false);
+  const areStopped = [...processes.keys()].every((name) => guests[name]?.running === false);
   return shutdown?.kind !== "agent-restart" && shutdown?.cluster === undefined && areStopped;
 }
 
