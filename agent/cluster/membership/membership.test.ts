@@ -47,7 +47,7 @@ test("while a key is rotated, a member replaces the file, reloads nothing, and r
     { node: "n1", host, clock, log, caches },
     {
       corosync,
-      keeper: {} as KeeperSupervisor,
+      keeper: { rejoin() {} } as KeeperSupervisor,
       guests: {} as GuestWatch,
       key: new CorosyncKey({ client, clock, namespace: "lab" }),
     },
@@ -99,7 +99,7 @@ test("a host that has left does not start corosync from a restored configuration
     const parts = {
       corosync: { quorum: { state: "Stopped" } },
       guests: { observe() {}, here: () => [] },
-      keeper: { disarmToLeave() {}, remove() {} },
+      keeper: { disarmToLeave() {}, remove() {}, rejoin() {} },
       key: { read: () => Promise.reject(new Error("it joins")) },
     };
     const log = pino({ level: "silent" });

@@ -84,6 +84,11 @@ export class Membership {
     }
     if (published?.admitted && quorum.state === "Stopped") await requireNotDeparted(host, self, published.version);
     const authkey = config !== undefined && published?.admitted ? await key.read(config, published.key) : undefined;
+    // After an etcd restore, a host that had left can be admitted again while this agent runs.
+    if (!leave && authkey !== undefined) {
+      this.#left = false;
+      keeper.rejoin();
+    }
     const quorumKey = [quorum.state, quorum.state === "Running" && quorum.nodeId];
     const runs = [running?.configVersion, running?.configuredNodes];
     const what = JSON.stringify([published, nodeId, leave, quorumKey, runs]);

@@ -347,7 +347,7 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Disarms the watchdog permanently before the node leaves the cluster, or stopping corosync would reset the host.
+   * Disarms the watchdog until `rejoin`, before the node leaves the cluster, or stopping corosync would reset the host.
    * @throws QuorateError if the watchdog may still be armed
    */
   async disarmToLeave(): Promise<void> {
@@ -378,6 +378,12 @@ export class KeeperSupervisor {
     await removeShutdownUnit(this.#options.host);
     await removeKeeper(this.#options.host);
     this.#status = undefined;
+  }
+
+  /** Allows installing and arming again, after `disarmToLeave` or `remove`. */
+  rejoin(): void {
+    this.#leaves = false;
+    this.#retired = false;
   }
 
   async #ensureDevice(): Promise<void> {
