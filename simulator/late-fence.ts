@@ -52,6 +52,9 @@ const GIVE_UP_MS = 8_000;
 /** How long a host without quorum tries to stop its guests before it lets its watchdog expire. */
 const UNSTOPPABLE_MS = 120_000;
 
+/** How much longer an isolated host keeps its guests while a temporary link may reconnect it. */
+const RECONNECT_MS = 20_000;
+
 export interface WatchedWorld {
   readonly scenario: Scenario;
   readonly time: VirtualTime;
@@ -98,6 +101,8 @@ export class LateFence {
   readonly #waits = new Map<string, Wait>();
   /** By host: since when it has held its Lease outside the corosync majority, in virtual milliseconds. */
   readonly #lostSince = new Map<string, number>();
+  /** By host: when it was last seen with a temporary link. */
+  readonly #temporaryLinkAt = new Map<string, number>();
   #rings = "";
   #ringsSince = 0;
   /** By pod of the controllers: until when its watches may hold events back. */
@@ -314,10 +319,21 @@ export class LateFence {
     return isStuck && host !== undefined && this.#speaks(host) && time.now < due;
   }
 
+  /** Whether an isolated host has loaded a temporary link, and is still within the time allowed to rejoin over it. */
+  #mayReconnect(node: string, { since, bound }: Wait): boolean {
+    const { api, corosync, nodes, time } = this.#world;
+    const host = nodes.get(node);
+    const declared = api.all(CLUSTERS)[0]?.spec.links.map(({ number }, index) => number ?? index);
+    const loaded = corosync.loaded(node)?.config.nodes.flatMap(({ addresses }) => addresses) ?? [];
+    if (loaded.some(({ link }) => declared?.includes(link) === false)) this.#temporaryLinkAt.set(node, time.now);
+    const due = Math.min(since + bound + RECONNECT_MS, (this.#temporaryLinkAt.get(node) ?? -Infinity) + GIVE_UP_MS);
+    return host !== undefined && this.#speaks(host) && time.now < due;
+  }
+
   #judge(node: string, wait: Wait): void {
     this.#compare();
     if (this.#waits.get(node) !== wait) return;
-    const isStopping = this.#sendsLast(node, wait) || this.#awaitsReset(node, wait);
+    const isStopping = this.#sendsLast(node, wait) || this.#awaitsReset(node, wait) || this.#mayReconnect(node, wait);
     if (isStopping) this.#world.time.after(RESOLUTION, () => this.#judge(node, wait));
     const [since, bound] = [wait.since / 1000, wait.bound / 1000];
     this.#report(node, { gone_since: since, bound_seconds: bound, due: since + bound, isStopping });
