@@ -110,3 +110,29 @@ test("a host that has left does not start corosync from a restored configuration
   await assert.rejects(follow("first", 9), /it joins/);
   await assert.rejects(follow("recreated", 1), /it joins/);
 });
+
+test("a host that has left serves again when it is readmitted, without a restart of its agent", async (t) => {
+  using host = new FakeHost();
+  let [version, detach] = [7, { confirm: "n1" }];
+  const caches = {
+    self: () => ({ metadata: { name: "n1", uid: "first" }, spec: { detach } }),
+    cluster: () => ({ metadata: { name: "lab" } }),
+    corosyncConfig: () => ({
+      data: { "corosync.conf": sampleConf(version), version: `${version}`, admitted: detach ? "[]" : '["n1"]' },
+    }),
+  };
+  const keeper = { disarmToLeave() {}, remove() {}, rejoin: t.mock.fn() };
+  const parts = {
+    corosync: { quorum: { state: "Stopped" } },
+    guests: { observe() {}, here: () => [] },
+    keeper,
+    key: { read: async () => Buffer.alloc(256) },
+  };
+  const log = pino({ level: "silent" });
+  const membership = new Membership({ node: "n1", host, clock: new ManualClock(), caches, log }, parts);
+  await membership.follow();
+  assert.deepEqual([membership.hasLeft, keeper.rejoin.mock.callCount()], [true, 0]);
+  [version, detach] = [9, undefined];
+  await membership.follow();
+  assert.deepEqual([membership.hasLeft, keeper.rejoin.mock.callCount()], [false, 1]);
+});
