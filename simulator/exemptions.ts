@@ -100,7 +100,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "isolated-stopping": {
     rules: /^late-fence/,
-    because: "the isolated host is within its time limit to stop its guests and send their last writes",
+    because:
+      "the isolated host is within its time limit to reconnect, or to stop its guests and send their last writes",
     see: "concepts/fencing.md#isolated-hosts",
     applies: ({ details }) => details.isStopping === true,
   },

@@ -9,6 +9,7 @@ import {
   ARMED,
   CLUSTER_NODES,
   CLUSTERS,
+  COROSYNC_CONFIG,
   findCondition,
   HA_RESOURCES,
   isAdopted,
@@ -16,7 +17,8 @@ import {
   nodeLeaseName,
   parseNodeMembership,
 } from "../crds/index.ts";
-import { LEASES, type Lease, leaseEpoch, leaseHolder } from "../lib/kube/index.ts";
+import { describeConf, readConf } from "../lib/corosync/conf/index.ts";
+import { CONFIG_MAPS, LEASES, type Lease, leaseEpoch, leaseHolder } from "../lib/kube/index.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
@@ -101,8 +103,7 @@ export class LateFence {
   readonly #waits = new Map<string, Wait>();
   /** By host: since when it has held its Lease outside the corosync majority, in virtual milliseconds. */
   readonly #lostSince = new Map<string, number>();
-  /** By host: when it was last seen with a temporary link. */
-  readonly #temporaryLinkAt = new Map<string, number>();
+  #temporaryLinkAt = Number.NEGATIVE_INFINITY;
   #rings = "";
   #ringsSince = 0;
   /** By pod of the controllers: until when its watches may hold events back. */
@@ -319,14 +320,17 @@ export class LateFence {
     return isStuck && host !== undefined && this.#speaks(host) && time.now < due;
   }
 
-  /** Whether an isolated host has loaded a temporary link, and is still within the time allowed to rejoin over it. */
+  /** Whether a temporary link is published, and an isolated host is within the time allowed to rejoin over it. */
   #mayReconnect(node: string, { since, bound }: Wait): boolean {
-    const { api, corosync, nodes, time } = this.#world;
+    const { api, nodes, time } = this.#world;
     const host = nodes.get(node);
-    const declared = api.all(CLUSTERS)[0]?.spec.links.map(({ number }, index) => number ?? index);
-    const loaded = corosync.loaded(node)?.config.nodes.flatMap(({ addresses }) => addresses) ?? [];
-    if (loaded.some(({ link }) => declared?.includes(link) === false)) this.#temporaryLinkAt.set(node, time.now);
-    const due = Math.min(since + bound + RECONNECT_MS, (this.#temporaryLinkAt.get(node) ?? -Infinity) + GIVE_UP_MS);
+    const { spec } = api.all(CLUSTERS)[0] ?? {};
+    const conf = api.peek(CONFIG_MAPS, { namespace: NAMESPACE, name: COROSYNC_CONFIG })?.data?.["corosync.conf"];
+    if (spec?.ha.isolation !== "GiveUp" || conf === undefined) return false;
+    const declared = spec.links.map(({ number }, index) => number ?? index);
+    const { links } = describeConf(readConf(conf));
+    if (links.some(({ number }) => !declared.includes(number))) this.#temporaryLinkAt = time.now;
+    const due = Math.min(since + bound + RECONNECT_MS, this.#temporaryLinkAt + GIVE_UP_MS);
     return host !== undefined && this.#speaks(host) && time.now < due;
   }
 
