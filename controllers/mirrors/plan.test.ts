@@ -125,6 +125,12 @@ it("an erased promotion is recovered on the node with the newest disks, even if 
   assert.deepEqual([first.nodeNames, second.nodeNames, second.phase, second.epoch], [["n2"], ["n3"], "Promoting", 2]);
 });
 
+it("a recovered promotion takes its volumes from a definition that arrives late", () => {
+  const one = record("web", {}, { role: "Primary", phase: "Promoting", epoch: 2, volumes: [] });
+  const { volumes } = nextStatus(site({}), one, nothingGiven());
+  assert.deepEqual(volumes, [{ name: "root", storageName: "vault", size: "1Gi" }]);
+});
+
 it("a former primary does not receive on a node whose copy predates the mirror", () => {
   const alive = ["n1", "n2", "n3"];
   const inventories = [{ role: "Copy" }, { role: "Copy", mirrorEpoch: 1 }, { role: "Own", mirrorEpoch: 1 }].map(

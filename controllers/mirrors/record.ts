@@ -353,12 +353,19 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
 }
 
-/** The mirrored volumes. A recreated GuestMirror lists none, and takes them from the Guest or the peer. */
-function volumesOf(site: Site, record: GuestMirror, guest: Guest | undefined): MirroredVolume[] | undefined {
-  const known = record.status?.volumes ?? (guest && volumesToSend(guest));
-  if (known !== undefined || record.status?.peer?.definition === undefined) return known;
-  const verdict = accept(site, record);
-  return "volumes" in verdict ? verdict.volumes : undefined;
+/**
+ * The volumes of a guest that is being promoted. A recreated GuestMirror lists none, and a restored one lacks those
+ * that were added after the backup. The Guest or the peer's definition completes the list.
+ */
+function volumesOf(site: Site, record: GuestMirror, guest: Guest | undefined): MirroredVolume[] {
+  const { volumes: listed = [], nodeNames: [node] = [], epoch } = record.status ?? {};
+  const verdict = guest === undefined ? accept(site, record) : { volumes: volumesToSend(guest) };
+  const defined = "volumes" in verdict ? verdict.volumes : [];
+  if (listed.length === 0) return defined;
+  const unlisted = mirroredDisks(site, record)
+    .filter(({ nodeName, role, mirrorEpoch }) => nodeName === node && role === "Own" && mirrorEpoch === epoch)
+    .filter(({ volume }) => !listed.some(({ name }) => name === volume));
+  return [...listed, ...defined.filter(({ name }) => unlisted.some(({ volume }) => volume === name))];
 }
 
 /**

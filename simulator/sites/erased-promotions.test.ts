@@ -1,7 +1,7 @@
 /** An etcd restore at a promoted site erases the promotion, with the Guest that it created. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { GUEST_MIRRORS, HA_RESOURCES, MIGRATIONS, MIRRORS, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
+import { GUEST_MIRRORS, GUESTS, HA_RESOURCES, MIGRATIONS, MIRRORS, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
 import { edit, keyOf, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
@@ -90,6 +90,29 @@ it("a demotion stops the process of an erased Guest", async () => {
   sites.link.isUp = true;
   await sites.until("the first run back", () => a.record(GUEST)?.status?.sent?.epoch === 3);
   assert.equal(sites.runsAt, "a");
+});
+
+it("a volume that was added after the promotion returns with the guest's definition", async () => {
+  const promoted = await promote("promotion");
+  using sites = promoted.sites;
+  const { a, b } = sites;
+  const volumes = () => b.api.peek(GUESTS, keyOf(GUEST)).spec.volumes;
+  const wanted = [...volumes(), { ...volumes()[0], name: "disk3" }];
+  await edit(b, GUESTS, GUEST, { spec: { volumes: wanted } });
+  for (const state of ["Stopped", "Started"]) {
+    await edit(b, HA_RESOURCES, GUEST, { spec: { state } });
+    await sites.run(5);
+  }
+  a.powerOn();
+  await sites.until("its copy", () => a.record(GUEST)?.status?.nodes?.[0].volumeNames?.includes("disk3"));
+  await sites.run(5);
+  b.powerOff();
+  promoted.restore();
+  b.powerOn();
+  await sites.until("the primary", () => b.record(GUEST)?.status?.phase === "Promoting");
+  await sites.run(20);
+  assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
+  assert.deepEqual([volumes(), sites.starts.at(-1)?.hasAll, sites.violations], [wanted, true, []]);
 });
 
 it("a GuestMirror that was deleted after the restore stays deleted across a reboot", async () => {
