@@ -93,7 +93,7 @@ export class HostUnits {
 
   /** Stopped units whose start waits for another unit. They count as starting: systemd may launch them at any time. */
   async #queuedStarts(blocks: readonly ReadonlyMap<string, string>[]): Promise<ReadonlyMap<string, string>[]> {
-    const waiting = blocks.filter((block) => block.get("Job") && isStopped(block.get("ActiveState")));
+    const waiting = blocks.filter((block) => block.get("Job") && hasEnded({ active: block.get("ActiveState") }));
     if (waiting.length === 0) return [];
     const { stdout } = await this.#systemctl("list-jobs", "--full", "--no-legend");
     // A job that has ended meanwhile may have been a start.
@@ -187,7 +187,7 @@ export class HostUnits {
 
   async #notEnded(pattern: string): Promise<string[]> {
     const units = (await this.#host.systemd?.list(pattern)) ?? (await this.#list(pattern));
-    return units.flatMap(({ name, active }) => (isStopped(active) ? [] : name));
+    return units.flatMap((unit) => (hasEnded(unit) ? [] : unit.name));
   }
 
   async #list(pattern: string): Promise<{ name: string; active: string }[]> {
@@ -205,7 +205,10 @@ export class HostUnits {
   }
 }
 
-const isStopped = (active: string | undefined): boolean => active === "inactive" || active === "failed";
+/** Whether a unit has certainly stopped. False if systemd reported no status for it. */
+export function hasEnded(status: { readonly active: string | undefined } | undefined): boolean {
+  return status?.active === "inactive" || status?.active === "failed";
+}
 
 /** Caches parsed statuses. The D-Bus client returns the same object while a unit is unchanged. */
 const parsed = new WeakMap<object, UnitStatus | undefined>();

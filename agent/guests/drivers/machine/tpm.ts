@@ -3,7 +3,7 @@ import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
 import type { GuestFault, GuestKey } from "../driver.ts";
 import { guestId, invalid, unitOf as machineUnit, runtimeFolder } from "../names.ts";
-import { HostUnits } from "../units.ts";
+import { HostUnits, hasEnded } from "../units.ts";
 import { pollUntil } from "./answer-within.ts";
 import { logTail } from "./runtime-folder.ts";
 
@@ -62,8 +62,7 @@ export class Tpms {
   }
 
   async #hasEnded(key: GuestKey): Promise<boolean> {
-    const { active } = await this.#units.status(unitOf(key));
-    return active === "inactive" || active === "failed";
+    return hasEnded(await this.#units.status(unitOf(key)));
   }
 }
 

@@ -15,7 +15,7 @@ import type {
 } from "../driver.ts";
 import { invalid } from "../names.ts";
 import { UNIT_FAILED, UNIT_IS_ALIAS, unitEnabled } from "../unit-faults.ts";
-import { HostUnits, type UnitStatus } from "../units.ts";
+import { HostUnits, hasEnded, type UnitStatus } from "../units.ts";
 import { CrashLoops } from "./crash-loops.ts";
 import { serviceProcess, UNIT } from "./shape.ts";
 
@@ -222,11 +222,6 @@ function faultOf(unit: string, { active, aliasOf, isEnabled, result }: UnitStatu
  */
 function isAlias(unit: string, real: string): GuestFault {
   return { reason: UNIT_IS_ALIAS, message: `${unit} is an alias of ${real}; set spec.service.unit to ${real}` };
-}
-
-/** Whether a unit has certainly stopped. False if systemd reported no status for it. */
-function hasEnded(unitStatus: UnitStatus | undefined): boolean {
-  return unitStatus?.active === "inactive" || unitStatus?.active === "failed";
 }
 
 /** Units that ran on this host as guests in this boot. They may have ended since. */

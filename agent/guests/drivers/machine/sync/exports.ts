@@ -3,14 +3,14 @@ import { QuorateError } from "../../../../../lib/errors.ts";
 import { listenForNbd, type NbdEndpoint, scratchExportOf } from "../../../../peer/index.ts";
 import type { Disk, GuestKey } from "../../driver.ts";
 import { guestId } from "../../names.ts";
-import { HostUnits } from "../../units.ts";
+import { HostUnits, hasEnded } from "../../units.ts";
 import { pollUntil } from "../answer-within.ts";
 import { fileNode } from "../block-nodes.ts";
 import { userOf } from "../guest-user.ts";
 import { QmpClient } from "../qmp.ts";
 import { makeRuntimeFolder } from "../runtime-folder.ts";
 import type { MachineSupport } from "../support.ts";
-import { CREDENTIALS, type HelperParts, hasEnded, killHelpers, startHelper, TIMEOUT_MS, writeKey } from "./helpers.ts";
+import { CREDENTIALS, type HelperParts, killHelpers, startHelper, TIMEOUT_MS, writeKey } from "./helpers.ts";
 
 const MONITOR = "export-qmp.sock";
 const ARGUMENTS = [

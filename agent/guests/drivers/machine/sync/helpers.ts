@@ -5,7 +5,7 @@ import type { Host } from "../../../../host/index.ts";
 import { PSK_USER } from "../../../../peer/index.ts";
 import type { GuestKey } from "../../driver.ts";
 import { guestId, runtimeFolder } from "../../names.ts";
-import { HostUnits, type UnitStatus } from "../../units.ts";
+import { HostUnits, hasEnded } from "../../units.ts";
 import { pollUntil } from "../answer-within.ts";
 import type { HostConfinement } from "../confinement.ts";
 import { asUser } from "../guest-user.ts";
@@ -47,10 +47,6 @@ export async function killHelpers({ host, clock }: HelperParts, names: readonly 
   };
   if (!(await pollUntil(clock, haveEnded, TIMEOUT_MS)))
     throw new QuorateError("StopFailed", `${names.join(", ")} does not end; it may wait for a disk`);
-}
-
-export function hasEnded(status: UnitStatus | undefined): boolean {
-  return status?.active === "inactive" || status?.active === "failed";
 }
 
 /**

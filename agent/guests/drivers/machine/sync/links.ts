@@ -8,10 +8,10 @@ import { classify, QuorateError } from "../../../../../lib/errors.ts";
 import { type NbdEndpoint, NbdProbe, PSK_USER } from "../../../../peer/index.ts";
 import { mapSettled } from "../../../../runtime/index.ts";
 import { guestId, runtimeFolder, unitOf } from "../../names.ts";
-import { HostUnits } from "../../units.ts";
+import { HostUnits, hasEnded } from "../../units.ts";
 import type { MigrationMonitor } from "../migration/monitor.ts";
 import { syncLinkOf } from "./graph.ts";
-import { CREDENTIALS, type HelperParts, hasEnded, killHelpers, startHelper, TIMEOUT_MS, writeKey } from "./helpers.ts";
+import { CREDENTIALS, type HelperParts, killHelpers, startHelper, TIMEOUT_MS, writeKey } from "./helpers.ts";
 import type { SyncDisk, SyncMark } from "./marks.ts";
 
 const STALLED_AFTER_MS = 2_000;
