@@ -125,10 +125,37 @@ it("an erased promotion is recovered on the node with the newest disks, even if 
   assert.deepEqual([first.nodeNames, second.nodeNames, second.phase, second.epoch], [["n2"], ["n3"], "Promoting", 2]);
 });
 
-it("a recovered promotion takes its volumes from a definition that arrives late", () => {
-  const one = record("web", {}, { role: "Primary", phase: "Promoting", epoch: 2, volumes: [] });
-  const { volumes } = nextStatus(site({}), one, nothingGiven());
-  assert.deepEqual(volumes, [{ name: "root", storageName: "vault", size: "1Gi" }]);
+describe("the volumes of a recovered promotion", () => {
+  const root = { name: "root", storageName: "vault", size: "1Gi" };
+  const disk = (volume, storageName, mirrorEpoch = 2) => ({
+    vmid: 100,
+    uid: "id-web",
+    role: "Own",
+    volume,
+    storageName,
+    mirrorEpoch,
+  });
+  const listed = (volumes, disks, more = {}) => {
+    const status = { role: "Primary", phase: "Promoting", epoch: 2, vmid: 100, nodeNames: ["n1"], volumes };
+    const one = record("web", { volumes: [ROOT, { ...ROOT, name: "data" }] }, status);
+    const here = site({ guestMirrors: [one], inventories: [{ metadata: { name: "n1" }, status: { disks } }], ...more });
+    return nextStatus(here, one, nothingGiven()).volumes.map(({ name, storageName }) => `${storageName}/${name}`);
+  };
+
+  it("come from a definition that arrives late, whatever the standby's quota", () => {
+    assert.deepEqual(listed([], [], { peers: [peer({ room: "1Mi" })] }), ["vault/root", "vault/data"]);
+  });
+
+  it("include a later volume that the Guest lacks, but no disk of an earlier epoch", () => {
+    const guests = new Map([["web", guest({}, { uid: "id-web" })]]);
+    assert.deepEqual(listed([root], [disk("data", "vault")], { guests }), ["vault/root", "vault/data"]);
+    assert.deepEqual(listed([root], [disk("data", "vault", 1), disk("root", "old", 1)]), ["vault/root"]);
+  });
+
+  it("follow a storage move only if it has completed", () => {
+    assert.deepEqual(listed([root], [disk("root", "fast")]), ["fast/root"]);
+    assert.deepEqual(listed([root], [disk("root", "fast"), disk("root", "vault")]), ["vault/root"]);
+  });
 });
 
 it("a former primary does not receive on a node whose copy predates the mirror", () => {

@@ -177,7 +177,8 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
   const entry = { ...was, ...(held?.dataTime && { dataTime: held.dataTime }) };
   if (held !== undefined && site.isLost(held.name)) {
     const createdMs = Date.parse(promotion.metadata.creationTimestamp ?? "");
-    const waits = `${held.name} has its newest data, and is lost. Bring it back, or accept an older copy in an unplanned Promotion`;
+    const where = record.status?.nodes?.some((node) => node !== held && node.dataTime) ? "here" : "at the peer";
+    const waits = `${held.name} has its newest data, and is lost. Bring it back, or accept an older copy in an unplanned Promotion ${where}`;
     return {
       entry: now(entry, "Preparing", "NodeLost", waits),
       promotionRequest: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },

@@ -16,6 +16,7 @@ import { type Lease, rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
+import { promotedVolumes } from "./promoted-volumes.ts";
 import { guestOf, heldOf, isDisarmed, isRestored, isStoppedEverywhere, mirrorOf, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { type Facts, isTie, type RoleState, roleOf, step } from "./step.ts";
@@ -329,7 +330,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
     };
   }
   const volumes =
-    phase === "Promoting" ? (promotionRequest.volumes ?? volumesOf(site, record, guest)) : record.status?.volumes;
+    phase === "Promoting" ? (promotionRequest.volumes ?? promotedVolumes(site, record, guest)) : record.status?.volumes;
   if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
     const oldest = promotionRequest.oldestData ?? Date.parse(takenTime ?? "");
     const [other] = nodes
@@ -351,21 +352,6 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   const { nodeName, lastNodeName = nodeName } = guest.status;
   const sentTime = sent?.dataTime !== undefined && sent.epoch === record.status?.epoch ? sent.dataTime : dataTime;
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
-}
-
-/**
- * The volumes of a guest that is being promoted. A recreated GuestMirror lists none, and a restored one lacks those
- * that were added after the backup. The Guest or the peer's definition completes the list.
- */
-function volumesOf(site: Site, record: GuestMirror, guest: Guest | undefined): MirroredVolume[] {
-  const { volumes: listed = [], nodeNames: [node] = [], epoch } = record.status ?? {};
-  const verdict = guest === undefined ? accept(site, record) : { volumes: volumesToSend(guest) };
-  const defined = "volumes" in verdict ? verdict.volumes : [];
-  if (listed.length === 0) return defined;
-  const unlisted = mirroredDisks(site, record)
-    .filter(({ nodeName, role, mirrorEpoch }) => nodeName === node && role === "Own" && mirrorEpoch === epoch)
-    .filter(({ volume }) => !listed.some(({ name }) => name === volume));
-  return [...listed, ...defined.filter(({ name }) => unlisted.some(({ volume }) => volume === name))];
 }
 
 /**

@@ -115,6 +115,25 @@ it("a volume that was added after the promotion returns with the guest's definit
   assert.deepEqual([volumes(), sites.starts.at(-1)?.hasAll, sites.violations], [wanted, true, []]);
 });
 
+it("the peer can take the guest back if the host with the recovered disks is lost", async () => {
+  const promoted = await promote("promotion");
+  using sites = promoted.sites;
+  const { a, b } = sites;
+  a.powerOn();
+  await sites.until("the first run", () => b.record(GUEST)?.status?.sent !== undefined);
+  b.powerOff();
+  promoted.restore();
+  b.powerOn();
+  await sites.until("the primary", () => b.record(GUEST)?.status?.phase === "Promoting");
+  await sites.run(20);
+  b.powerOff(b.nodes.filter(({ name }) => name === sites.starts.at(-1)?.node));
+  await sites.run(90);
+  const waiting = sites.promote(b);
+  await sites.until("the remedy", () => waiting()?.status?.guests[0].message?.endsWith("Promotion at the peer"));
+  assert.equal(await outcomeOf(sites, sites.promote(a, "Unplanned")), "Completed");
+  assert.deepEqual([sites.runsAt, sites.violations], ["a", []]);
+});
+
 it("a GuestMirror that was deleted after the restore stays deleted across a reboot", async () => {
   const promoted = await promote("mirror");
   using sites = promoted.sites;
