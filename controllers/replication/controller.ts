@@ -26,6 +26,7 @@ import {
   type CacheSnapshot,
   type Controller,
   inOrder,
+  inventoryWithoutProgress,
   type Moment,
   NOTHING,
   type Plan,
@@ -62,8 +63,7 @@ export function replicationController(client: Pick<KubeApi, "get">): Controller<
       nodes: nodeFingerprint,
       guests: (guest) =>
         fingerprintOf(guest, [guest?.status?.nodeName, guest?.status?.vmid, guest && volumesOf(guest), syncOf(guest)]),
-      inventories: (inventory) =>
-        [...new Set(inventory?.status?.disks?.map(({ vmid, syncId, final }) => `${vmid} ${syncId} ${final}`))].join(),
+      inventories: inventoryWithoutProgress,
       jobs: (job) => {
         const { progress: _progress, log: _log, copies: _copies, snapshot: _snapshot, ...status } = job?.status ?? {};
         return fingerprintOf(job, [job?.metadata.finalizers, job?.spec, status]);
