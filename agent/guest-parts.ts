@@ -45,7 +45,7 @@ import type { NodeAgentOptions } from "./options.ts";
 import { forgetLastBackups, NodeBackups } from "./protection/backups/index.ts";
 import { watchDrills } from "./protection/drills/index.ts";
 import { ConsistentSets, forgetDeletedSets, nodeSnapshots } from "./protection/snapshots/index.ts";
-import { NodeReplication, SnapshotMutex } from "./replication/jobs/index.ts";
+import { forgetHandover, NodeReplication, SnapshotMutex } from "./replication/jobs/index.ts";
 import { NodeMirrors, type PeerNetwork } from "./replication/mirrors/index.ts";
 import { RecoveryPoints } from "./replication/recovery-points/index.ts";
 import { NodeSync, SyncCopies, type SyncMechanics, type SyncParts } from "./replication/sync/index.ts";
@@ -232,6 +232,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
       for (const guest of await guestRecords.forget(removal)) await forgetLastBackups(context, guest);
       await forgetDeletedSets(host, removal.vmid);
       await forgetIdleStamp(host, removal.vmid);
+      await forgetHandover(host, removal.vmid);
     },
     isInUse: async (vmid) => {
       if (await syncCopies.ofVmid(vmid)) return true;

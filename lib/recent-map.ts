@@ -4,6 +4,11 @@ export const MOST_RECENT = 4096;
 /** A map that evicts its least recently used entry. For a host's caches by guest or job, which see no deletions. */
 export class RecentMap<K, V> {
   readonly #entries = new Map<K, V>();
+  readonly #onEvict: ((value: V) => void) | undefined;
+
+  constructor(onEvict?: (value: V) => void) {
+    this.#onEvict = onEvict;
+  }
 
   has(key: K): boolean {
     return this.#entries.has(key);
@@ -18,7 +23,10 @@ export class RecentMap<K, V> {
   set(key: K, value: V): void {
     this.#entries.delete(key);
     this.#entries.set(key, value);
-    if (this.#entries.size > MOST_RECENT) this.#entries.delete(this.#entries.keys().next().value as K);
+    if (this.#entries.size <= MOST_RECENT) return;
+    const [oldest, evicted] = this.#entries.entries().next().value as [K, V];
+    this.#entries.delete(oldest);
+    this.#onEvict?.(evicted);
   }
 
   delete(key: K): void {

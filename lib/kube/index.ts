@@ -56,6 +56,7 @@ export {
   gauge,
   type HealthServer,
   histogram,
+  objectCounter,
   registry,
   serveHealth,
 } from "./metrics.ts";

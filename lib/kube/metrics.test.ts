@@ -4,7 +4,16 @@ import { globSync, readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { counter, type HealthCheck, MAX_CONNECTIONS, serveHealth } from "./metrics.ts";
+import { MOST_RECENT } from "../recent-map.ts";
+import { counter, type HealthCheck, MAX_CONNECTIONS, objectCounter, registry, serveHealth } from "./metrics.ts";
+
+it("a counter by guest drops the series of deleted guests, and keeps counting for an active one", async () => {
+  const runs = objectCounter("quorate_test_runs_total", "Counts runs.", ["guest"]);
+  for (let i = 0; i < 2 * MOST_RECENT; i += 1) for (const guest of ["active", `deleted-${i}`]) runs.inc({ guest });
+  const { values } = await registry.getSingleMetric("quorate_test_runs_total").get();
+  assert.equal(values.length, MOST_RECENT);
+  assert.equal(values.find(({ labels }) => labels.guest === "active").value, 2 * MOST_RECENT);
+});
 
 describe("the health server", () => {
   it("serves metrics, and the checks with what is wrong", async () => {
@@ -65,7 +74,9 @@ it("the documentation lists exactly the existing metrics", () => {
   const registered = globSync("{agent,controllers,lib/kube}/**/*.ts", { cwd: repository })
     .filter((file) => !file.endsWith(".test.ts"))
     .flatMap((file) => [
-      ...readFileSync(join(repository, file), "utf8").matchAll(/\b(?:counter|gauge|histogram)\(\s*"(quorate_\w+)"/g),
+      ...readFileSync(join(repository, file), "utf8").matchAll(
+        /\b(?:counter|objectCounter|gauge|histogram)\(\s*"(quorate_\w+)"/g,
+      ),
     ])
     .map(([, name]) => name);
   const page = readFileSync(join(repository, "docs/reference/metrics.md"), "utf8");

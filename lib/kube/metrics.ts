@@ -5,6 +5,7 @@ import Counter from "prom-client/lib/counter.js";
 import Gauge from "prom-client/lib/gauge.js";
 import Histogram from "prom-client/lib/histogram.js";
 import Registry from "prom-client/lib/registry.js";
+import { RecentMap } from "../recent-map.ts";
 import http from "./node-http.ts";
 
 /** The process's Prometheus registry. Metric names begin with `quorate_`; durations are in seconds. */
@@ -16,6 +17,22 @@ export function counter<L extends string = never>(
   labelNames: readonly L[] = [],
 ): Counter<L> {
   return new Counter({ name, help, labelNames, registers: [registry] });
+}
+
+/** A counter with series for each guest or job. It drops the longest unused series, or deleted objects would pile up. */
+export function objectCounter<L extends string>(
+  name: string,
+  help: string,
+  labelNames: readonly L[],
+): { inc(labels: Record<L, string>, value?: number): void } {
+  const metric = counter(name, help, labelNames);
+  const series = new RecentMap<string, Record<L, string>>((labels) => metric.remove(labels));
+  return {
+    inc(labels, value = 1) {
+      series.set(labelNames.map((label) => labels[label]).join(), labels);
+      metric.inc(labels, value);
+    },
+  };
 }
 
 /** Creates a gauge in the process's registry. @param collect sets its values at each scrape */

@@ -1,5 +1,5 @@
 import type { Guest, NodeUsage } from "../../../crds/index.ts";
-import { counter, gauge, rfc3339 } from "../../../lib/kube/index.ts";
+import { gauge, objectCounter, rfc3339 } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { type Host, type HostMemoryUse, memoryUse } from "../../host/index.ts";
 import { guestProcess } from "./definition.ts";
@@ -159,7 +159,7 @@ function whole({ cpuMillicores, memoryBytes }: Load): Load {
   return { cpuMillicores: Math.round(cpuMillicores), memoryBytes: Math.round(memoryBytes) };
 }
 
-const cpuSeconds = counter("quorate_guest_cpu_seconds_total", "CPU time that a guest on this host has used.", [
+const cpuSeconds = objectCounter("quorate_guest_cpu_seconds_total", "CPU time that a guest on this host has used.", [
   "namespace",
   "guest",
 ]);

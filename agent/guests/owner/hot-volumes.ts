@@ -21,6 +21,7 @@ import {
   volumesOf,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
+import { RecentMap } from "../../../lib/recent-map.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
 import { copyOnTarget, targetOf } from "../../replication/jobs/index.ts";
 import type { GuestLocks } from "../../runtime/index.ts";
@@ -63,7 +64,10 @@ export class HotVolumes {
   /** Recently failed hot-adds and hot-removals, keyed by Guest uid, generation and volume. */
   readonly #failed = new Map<string, { readonly until: number; readonly fault: GuestFault }>();
   /** The last incomplete volume change of each guest. */
-  readonly #stuck = new Map<string, { readonly state: string; readonly until: number; readonly fault: GuestFault }>();
+  readonly #stuck = new RecentMap<
+    string,
+    { readonly state: string; readonly until: number; readonly fault: GuestFault }
+  >();
 
   constructor(context: ContextOf<HotVolumesOptions>, collaborators: Collaborators<HotVolumesOptions>) {
     this.#options = { ...context, ...collaborators };

@@ -5,7 +5,7 @@
  */
 export { forward } from "./forward.ts";
 export { gridSpanMs, keptUntilNow } from "./grid.ts";
-export { type HandoverRecord, readHandover, recoverHandover } from "./handover-disks.ts";
+export { forgetHandover, type HandoverRecord, readHandover, recoverHandover } from "./handover-disks.ts";
 export { FREEZES_FROM_SECONDS, retentionOf } from "./job-executor.ts";
 export { copyOnTarget, targetOf } from "./job-status.ts";
 export { NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";

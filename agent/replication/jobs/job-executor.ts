@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { bytesOf, type Guest, nodeOfDisk, REPLICATION_JOBS, type ReplicationJob } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { counter, type KubeClient, rfc3339 } from "../../../lib/kube/index.ts";
+import { type KubeClient, objectCounter, rfc3339 } from "../../../lib/kube/index.ts";
+import { RecentMap } from "../../../lib/recent-map.ts";
 import { patchStatus, writeStatus } from "../../runtime/index.ts";
 import type { Retention } from "./cleanup-plan.ts";
 import type { FirstCopies, Sender } from "./first-copies.ts";
@@ -36,16 +37,17 @@ export interface JobExecutorOptions extends RemovalOptions {
   >;
 }
 
-const runs = counter("quorate_replication_runs_total", "Runs of the jobs that send from this node.", [
+const runs = objectCounter("quorate_replication_runs_total", "Runs of the jobs that send from this node.", [
   "namespace",
   "replicationjob",
   "outcome",
   "reason",
 ]);
-const sentBytes = counter("quorate_replication_sent_bytes_total", "Bytes that good runs have sent from this node.", [
-  "namespace",
-  "replicationjob",
-]);
+const sentBytes = objectCounter(
+  "quorate_replication_sent_bytes_total",
+  "Bytes that good runs have sent from this node.",
+  ["namespace", "replicationjob"],
+);
 
 interface RunMode {
   /** Whether the replication run sends the last writes of a guest that has just stopped on this node. */
@@ -68,7 +70,7 @@ export class JobExecutor {
    * Each job's last finished replication run, by job uid. The job does not start again until the watch cache shows that
    * run or `until` has passed, because its stale status could make it appear due.
    */
-  readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
+  readonly #ended = new RecentMap<string | undefined, { readonly startTime: string; readonly until: number }>();
 
   constructor(options: JobExecutorOptions, intervals: IntervalScheduler, firstCopies: FirstCopies) {
     this.#options = options;

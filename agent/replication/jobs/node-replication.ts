@@ -9,6 +9,7 @@ import {
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { WatchCache } from "../../../lib/kube/index.ts";
+import { RecentMap } from "../../../lib/recent-map.ts";
 import { Identity } from "../../cluster/identity/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
@@ -72,7 +73,7 @@ export class NodeReplication {
   readonly #bandwidth: Bandwidth;
   readonly #reverseReplication: ReverseReplication;
   /** By guest name: until when (monotonic time) replication avoids pausing a guest that has just migrated here. */
-  readonly #sparedUntil = new Map<string, number>();
+  readonly #sparedUntil = new RecentMap<string, number>();
   readonly #receiver: ReplicationReceiver;
 
   constructor(context: ContextOf<NodeReplicationOptions>, collaborators: Collaborators<NodeReplicationOptions>) {

@@ -70,11 +70,13 @@ export class ReverseReplication {
 
   /**
    * Updates `lastRun` for guests that have migrated live again since they left this node. Only a live migration makes
-   * the run number equal `status.reservedRun`. Call this whenever a Guest changes.
+   * the run number equal `status.reservedRun`. Drops deleted guests. Call this whenever a Guest changes.
    */
   follow(): void {
-    for (const pending of this.#pending.values()) {
-      const { run, reservedRun } = this.#options.guest(pending.guest)?.status ?? {};
+    for (const [vmid, pending] of this.#pending) {
+      const guest = this.#options.guest(pending.guest);
+      if (guest === undefined) this.#pending.delete(vmid);
+      const { run, reservedRun } = guest?.status ?? {};
       if (reservedRun === pending.lastRun + 1 && run?.number === reservedRun) pending.lastRun = reservedRun;
     }
   }

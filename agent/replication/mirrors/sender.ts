@@ -9,7 +9,7 @@ import {
   syncInForce,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import { counter, rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
+import { objectCounter, rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
 import { patchStatus } from "../../runtime/index.ts";
 import { ownerId } from "../../storage/drivers/index.ts";
@@ -35,13 +35,13 @@ const LOCAL_SYNC_POLL_MS = 50;
 /** Text to find and replace in replication errors, so that their advice fits a Mirror instead of a ReplicationJob. */
 const REMEDY = ["name the target in spec.setAsideOnNodeName", "set spec.setAside of the Mirror"] as const;
 
-const runs = counter("quorate_mirror_runs_total", "Runs that send a guest from this node to a peer.", [
+const runs = objectCounter("quorate_mirror_runs_total", "Runs that send a guest from this node to a peer.", [
   "namespace",
   "guest",
   "outcome",
   "reason",
 ]);
-const sentBytes = counter(
+const sentBytes = objectCounter(
   "quorate_mirror_sent_bytes_total",
   "Bytes that good runs have sent from this node to a peer.",
   ["namespace", "guest"],
