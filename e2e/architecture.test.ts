@@ -86,7 +86,7 @@ describe("the architecture rules", () => {
         only: [
           /^lib\/kube\//,
           /^crds\/index\.ts$/,
-          /^lib\/(backoff|errors|clock|live-set|log|named|remote-clock)\.ts$/,
+          /^lib\/(backoff|errors|clock|live-set|log|named|recent-map|remote-clock)\.ts$/,
           /^node:/,
           /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client\/lib\/\w+\.js|ws)$/,
         ],
