@@ -196,8 +196,7 @@ describe("a machine is backed up", { skip }, () => {
     };
     await begin("base");
     await until("the base", async () => hasEnded(await installed.get<Backup>("backup", "base")));
-    // A slow command is typed again, and each repeat would change other blocks.
-    await inWeb1('[ "$once" ] || head -c 3000000 /dev/urandom >/data/bulk; once=1; sync');
+    await inWeb1("head -c 3000000 /dev/urandom >/data/bulk; sync");
     await begin("slow", { bandwidth: "100k" });
     await until("its progress", async () => (await installed.get<Backup>("backup", "slow")).status?.progress);
     await installed.apply({

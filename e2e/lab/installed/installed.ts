@@ -282,7 +282,7 @@ export class Installed {
     const path = `/run/quorate/guests/${NAMESPACE}.${guest}/console.sock`;
     const answerMs = this.lab.record.kernel === "own" ? 30_000 : 5_000;
     return waitFor(
-      () => typeInto(host, path, line, answerMs),
+      () => typeInto(host, path, line, answerMs, deadlineMs / 2),
       deadlineMs,
       `the console of ${guest} on ${host.name} to answer`,
       {
@@ -360,8 +360,11 @@ const READY = /^READY boot=.*\n/gm;
 /** The kernel shares the console, and can print in the middle of a line. */
 const KERNEL_MESSAGE = /\[ *\d+\.\d{6}\] [^\n]*\n/g;
 
-/** Runs one line on a console. Quotes split the typed markers, so that the terminal's echo does not match them. */
-async function typeInto(host: LabHost, socket: string, line: string, timeout: number): Promise<string> {
+/**
+ * Runs one line on a console. Quotes split the typed markers, so that the terminal's echo does not match them.
+ * @param runMs the further time for a line that has begun within `answerMs`. Typing it again would run it twice.
+ */
+async function typeInto(host: LabHost, socket: string, line: string, answerMs: number, runMs: number): Promise<string> {
   const [program = "", ...args] = [...host.attachCommand(), "socat", "-t0", "-", `UNIX-CONNECT:${socket}`];
   const relay = spawn(program, args, { stdio: ["pipe", "pipe", "ignore"] });
   // The late answer to an earlier line must not count.
@@ -370,7 +373,10 @@ async function typeInto(host: LabHost, socket: string, line: string, timeout: nu
   relay.stdin.on("error", () => undefined).write(`\necho ${mark}-"BEGIN"; ${line}; echo ${mark}-"END" $?\n`);
   let seen = "";
   const silence = () => new Error(`no answer on the console; it showed: ${seen.slice(-200)}`);
-  const timer = setTimeout(() => relay.stdout.destroy(silence()), timeout);
+  const giveUp = () => relay.stdout.destroy(silence());
+  let timer = setTimeout(() => {
+    timer = setTimeout(giveUp, seen.includes(`${mark}-BEGIN`) ? runMs : 0);
+  }, answerMs);
   try {
     for await (const data of relay.stdout.setEncoding("utf8")) {
       seen += data;
