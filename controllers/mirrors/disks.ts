@@ -58,12 +58,13 @@ export function unrecordedPrimary(
   disks: readonly MirroredDisk[],
 ): MirroredDisk | undefined {
   const [newest] = disks;
-  const epoch = newest?.mirrorEpoch ?? 0;
-  // Epoch 1 is that of the first primary, which needed no promotion.
-  if (newest?.role !== "Own" || epoch <= 1 || disks.some(({ mirrorEpoch = 0 }) => mirrorEpoch > epoch))
-    return undefined;
-  // A failover leaves disks of one epoch on several nodes, and the node with the newest may report last.
+  // A disk has no epoch until its first mirror run. Epoch 1 is that of the first primary, which needed no promotion.
+  const together = disks.filter(({ nodeName, role }) => nodeName === newest?.nodeName && role === "Own");
+  const epoch = Math.max(1, ...together.map(({ mirrorEpoch = 1 }) => mirrorEpoch));
+  if (newest?.role !== "Own" || disks.some(({ mirrorEpoch = 0 }) => mirrorEpoch > epoch)) return undefined;
+  // A move or failover leaves disks of one epoch on several nodes, and the node with the newest may report last.
   const isRecovering =
     status.phase === "Promoting" && status.promotedDataTime === undefined && !site.isLost(newest.nodeName);
-  return provesPromotion(epoch, status, status.peer) || isRecovering ? newest : undefined;
+  const isErased = epoch > 1 && provesPromotion(epoch, status, status.peer);
+  return isErased || isRecovering ? { ...newest, mirrorEpoch: epoch } : undefined;
 }

@@ -111,6 +111,16 @@ it("a promoted Guest adopts the disks of an erased Guest, and gets a higher run 
   assert.match(JSON.stringify(writes), /"adoptedFrom":\["erased"\],"run":\{"number":6\}/);
 });
 
+it("a recovered promotion does not declare older disks the newest", () => {
+  const moved = { ...guest({}, { uid: "id-web" }), status: { lastNodeName: "n2", run: { number: 4 } } };
+  const placed = (status) => {
+    const mirror = record("web", {}, { nodeNames: ["n1"], nodes: [{ name: "n1", run: 3 }], ...status });
+    const writes = preparation(site({}), mirror, moved, { spec: moved.spec, volumes: [], isStarted: false }, "p");
+    return JSON.stringify(writes).includes('"lastNodeName":"n1"');
+  };
+  assert.deepEqual([{ epoch: 1 }, { epoch: 3 }, { epoch: 3, promotedDataTime: NOW }].map(placed), [false, true, true]);
+});
+
 it("an erased promotion is recovered on the node with the newest disks, even if that reports last", () => {
   const inventories = [2, 3].map((run) => ({
     metadata: { name: `n${run}` },
@@ -123,6 +133,20 @@ it("an erased promotion is recovered on the node with the newest disks, even if 
   );
   const second = nextStatus(site({ inventories }), record("web", {}, first), nothingGiven());
   assert.deepEqual([first.nodeNames, second.nodeNames, second.phase, second.epoch], [["n2"], ["n3"], "Promoting", 2]);
+});
+
+it("a first primary's recreated GuestMirror follows the newest disks, also if no mirror run has read them", () => {
+  for (const mirrorEpoch of [1, undefined]) {
+    const inventories = [
+      { run: 3, mirrorEpoch: 1 },
+      { run: 4, mirrorEpoch },
+    ].map((disk) => ({
+      metadata: { name: `n${disk.run}` },
+      status: { disks: [{ vmid: 100, uid: "id-web", role: "Own", ...disk }] },
+    }));
+    const status = { role: "Primary", phase: "Promoting", vmid: 100, nodeNames: ["n3"], peer: undefined };
+    assert.deepEqual(nextStatus(site({ inventories }), record("web", {}, status), nothingGiven()).nodeNames, ["n4"]);
+  }
 });
 
 describe("the volumes of a recovered promotion", () => {

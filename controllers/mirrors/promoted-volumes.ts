@@ -19,7 +19,9 @@ export function promotedVolumes(site: Site, record: GuestMirror, guest: Guest | 
     const promoted = disks.find(({ mirrorEpoch }) => mirrorEpoch === epoch);
     if (promoted === undefined) return required.includes(volume) ? volume : [];
     // An interrupted storage move leaves the volume on two storages.
-    const isInPlace = disks.some(({ storageName }) => storageName === volume.storageName);
+    const isInPlace = disks.some(
+      ({ storageName, run = 0 }) => storageName === volume.storageName && run >= (promoted.run ?? 0),
+    );
     return isInPlace ? volume : { ...volume, storageName: promoted.storageName };
   });
 }

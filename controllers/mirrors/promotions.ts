@@ -165,7 +165,7 @@ const AT_PEER: Partial<Record<MirrorPhase | "Unknown", string>> = {
 };
 
 function prepare({ site, promotion, record, entry: was, turn }: Case): Progress {
-  const { phase, epoch } = record.status ?? {};
+  const { phase, epoch, nodeNames: [holder] = [] } = record.status ?? {};
   if (phase === "Active")
     return { entry: { ...now(was, "Starting", "Starting", "it is started"), startTime: rfc3339(site.wallMs) } };
   if (phase !== "Promoting") return { entry: failed(was, "PeerIsUp", "the peer has taken the guest meanwhile") };
@@ -175,10 +175,10 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
     return { entry: failed(was, definition.reason, `${definition.message}. Then promote again`) };
   const held = heldOf(record);
   const entry = { ...was, ...(held?.dataTime && { dataTime: held.dataTime }) };
-  if (held !== undefined && site.isLost(held.name)) {
+  if (holder !== undefined && site.isLost(holder)) {
     const createdMs = Date.parse(promotion.metadata.creationTimestamp ?? "");
     const where = record.status?.nodes?.some((node) => node !== held && node.dataTime) ? "here" : "at the peer";
-    const waits = `${held.name} has its newest data, and is lost. Bring it back, or accept an older copy in an unplanned Promotion ${where}`;
+    const waits = `${holder} has its newest data, and is lost. Bring it back, or accept an older copy in an unplanned Promotion ${where}`;
     return {
       entry: now(entry, "Preparing", "NodeLost", waits),
       promotionRequest: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },

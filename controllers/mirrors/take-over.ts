@@ -20,7 +20,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { create, patch, type Write } from "../../lib/kube/index.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
-import { mirroredDisks } from "./disks.ts";
+import { type MirroredDisk, mirroredDisks } from "./disks.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 /**
@@ -219,17 +219,27 @@ function withDisks(
   const adoptedFrom = [...uids].filter((uid) => uid !== undefined && uid !== metadata.uid).slice(0, MAX_UIDS);
   // Do not rebind a guest under HA: the CRM itself moves it to the node with its data.
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
+  const keepsPlace = status.lastNodeName !== undefined && hasRunSince(record, status.run?.number ?? 0, disks);
   return {
-    ...(!isBound && { nodeName: node }),
+    ...(!keepsPlace && { lastNodeName: node, ...(!isBound && { nodeName: node }) }),
     // Do not set `volumes[].lastNodeName`: this controller would be its field manager, so agents could not remove it.
     vmid,
-    lastNodeName: node,
     volumes: [...here, ...others],
     ...(adoptedFrom.length > 0 && { adoptedFrom }),
     ...(run > (status.run?.number ?? 0) && { run: { number: run } }),
     ...(hardware !== undefined &&
       hardware.revision >= (status.hardware?.revision ?? 0) && { hardware: { generationId: null, ...hardware } }),
   };
+}
+
+/**
+ * Whether the Guest has a later run in this epoch than the disks that a recovered GuestMirror names. Starting from
+ * those disks is then a failover, for which the CRM reports the loss and applies its limits.
+ */
+function hasRunSince(record: GuestMirror, lastRun: number, disks: readonly MirroredDisk[]): boolean {
+  const [{ epoch, promotedDataTime } = {}, heldRun = 0] = [record.status, heldOf(record)?.run];
+  const isInEpoch = epoch === 1 || disks.some(({ mirrorEpoch, run = 0 }) => mirrorEpoch === epoch && run > heldRun);
+  return promotedDataTime === undefined && lastRun > heldRun && isInEpoch;
 }
 
 /**
