@@ -159,15 +159,25 @@ export class LateFence {
       const isSilence = majority?.hears === true && this.#reportsContact(host);
       const givesUp = this.#speaks(host) && cluster?.spec.ha.isolation === "GiveUp";
       const byRelease = givesUp ? (timings?.membershipChange?.milliseconds ?? 0) + GIVE_UP_MS : 0;
-      const bound = untimed + Math.max(bySilence, isSilence ? byRelease : byMembership);
+      const doubled = this.#unknownWatchdogMs(host);
+      const bound = untimed + Math.max(bySilence + doubled, isSilence ? byRelease : byMembership + doubled);
       const { boots } = host;
       const isInterrupted = () => host.boots !== boots || (isSilence && !majority.stillHears());
       const next = hasRestarted
-        ? { ground, since: wait.since, bound: Math.max(wait.bound, UNTIMED_MS + byMembership) }
+        ? { ground, since: wait.since, bound: Math.max(wait.bound, UNTIMED_MS + byMembership + doubled) }
         : { ground, since: time.now, isInterrupted, bound };
       this.#waits.set(host.name, next);
       time.after(Math.max(0, next.since + next.bound - time.now) + RESOLUTION, () => this.#judge(host.name, next));
     }
+  }
+
+  /** The timeout counts twice for a ClusterNode that has lost its report of the watchdog's driver. */
+  #unknownWatchdogMs({ name }: SimulatedNode): number {
+    const { api } = this.#world;
+    const node = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name });
+    const isInBound = api.all(CLUSTER_NODES).some(({ status }) => status?.watchdog?.identity === "iTCO_wdt");
+    if (node === undefined || node.status?.watchdog !== undefined || isInBound) return 0;
+    return (api.all(CLUSTERS)[0]?.status?.config?.longestWatchdogTimeoutSeconds ?? 0) * 1000;
   }
 
   /** Reports a host that has been lost for `limitMs`, while a fault or an obstacle has postponed its deadline. */

@@ -84,7 +84,7 @@ const CHECKS: readonly Check[] = [
     const unchanged = now - seen.changedAt;
     return unchanged >= leaseDuration
       ? undefined
-      : `the lease of node ${node} has been unchanged for ${unchanged} of ${leaseDuration} ms`;
+      : `the lease of node ${node} has been unchanged for ${Math.floor(unchanged)} of ${leaseDuration} ms`;
   },
 ];
 
@@ -95,7 +95,7 @@ const isReportedGone: Check = (input, now, parameters) => {
   const progress =
     longest === undefined
       ? "no fresh report lacks it"
-      : `the longest uninterrupted report has lasted for ${longest} of ${parameters.fenceDelay} ms`;
+      : `the longest uninterrupted report has lasted for ${Math.floor(longest)} of ${parameters.fenceDelay} ms`;
   return `agents with ${votes} of ${total} votes have proven node ${input.node} gone, more than half is needed; ${progress}`;
 };
 
