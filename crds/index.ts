@@ -207,6 +207,7 @@ export {
 } from "./rules/maintenance.ts";
 export {
   isCleared,
+  isErased,
   isStandby,
   missingRecordHold,
   mustStop,

@@ -232,6 +232,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/disaster-recovery.md#apply-and-adopt",
     applies: ({ details }) => details.lacksPeer === true,
   },
+  "promoted-disks-lost": {
+    rules: /^progress\.(not-running|copy-behind)/,
+    because: "an etcd restore erased the peer's promotion and its disks are lost, so a user must choose a site's data",
+    see: "reference/mirrors.md#promotion",
+    applies: ({ details }) => details.awaitsChoice === true,
+  },
   "namespace-deleted": {
     rules: PROGRESS,
     because: "the cluster's namespace is being deleted",

@@ -4,6 +4,7 @@ import {
   findCondition,
   type GuestMirror,
   isCleared,
+  isErased,
   MIRROR_ANNOTATION,
   type ReplicationJob,
   waitsForPeer,
@@ -61,11 +62,12 @@ function roleProblem(site: Site, record: GuestMirror): Explanation | undefined {
     ];
   if (phase === "Following" && peer?.phase === "Following")
     return ["NoPrimary", `both sites are standbys, as after a restore. At the site with the newer data: ${seize}`];
-  if (phase === "Following" && peer?.role === "Standby" && peer.obstacle !== undefined)
+  if (phase === "Following" && isErased(peer))
     return ["NoPrimary", `the peer is a standby too: ${peer.obstacle}. It may have the newer data, so there: ${seize}`];
   if (phase === undefined && !(MIRROR_ANNOTATION in (guest?.metadata.annotations ?? {})))
     return ["RoleUnknown", "neither its disks nor the peer have reported this site's role yet"];
-  if (phase === undefined || (phase === "Active" && !isCleared(record, site.cluster, site.liveBoots))) {
+  const needsClearance = phase === "Active" || (phase === "Promoting" && isErased(peer));
+  if (phase === undefined || (needsClearance && !isCleared(record, site.cluster, site.liveBoots))) {
     const { reason, message } = waitsForPeer(record);
     return [reason, message];
   }

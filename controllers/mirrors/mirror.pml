@@ -141,7 +141,8 @@ end:
   :: d_step { decides && me.phase == Sending && me.sent && isFresh && me.epoch < EPOCHS -> become(Releasing, me.epoch + 1) }
 #endif
   :: d_step { decides && me.phase == Demoting && atRest -> me.phase = Following }
-  :: d_step { decides && me.phase == Releasing && atRest && me.diskEpoch == me.epoch -> me.phase = Released }
+  /* This does not wait for diskEpoch: the host may have lost the disks, and copies on other hosts keep the old epoch. */
+  :: d_step { decides && me.phase == Releasing && atRest -> me.phase = Released }
   :: d_step { decides && (me.phase == Released || me.phase == Releasing && atRest) && isPrimary(me.peer.phase) && me.peer.epoch == me.epoch ->
        me.phase = Following }
   :: d_step { decides && (me.phase == Released || me.phase == Following) && isFresh && me.peer.phase == Released && me.peer.epoch > me.epoch ->

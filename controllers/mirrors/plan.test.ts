@@ -121,6 +121,13 @@ it("a recovered promotion does not declare older disks the newest", () => {
   assert.deepEqual([{ epoch: 1 }, { epoch: 3 }, { epoch: 3, promotedDataTime: NOW }].map(placed), [false, true, true]);
 });
 
+it("a site that has lost its disks completes their release, but not while their storage fails", () => {
+  const phaseWith = (held) => step({ phase: "Releasing", epoch: 3 }, { isAtRest: true, volumes: [], held }).phase;
+  assert.equal(phaseWith({ name: "n1" }), "Released");
+  for (const held of [undefined, { name: "n1", reason: "StorageFailed" }, { name: "n1", role: "Primary", epoch: 2 }])
+    assert.equal(phaseWith(held), "Releasing");
+});
+
 it("an erased promotion is recovered on the node with the newest disks, even if that reports last", () => {
   const inventories = [2, 3].map((run) => ({
     metadata: { name: `n${run}` },

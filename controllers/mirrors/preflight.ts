@@ -3,6 +3,8 @@ import {
   type Guest,
   type GuestMirror,
   type HAResource,
+  isCleared,
+  isErased,
   isInFuture,
   type MirroredDefinition,
   volumeUidOf,
@@ -26,8 +28,11 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
     return definition.reason === "DataMissing" ? { ...definition, reason: "NoCopy" } : definition;
   if (role !== "Primary" && dataTime === undefined)
     return { reason: "NoCopy", message: "this site has no complete copy of it; wait for the first run" };
-  if (isPlanned && peer?.obstacle !== undefined && isConnected(site, peerOf(site, record)))
-    return { reason: "PeerNotReady", message: `the peer cannot hand it over: ${peer.obstacle}` };
+  const needsPeer = isPlanned && !(role === "Primary" && isCleared(record, site.cluster, site.liveBoots));
+  if (needsPeer && peer?.obstacle !== undefined && isConnected(site, peerOf(site, record))) {
+    const remedy = isErased(peer) ? `; GuestMirror "${record.metadata.name}" names the remedy` : "";
+    return { reason: "PeerNotReady", message: `the peer cannot hand it over: ${peer.obstacle}${remedy}` };
+  }
   if (!definition.isStarted) return undefined;
   if (isDisarmed(site) && haSpecHere(site, record.metadata.name, definition) !== undefined)
     return {

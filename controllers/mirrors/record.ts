@@ -3,6 +3,7 @@ import {
   type Guest,
   type GuestMirror,
   type GuestMirrorStatus,
+  isErased,
   MIRROR_ANNOTATION,
   MIRROR_ENDED_ANNOTATION,
   type MirroredDefinition,
@@ -368,8 +369,9 @@ function definitionOf(
   // The peer is the active primary. Clear this site's stale `status.definition`, so that the peer never gets it.
   if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
     return undefined;
-  if (phase === "Following" && peer?.phase === "Promoting" && peer.obstacle !== undefined)
-    return definition ?? returnedDefinition(site, record);
+  // The peer needs a definition to promote the guest again, after an etcd restore has erased its Guest.
+  const isAsked = phase === "Following" && peer?.phase === "Promoting" && peer.obstacle !== undefined;
+  if (isAsked || (phase === "Promoting" && isErased(peer))) return definition ?? returnedDefinition(site, record);
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
   // Do not read a just-promoted Guest into `status.definition`: it has yet to start, and would be recorded as stopped.
   const isStarting = before !== undefined && before !== "Active";

@@ -1,5 +1,6 @@
 /** The primary/standby state machine of one mirrored guest (docs/internals/mirror-protocol.md, mirror.pml). Pure. */
 import {
+  isErased,
   type MirrorPhase,
   type MirrorRole,
   type MirrorRun,
@@ -124,12 +125,11 @@ function yieldToPeer({ phase, epoch }: RoleState, facts: Facts): Change {
 }
 
 /**
- * A standby states an `obstacle` if an etcd restore erased its promotion. When a user confirms this site as primary, a
- * higher epoch supersedes that promotion, so that later restarts need no confirmation.
+ * When a user confirms this site as primary, a higher epoch supersedes the peer's erased promotion, so that later
+ * restarts need no confirmation.
  */
 function supersede({ phase, epoch }: RoleState, { peer, isFresh, isWithoutPeer }: Facts): Change {
-  const isErased = peer?.role === "Standby" && peer.obstacle !== undefined && peer.epoch >= epoch;
-  return isErased && phase === "Active" && isFresh && isWithoutPeer
+  return isErased(peer) && peer.epoch >= epoch && phase === "Active" && isFresh && isWithoutPeer
     ? { epoch: peer.epoch + 1, isConfirmed: true }
     : undefined;
 }
@@ -194,9 +194,11 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
   Releasing: (now, facts) => {
     const { isAtRest, held } = facts;
     if (!isAtRest) return undefined;
-    // Finish giving up the primary role once the agent has marked the local disks as Standby. That agent may be down,
-    // so also finish if the peer reports that it has become primary.
-    return held?.role === "Standby" && held.epoch === now.epoch ? { phase: "Released" } : follow(now, facts);
+    // Finish giving up the primary role once the agent has marked the local disks as Standby, or finds none.
+    // That agent may be down, so also finish if the peer reports that it has become primary.
+    const isConverted = held?.role === "Standby" && held.epoch === now.epoch;
+    const hasNoDisks = held !== undefined && held.epoch === undefined && held.reason === undefined;
+    return isConverted || hasNoDisks ? { phase: "Released" } : follow(now, facts);
   },
   Released: (now, facts) => follow(now, facts) ?? take(now, facts),
   Following: take,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { GUEST_MIRRORS, GUESTS, HA_RESOURCES, MIGRATIONS, MIRRORS, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
-import { edit, keyOf, outcomeOf } from "./admin.ts";
+import { edit, keyOf, manifestsOf, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
 /** Site a is lost, and b runs the guest. `restore` reverts the etcd of b. */
@@ -133,6 +133,40 @@ it("the peer can take the guest back if the host with the recovered disks is los
   assert.equal(await outcomeOf(sites, sites.promote(a, "Unplanned")), "Completed");
   assert.deepEqual([sites.runsAt, sites.violations], ["a", []]);
 });
+
+for (const choice of ["a", "b"])
+  it(`after restores at both sites and the loss of the promoted disks, a user can choose site ${choice}`, async () => {
+    const restores = [];
+    const beforeMirror = async (early) => {
+      await early.run(12);
+      restores.push(early.a.api.backup(), early.b.api.backup());
+    };
+    using sites = await TwoSites.mirrored({ hosts: 3, beforeMirror });
+    const { a, b } = sites;
+    const [mirror] = manifestsOf(a, [MIRRORS], "Git");
+    await sites.run(5);
+    a.powerOff();
+    assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+    await sites.run(20);
+    b.powerOff();
+    sites.disks.pool(sites.starts.at(-1).node).volumes.clear();
+    for (const restore of restores) restore();
+    for (const site of [a, b]) site.powerOn();
+    await sites.run(40);
+    await a.admin.create(MIRRORS, mirror.object);
+    await sites.run(30);
+    const { phase, contactRequest, conditions } = a.record(GUEST).status;
+    assert.deepEqual([phase, conditions[0].reason, sites.runsAt], ["Promoting", "WaitsForPeer", ""]);
+    const annotations = { [WITHOUT_PEER_ANNOTATION]: contactRequest };
+    if (choice === "a") await edit(a, GUEST_MIRRORS, GUEST, { metadata: { annotations } });
+    await sites.run(1);
+    assert.equal(
+      await outcomeOf(sites, choice === "a" ? sites.promote(a) : sites.promote(b, "Unplanned")),
+      "Completed",
+    );
+    await sites.run(20);
+    assert.deepEqual([sites.runsAt, sites.violations], [choice, []]);
+  });
 
 it("a GuestMirror that was deleted after the restore stays deleted across a reboot", async () => {
   const promoted = await promote("mirror");

@@ -6,7 +6,7 @@
  * - status.restored-at-standby: an in-place Restore is Completed at a standby, where the mirror will overwrite it.
  */
 
-import { findCondition, GUEST_MIRRORS, type GuestMirror, RESTORES, type Restore } from "../../crds/index.ts";
+import { CLUSTERS, findCondition, GUEST_MIRRORS, type GuestMirror, RESTORES, type Restore } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { isAdopted } from "../cluster-objects.ts";
 import { numberOf } from "../disks/records.ts";
@@ -31,10 +31,12 @@ export class MirrorRules {
     this.#sites = sites;
   }
 
-  /** Whether the guest must stay stopped because the peer is unreachable or not adopted, and may have promoted it. */
+  /** Whether the guest must stay stopped because the peer is unreachable or cannot rule out that it promoted it. */
   awaitsPeer(cluster: World, guest: string): boolean {
     if (!waitsForPeer(this.#sites.record(cluster, guest))) return false;
-    return !this.#areConnected([...this.#disconnectedAt.keys()]) || !isAdopted(this.#sites.peerOf(cluster).api);
+    const { api } = this.#sites.peerOf(cluster);
+    const isRestored = findCondition(api.all(CLUSTERS)[0], "StoreWentBack")?.status === "True";
+    return !this.#areConnected([...this.#disconnectedAt.keys()]) || !isAdopted(api) || isRestored;
   }
 
   /**

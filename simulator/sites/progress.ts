@@ -17,6 +17,7 @@ import {
   GUEST_SNAPSHOTS,
   type GuestSnapshot,
   HA_RESOURCES,
+  isErased,
   RESTORES,
   type Restore,
 } from "../../crds/index.ts";
@@ -122,8 +123,27 @@ export class Progress {
   settled(): void {
     for (const { kind, cluster, guest, shown, needsPeer } of this.#remaining()) {
       const lacksPeer = needsPeer && !isAdopted(this.#sites.peerOf(cluster).api);
-      cluster.judge.check(kind, guest, { ...shown, ...(lacksPeer && { lacksPeer }) });
+      const awaitsChoice = needsPeer && this.#awaitsChoice(cluster, guest);
+      cluster.judge.check(kind, guest, {
+        ...shown,
+        ...(lacksPeer && { lacksPeer }),
+        ...(awaitsChoice && { awaitsChoice }),
+      });
     }
+  }
+
+  /** Whether the GuestMirror asks for a confirmation, because the peer has lost both a promotion and its disks. */
+  #awaitsChoice(cluster: World, guest: string): boolean {
+    const { disks } = this.#sites;
+    const record = this.#sites.record(cluster, guest);
+    const isOwn = (node: string) => {
+      const data = disks.at(node).startable(disks.writers.get(guest)?.volumes ?? []);
+      return data !== undefined && data.name === undefined;
+    };
+    const { names, judge } = this.#sites.peerOf(cluster);
+    const areLost = judge.ops.some(({ op, empty }) => op === "pool.mend" && empty === true) && !names.some(isOwn);
+    const isAsked = findCondition(record, "Ready")?.reason === "WaitsForPeer";
+    return isAsked && isErased(record?.status?.peer) && areLost;
   }
 
   #remaining(): Finding[] {
