@@ -62,6 +62,14 @@ describe("after an etcd restore", () => {
     assert.equal(waitsFor({ nodes: spoken(2000) }), undefined);
   });
 
+  test("a stopped guest is bound to its recorded node, if the backup has only one of a move's two writes", () => {
+    const boundIn = (before) =>
+      step(waiting(record(before, "n2")), view({ ...sign, nodes: spoken(2000) }), 5000).effects.find(
+        ({ type }) => type === "setNodeOwner",
+      )?.node;
+    assert.deepEqual(["Started", "Relocate", "Recovery", "Error"].map(boundIn), ["n2", "n2", "n2", undefined]);
+  });
+
   test("a guest whose Guest is deleted is recorded where it runs", () => {
     const nodes = spoken(2000, { n2: { guests: new Set(["web"]) } });
     const given = view({ ...sign, nodes, guests: {}, withoutGuest: new Map([["web", ["n2"]]]) });

@@ -163,7 +163,13 @@ function adoptReportedState(guest: string, world: World): GuestChange {
     const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
     // An etcd restore may bind a guest to a node with outdated disks. State `RequestStart` chooses its node again.
     const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
-    return hasRunElsewhere && wouldStart ? { ...asked, to: "RequestStart" } : asked;
+    // A move writes the HAResource and the Guest in turn, so the backup may contain only one of these writes.
+    const isTorn = view.owner !== record.node && !record.withoutHa && record.state !== "Error";
+    return {
+      ...asked,
+      ...(isTorn && { bind: record.node }),
+      ...(hasRunElsewhere && wouldStart && { to: "RequestStart" }),
+    };
   }
   if (others.length > 0) {
     const events = [haEvent("guest.runs-twice", guest, { nodes: [node, ...others].join(", ") })];
