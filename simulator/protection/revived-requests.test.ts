@@ -54,6 +54,17 @@ test("a revived promotion of a recovery point leaves the disk unchanged", async 
 });
 
 if (LONG) {
+  for (const at of [20.5, 26])
+    test(`a Restore to a new Guest completes again if etcd returns to second ${at}`, async () => {
+      const steps = { 8: op("backup.take"), 20: op("backup.restore", { as: "c1" }), 45: RESTORE };
+      const backUp = (world) => {
+        assert.equal(first(world, RESTORES).status.phase, "Running");
+        world.inject(BACKUP);
+      };
+      const world = await play({ ...steps, [at]: backUp }, 80);
+      assert.equal(first(world, RESTORES).status.phase, "Completed");
+    });
+
   test("a revived snapshot restore fails, and the next one succeeds", async () => {
     const answers = [];
     const note = (world) => answers.push(first(world, GUEST_SNAPSHOTS).status.restore);

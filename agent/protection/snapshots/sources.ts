@@ -137,6 +137,9 @@ export class GuestSources {
     // A user has made a FailoverTest's temporary guest permanent by removing its label. Exempt its disks from cleanup.
     else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
       await this.#keep({ ...fill, isTemporary: false });
+    // An etcd restore can erase the report, for which a Restore or FailoverTest waits.
+    if (fill?.isDone && !lacksDisks(guest) && guest.status?.source?.state !== "Filled")
+      await this.#reportFilled(guest, fill);
     if (!isWanted || guest.status?.vmid === undefined) return;
     try {
       if (fill?.isDone !== true && guest.status.source === undefined)
@@ -155,14 +158,18 @@ export class GuestSources {
    * Records in the Guest's status that its disks were created from `spec.source`. From then on, they are replicated and
    * migrated like the disks of any stopped guest.
    */
-  async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
-    const guest = await this.#updateStatus(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
+  async #finish(known: Guest, fill: Fill): Promise<void> {
+    const guest = await this.#reportFilled(known, fill);
     // If the guest has moved meanwhile, do not record these disks in its status: its new node creates its own.
     if (guest.status?.nodeName !== this.#options.node) return;
     const volumes = volumesOf(guest)
-      .filter(({ name }) => filled.includes(name))
+      .filter(({ name }) => fill.filled.includes(name))
       .map(({ name, storageName, size }) => ({ name, storageName, size }));
     await this.#options.guests.holds({ ...guest, status: { ...guest.status, volumes } }, false);
+  }
+
+  #reportFilled(guest: Guest, { dataTime }: Fill): Promise<Guest> {
+    return this.#updateStatus(guest, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
   }
 
   async #fill(guest: Guest, signal: AbortSignal): Promise<Fill> {
