@@ -128,6 +128,14 @@ it("a site that has lost its disks completes their release, but not while their 
     assert.equal(phaseWith(held), "Releasing");
 });
 
+it("a site returns the definition as its demotion begins, before its HAResource is disabled", () => {
+  const asking = { role: "Primary", phase: "Promoting", epoch: 2, obstacle: "its Guest is missing" };
+  const one = record("web", {}, { role: "Primary", phase: "Promoting", guestUid: "u", peer: asking });
+  const here = site({ guests: new Map([["web", guest()]]) });
+  const { phase, definition } = nextStatus(here, one, nothingGiven());
+  assert.deepEqual([phase, JSON.parse(definition).isStarted], ["Demoting", true]);
+});
+
 it("an erased promotion is recovered on the node with the newest disks, even if that reports last", () => {
   const inventories = [2, 3].map((run) => ({
     metadata: { name: `n${run}` },

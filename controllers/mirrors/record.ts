@@ -370,7 +370,9 @@ function definitionOf(
   if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
     return undefined;
   // The peer needs a definition to promote the guest again, after an etcd restore has erased its Guest.
-  const isAsked = phase === "Following" && peer?.phase === "Promoting" && peer.obstacle !== undefined;
+  // Record it as the demotion begins, before `forcedStop` disables the HAResource.
+  const isAsked =
+    (phase === "Demoting" || phase === "Following") && peer?.phase === "Promoting" && peer.obstacle !== undefined;
   if (isAsked || (phase === "Promoting" && isErased(peer))) return definition ?? returnedDefinition(site, record);
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
   // Do not read a just-promoted Guest into `status.definition`: it has yet to start, and would be recorded as stopped.
