@@ -65,6 +65,7 @@ export class NodeBackups {
   readonly #mutex = new KeyedMutex();
   #wanted = new Map<string, Task>();
   #here: { readonly of: readonly Guest[]; readonly guests: readonly Guest[] } | undefined;
+  #arrived = "";
   #signal: AbortSignal | undefined;
   #prepared: Promise<void> | undefined;
 
@@ -92,7 +93,9 @@ export class NodeBackups {
   async run(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
     this.#stores.start().catch(() => {});
+    const unsubscribe = this.#parts.caches.subscribe(() => this.#followGuests());
     if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    unsubscribe();
     await Promise.all([this.#queue.stop(), this.#stores.stop(), this.#backups.stop(), this.#restores.stop()]);
   }
 
@@ -134,6 +137,15 @@ export class NodeBackups {
     ]);
     const fingerprints = new Map([...this.#wanted].map(([key, { fingerprint }]) => [key, fingerprint]));
     this.#queue.sync(fingerprints, (key) => !this.#wanted.has(key));
+  }
+
+  /** Reconciles when a guest arrives or leaves, because its disks may bring snapshots that no Backup needs. */
+  #followGuests(): void {
+    if (!this.#backups.synced) return;
+    const arrived = this.#guestsHere().filter(({ status }) => status?.lastNodeName === this.#parts.node);
+    const before = this.#arrived;
+    this.#arrived = arrived.map(releaseKey).join();
+    if (this.#arrived !== before) this.#reconcile();
   }
 
   #closing(): [string, Task] {

@@ -39,7 +39,10 @@ export interface BackupParts
   > {
   /** The path of restic on the host. */
   readonly restic: string;
-  readonly caches: Pick<NodeCaches, "cluster" | "isAdopted" | "guest" | "guests" | "jobs" | "nodes" | "resource">;
+  readonly caches: Pick<
+    NodeCaches,
+    "cluster" | "isAdopted" | "guest" | "guests" | "jobs" | "nodes" | "resource" | "subscribe"
+  >;
   readonly storages: Pick<Storages, "of">;
   readonly sets: Pick<ConsistentSets, "close" | "list" | "open" | "release" | "take">;
 }

@@ -215,6 +215,7 @@ async function partsOf(site: Site): Promise<BackupParts> {
     restic: await resticBinary(),
     sets: new ConsistentSets({ host, clock }, { storage: (name) => storages.of(name), snapshotMutex }),
     caches: {
+      subscribe: () => () => {},
       cluster,
       isAdopted: () => true,
       jobs: () => [],
