@@ -45,6 +45,11 @@ describe("an isolated host whose peers have quorum", () => {
     assert.deepEqual(effectsOf({ guests: ended }, first.state, 3000), [{ type: "releaseLease", cause: "isolation" }]);
   });
 
+  it("also stops them if its agent has restarted since it lost quorum", () => {
+    assert.deepEqual(effectsOf({}, initialLrmState()), [{ type: "handOver", guest: "web", uid: "u1" }]);
+    assert.deepEqual(effectsOf({ replaced: undefined }, initialLrmState()), []);
+  });
+
   it("lets them run if none has a copy elsewhere, and ends no guest without HA", () => {
     const alone = { ...web, hasNoCopy: true } as const;
     assert.deepEqual(effectsOf({ guests: { web: alone } }), []);

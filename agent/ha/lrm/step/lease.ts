@@ -67,7 +67,9 @@ function lost({ state }: World): Change {
 function acquire(world: World): readonly Change[] {
   const { view, state, policy } = world;
   const { holder, epoch } = view.lease;
-  if (!view.quorate || !view.storeReadable) return [];
+  if (!view.storeReadable) return [];
+  // An agent that restarts on an isolated host still renews this boot's Lease, so it must also give the guests up.
+  if (!view.quorate) return holder === "self" && view.replaced === true ? [{ state: { epoch } }] : [];
   if (holder === "self") return [{ state: { epoch, idleRounds: 0 } }, ...activate(world)];
   const isWanted = policy.leaseIsHeartbeat || (activeGuests(world).length > 0 && !view.disarmed);
   const isFree = holder === "none" || holder === "missing";
