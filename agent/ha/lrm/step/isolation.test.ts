@@ -48,6 +48,8 @@ describe("an isolated host whose peers have quorum", () => {
   it("also stops them if its agent has restarted since it lost quorum", () => {
     assert.deepEqual(effectsOf({}, initialLrmState()), [{ type: "handOver", guest: "web", uid: "u1" }]);
     assert.deepEqual(effectsOf({ replaced: undefined }, initialLrmState()), []);
+    const unsent = { guests: { web: { ...web, running: false } } };
+    assert.deepEqual(effectsOf(unsent, initialLrmState()), [{ type: "handOver", guest: "web", uid: "u1" }]);
   });
 
   it("lets them run if none has a copy elsewhere, and ends no guest without HA", () => {

@@ -7,7 +7,16 @@ import { named } from "../../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { Milliseconds } from "./types.ts";
-import { begunWork, forceStops, guardedWorkRuns, holdsLease, mayRun, runningHere, type World } from "./world.ts";
+import {
+  activeGuests,
+  begunWork,
+  forceStops,
+  guardedWorkRuns,
+  holdsLease,
+  mayRun,
+  runningHere,
+  type World,
+} from "./world.ts";
 
 /** Time limit for a host without quorum to stop and replicate its guests. If a guest still runs, the host resets. */
 const ENDS_WITHIN: Milliseconds = 120_000;
@@ -26,7 +35,9 @@ export function relinquishGuests(world: World): readonly Change[] {
   const starting = mayRun(world).filter((id) => named(view.work, id)?.action === "start");
   // Before this host gives up its guests, `handOver` stops each running one and replicates its last writes. Include
   // guests whose start or migration was cancelled: they may already be stopped, with those writes still unsent.
-  const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world), ...starting])];
+  // The same holds for guests that an agent stopped just before it was killed.
+  const earlier = isolation === undefined ? stoppedActive(world) : (isolation.cancelled ?? []);
+  const cancelled = [...new Set([...earlier, ...cancelledRestarts(world), ...starting])];
   const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
   const ends = [...new Set([...runningHere(view), ...unsent])].filter(
     (id) => !guests.includes(id) && named(view.work, id) === undefined && !begun.includes(id),
@@ -50,6 +61,11 @@ export function relinquishGuests(world: World): readonly Change[] {
   if (now - since < ENDS_WITHIN) return [begins];
   const why = `no quorum, and guests could not be ended within ${ENDS_WITHIN / 1000} s`;
   return [begins, { effects: [{ type: "expireWatchdog", why }] }];
+}
+
+function stoppedActive(world: World): string[] {
+  const { guests, work } = world.view;
+  return activeGuests(world).filter((id) => named(guests, id)?.running === false && named(work, id) === undefined);
 }
 
 /** The HA guests whose non-live migration the LRM has just decided to cancel. */
