@@ -67,7 +67,7 @@ describe("after an etcd restore", () => {
       step(waiting(record(before, "n2")), view({ ...sign, nodes: spoken(2000) }), 5000).effects.find(
         ({ type }) => type === "setNodeOwner",
       )?.node;
-    assert.deepEqual(["Started", "Relocate", "Recovery", "Error"].map(boundIn), ["n2", "n2", "n2", undefined]);
+    assert.deepEqual(["Started", "Relocate", "Recovery", "Error"].map(boundIn), ["n2", "n2", undefined, undefined]);
   });
 
   test("a guest whose Guest is deleted is recorded where it runs", () => {

@@ -6,6 +6,7 @@ import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, Change, GuestChange } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
+import { isSuspended } from "./disarm.ts";
 import { haEvent } from "./events.ts";
 import type { CrmEffect, DecidedState, GuestRecord, GuestView, Milliseconds, StoreWentBackRecord } from "./types.ts";
 import type { World } from "./world.ts";
@@ -164,7 +165,9 @@ function adoptReportedState(guest: string, world: World): GuestChange {
     // An etcd restore may bind a guest to a node with outdated disks. State `RequestStart` chooses its node again.
     const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
     // A move writes the HAResource and the Guest in turn, so the backup may contain only one of these writes.
-    const isTorn = view.owner !== record.node && !record.withoutHa && record.state !== "Error";
+    // `Recovery` follows the Guest by itself, and users may rebind guests while HA is suspended.
+    const keepsBinding = record.withoutHa || ["Error", "Recovery"].includes(record.state) || isSuspended(world);
+    const isTorn = view.owner !== record.node && !keepsBinding;
     return {
       ...asked,
       ...(isTorn && { bind: record.node }),
