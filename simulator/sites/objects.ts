@@ -1,7 +1,8 @@
 /** Creates the ClusterPeers and Mirrors of a two-site scenario. */
-import { CLUSTER_PEERS, MIRRORS } from "../../crds/index.ts";
+import { CLUSTER_PEERS, GUEST_MIRRORS, GUESTS, MIRRORS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { create } from "../administration.ts";
+import { change, create } from "../administration.ts";
+import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import { storagesOf } from "../disks/objects.ts";
 import type { World } from "../world.ts";
@@ -42,6 +43,16 @@ export function createMirrors(sites: Sites, [guest, ...rest] = mirroredGuests(si
       );
   };
   poll();
+}
+
+/** After an etcd restore, GuestMirrors return in any order. Presets the vmid of one that has no copy to take it from. */
+export function presetVmid({ disks }: Sites, cluster: World, { type, before, after }: StoreWrite): void {
+  if (type.plural !== GUEST_MIRRORS.plural || before !== undefined || after === undefined) return;
+  const [volume] = disks.writers.get(after.metadata.name)?.volumes ?? [];
+  if (volume === undefined || !cluster.judge.ops.some(({ op }) => op === "store.restore")) return;
+  const isUsed = cluster.api.all(GUESTS).some(({ status }) => status?.vmid === volume.vmid);
+  if (!isUsed && !cluster.names.some((node) => disks.at(node).find(volume)))
+    change(cluster, GUEST_MIRRORS, after.metadata.name, { status: { vmid: volume.vmid } }, "status");
 }
 
 /** Creates a guest's Mirror, named after the guest. */

@@ -18,7 +18,7 @@ import { World } from "../world.ts";
 import { BoundedLoss } from "./bounded-loss.ts";
 import { SiteLink } from "./link.ts";
 import { MirrorRules } from "./mirror-rules.ts";
-import { createMirrors, pair } from "./objects.ts";
+import { createMirrors, pair, presetVmid } from "./objects.ts";
 import { castAtSites, operate } from "./operations.ts";
 import { Overlaps } from "./overlaps.ts";
 import { Progress } from "./progress.ts";
@@ -191,6 +191,7 @@ export class SiteWorld implements Sites {
     this.#mirrorRules.written(cluster, write);
     this.#progress.written(cluster, write);
     this.overlaps.written(write);
+    presetVmid(this, cluster, write);
   }
 
   #check(): void {
