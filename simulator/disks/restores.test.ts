@@ -64,6 +64,21 @@ describe("a guest that has moved since the backup of etcd", () => {
     assert.deepEqual(starts, [["node2", 0]]);
   });
 
+  it("shows its loss if its former host boots into the restore, and its last host stays off", async () => {
+    const steps = {
+      20: { op: "store.backup" },
+      22: [power(false, "node1"), { op: "transfer.link", node: "node3", up: false }],
+      90: [power(false, "node2", "node3"), controllersDie(10), { op: "transfer.link", node: "node3" }],
+      92: restore,
+      94: power(true, "node3"),
+      96: power(true, "node1"),
+    };
+    const guest = { jobs: { node2: { interval: 5 }, node3: { interval: 10 } } };
+    const { starts, resource } = await play({ guest, steps, until: 160 });
+    const [, lostSeconds] = starts.at(-1);
+    assert.ok(lostSeconds > 40 && resource.status.lastFailover.ageOfDataSeconds >= lostSeconds, starts.join(" "));
+  });
+
   it("gets no empty disks if the backup predates its first start", async () => {
     const want = (state) => ({ op: "service.want", service, state });
     const move = { ...MOVED[22], mode: "restart" };

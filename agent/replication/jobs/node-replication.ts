@@ -1,4 +1,5 @@
 import {
+  findCondition,
   type Guest,
   isNewestOn,
   MIGRATIONS,
@@ -6,6 +7,7 @@ import {
   pendingVolumes,
   RECOVERY_POINTS,
   type ReplicationJob,
+  STORE_WENT_BACK,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { WatchCache } from "../../../lib/kube/index.ts";
@@ -31,6 +33,7 @@ import { withoutPause } from "./without-pause.ts";
 
 export interface NodeReplicationOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "knowsLaterRun">;
+  readonly mayBeRestored: () => boolean;
   readonly drivers: Guests;
   readonly guests: GuestWatch;
   /** Whether the guest has no process on this node, and is not being started. */
@@ -120,6 +123,7 @@ export class NodeReplication {
       volumes: (guest) => storages.replicatedVolumes(guest),
       storage: (name) => storages.of(name),
       parts: (target, guest) => this.#parts(target, guest),
+      mayBeOutdated: (guest) => this.mayBeOutdated(guest),
     });
   }
 
@@ -127,6 +131,16 @@ export class NodeReplication {
   tick(signal: AbortSignal): void {
     // Do not replicate from objects that an etcd restore reverted: they may name a node with old data as the source.
     if (this.#options.caches.isAdopted()) this.#jobs.tick(signal);
+  }
+
+  /**
+   * Whether an etcd restore may hide that a stopped guest has run elsewhere. A replication run would then date its old
+   * disks as current, and a failover would show no loss.
+   */
+  mayBeOutdated(guest: string): boolean {
+    const { caches, guests, mayBeRestored } = this.#options;
+    const isUnsettled = mayBeRestored() || findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True";
+    return isUnsettled && guests.running(guest) !== true;
   }
 
   /** Runs the guest's job to `target` ahead of its schedule, if it has one. */

@@ -87,7 +87,7 @@ export class Sender {
 
   /** Starts the mirror runs that are due, and cancels obsolete ones, as after a change of epoch or receiving node. */
   reconcile(): void {
-    const { locks, slots } = this.#parts;
+    const { locks, replication, slots } = this.#parts;
     const ours = this.#parts.mirrors().flatMap((mirror) => {
       const guest = this.#parts.guestOf(mirror);
       return guest !== undefined && this.#isSource(mirror, guest) ? { mirror, guest, name: mirror.metadata.name } : [];
@@ -119,6 +119,7 @@ export class Sender {
         this.#done.get(name)?.beganMs,
       ]);
       if (why === undefined || !slots.isFree(kind) || !this.#tasks.isDue(name, fingerprint)) continue;
+      if (!this.#last.has(name) && replication.mayBeOutdated(name)) continue;
       if (kind === "Full" && locks.isHeld(name, "MigrationMemory")) continue;
       const lock = locks.tryAcquire(name, { operation: "Mirror" });
       if (lock === undefined) continue;
