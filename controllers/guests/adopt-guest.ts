@@ -126,12 +126,14 @@ function missingStorageOf(guest: Guest, missing: readonly FoundOnNode<string>[])
 }
 
 /** The Guest status that binds a guest to the node and disks that were found for it. */
-export function bindingOf({ node, vmid, uids, run, volumes }: GuestAdoption): AssignedStatus {
+export function bindingOf({ status }: Guest, { node, vmid, uids, run, volumes }: GuestAdoption): AssignedStatus {
   return {
     nodeName: node,
     ...(vmid !== undefined && { vmid }),
     ...(uids.length > 0 && { adoptedFrom: [...uids] }),
     ...(volumes && { volumes }),
+    // The host may fail before it reports. Without this field, every node would then seem to have the newest data.
+    ...(status?.lastNodeName === undefined && { lastNodeName: node }),
     ...(run !== undefined && { lastNodeName: node, run: { number: run } }),
   };
 }

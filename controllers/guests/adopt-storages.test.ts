@@ -20,7 +20,7 @@ function adopted(storageName, disks, annotations = {}, known = []) {
   const guest = { metadata: { name: "web", uid: "u", annotations }, spec: { vmid: 100, volumes } };
   const found = adoptGuest(guest, known, disks);
   if (typeof found === "string") return found;
-  const { nodeName, volumes: status } = bindingOf(found);
+  const { nodeName, volumes: status } = bindingOf(guest, found);
   // A lost disk must not pass for a new volume.
   if (status) assert.deepEqual(status[1], volumes[1]);
   return [nodeName, status?.[0].storageName];
@@ -34,14 +34,14 @@ test("an export from before a move finds the disk on its new storage", () => {
 test("a running guest keeps its disks, although no host has listed them", () => {
   const guest = { metadata: { name: "web", uid: "new" }, spec: { volumes: [{ name: "root", storageName: "old" }] } };
   const known = [{ node: "n1", what: { name: "web", running: true, vmid: 100, uids: ["u"] } }];
-  assert.deepEqual(bindingOf(adoptGuest(guest, known, [])).adoptedFrom, ["u"]);
+  assert.deepEqual(bindingOf(guest, adoptGuest(guest, known, [])).adoptedFrom, ["u"]);
 });
 
 test("a guest keeps the uids that its disks had before, but not those of a namesake", () => {
   const guest = { metadata: { name: "web", uid: "new" }, spec: { volumes: [{ name: "root", storageName: "old" }] } };
   const earlier = (uids, onDisk = "u") => {
     const known = [uids, ["other"]].map((uids, i) => ({ node: `n${i + 1}`, what: { name: "web", vmid: 100, uids } }));
-    return bindingOf(adoptGuest(guest, known, [disk("old", { run: 3, uid: onDisk })])).adoptedFrom;
+    return bindingOf(guest, adoptGuest(guest, known, [disk("old", { run: 3, uid: onDisk })])).adoptedFrom;
   };
   assert.deepEqual(earlier(["u", "first"]), ["u", "first"]);
   assert.deepEqual(earlier(["u", ..."abcdefghijklmnop"]), ["u", ..."abcdefghijklmno"]);

@@ -159,7 +159,9 @@ test("a guest that has disks is marked before it is bound to them, so that no em
     'Guest web: {"resourceVersion":"7","annotations":{"quorate.dev/provisioned":"true"}}',
   ]);
   const marked = { ...lost, metadata: { ...lost.metadata, annotations: { "quorate.dev/provisioned": "true" } } };
-  assert.deepEqual(of(marked).slice(2), ['Guest web: {"resourceVersion":"7","nodeName":"n1","vmid":100}']);
+  assert.deepEqual(of(marked).slice(2), [
+    'Guest web: {"resourceVersion":"7","nodeName":"n1","vmid":100,"lastNodeName":"n1"}',
+  ]);
 });
 
 test("a guest that was given disks is marked, and one that was bound by hand gets its number", () => {

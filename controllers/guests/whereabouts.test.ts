@@ -90,12 +90,16 @@ describe("a guest whose status was lost belongs where it was", () => {
   test("where it runs, with the vmid that the host remembers", () => {
     const guests = [{ name: "web", running: true, vmid: 100, uids: ["new"] }];
     const hosts = { n1: {}, n2: { guests, disks: [disk] } };
-    assert.deepEqual(given({ hosts, spec: { volumes: ROOT } }), { nodeName: "n2", vmid: 100 });
+    assert.deepEqual(given({ hosts, spec: { volumes: ROOT } }), { nodeName: "n2", lastNodeName: "n2", vmid: 100 });
   });
   test("where its disks are: they name this very object", () => {
     const hosts = { n1: { disks: [{ ...disk, replicaOf: "100-0" }] }, n2: { disks: [disk] } };
     const annotations = { "quorate.dev/provisioned": "true" };
-    assert.deepEqual(given({ hosts, annotations, spec: { volumes: ROOT } }), { nodeName: "n2", vmid: 100 });
+    assert.deepEqual(given({ hosts, annotations, spec: { volumes: ROOT } }), {
+      nodeName: "n2",
+      lastNodeName: "n2",
+      vmid: 100,
+    });
   });
   test("where its HAResource has it, also when that host is gone: HA decides what comes next", () =>
     assert.deepEqual(given({ silent: ["n3"], resource: { nodeName: "n3" } }), { nodeName: "n3" }));
@@ -233,7 +237,11 @@ describe("a guest that was recreated", () => {
   test("ignores an earlier start-as-new decision once it has had disks", () => {
     const annotations = { "quorate.dev/adopt": "new/new" };
     const hosts = { n1: { disks: [disk] }, n2: { guests, disks: [] } };
-    assert.deepEqual(given({ ...told, hosts, annotations, status: { vmid: 100 } }), { nodeName: "n1", vmid: 100 });
+    assert.deepEqual(given({ ...told, hosts, annotations, status: { vmid: 100 } }), {
+      nodeName: "n1",
+      lastNodeName: "n1",
+      vmid: 100,
+    });
     assert.match(says({ ...told, annotations: { ...annotations, "quorate.dev/provisioned": "true" } }), /^NotAdopted/);
   });
   test("is never new while the earlier one runs", () => {
@@ -246,6 +254,6 @@ describe("a guest that was recreated", () => {
   });
   test("is bound at once where it runs, when it has no disks", () => {
     const hosts = { n1: {}, n2: { guests: [{ name: "web", running: true, vmid: 100, uids: ["old"] }] } };
-    assert.deepEqual(given({ hosts, resource: { nodeName: "n2" } }), { nodeName: "n2", vmid: 100 });
+    assert.deepEqual(given({ hosts, resource: { nodeName: "n2" } }), { nodeName: "n2", lastNodeName: "n2", vmid: 100 });
   });
 });

@@ -183,7 +183,7 @@ function onHost(
     const message = `${node} has disks of vmid ${vmid} that name no Guest. If other software made them, apply the Guest with spec.source.importedFrom. To take them without its checks: ${adoptCommand(guest)}`;
     return { is: "NotAdopted", message };
   }
-  return { is: "Known", given: bindingOf(found) };
+  return { is: "Known", given: bindingOf(guest, found) };
 }
 
 /** Decides the binding of a guest that no responding host has reported. */

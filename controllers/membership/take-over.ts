@@ -56,7 +56,7 @@ function takeGuest(guest: Guest, adoption: GuestAdoption): Work {
   const marked = { metadata: { uid, annotations: { [PROVISIONED_ANNOTATION]: "true" } } };
   const isMarked = vmid === undefined || annotations?.[PROVISIONED_ANNOTATION] !== undefined;
   return inOrder(
-    isBound ? NOTHING : bind(guest, bindingOf(adoption), MANAGERS.membership),
+    isBound ? NOTHING : bind(guest, bindingOf(guest, adoption), MANAGERS.membership),
     isMarked ? NOTHING : patch(GUESTS, guest.metadata, marked, MANAGERS.membership),
   );
 }
