@@ -228,6 +228,7 @@ describe("a guest that was recreated", () => {
     assert.match(says(told), /^NotAdopted: n2 has .*vmid 100.* kubectl quorate adopt web -n lab.* --as-new$/);
     assert.deepEqual(given({ ...told, annotations: { "quorate.dev/adopt": "new" } }), {
       nodeName: "n2",
+      lastNodeName: "n2",
       vmid: 100,
       adoptedFrom: ["old"],
     });
