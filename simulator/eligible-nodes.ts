@@ -7,7 +7,7 @@ import type { Stage } from "./stage.ts";
  * The hosts on which HARules and HAGroups allow the guest, with every other guest left where it is.
  * @param onlyStarted ignore guests that should not run
  */
-export function allowedNodes(
+function allowedNodes(
   guest: string,
   { scenario, api, nodes }: Pick<Stage, "scenario" | "api" | "nodes">,
   onlyStarted = false,

@@ -16,7 +16,7 @@ import {
 import { LEASES, leaseHolder, NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
-import { allowedNodes, eligibleNodes } from "./eligible-nodes.ts";
+import { eligibleNodes } from "./eligible-nodes.ts";
 import { START_MS } from "./host/guest-units.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
@@ -331,12 +331,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "pinned-to-lost-disks": {
     rules: /^(data\.unused|guest\.not-running)/,
-    because: "its rules allow only the node of its last run, which has lost the disks and accepts no copy",
+    because: "the only running host that its rules allow ran it last, has lost the disks, and accepts no copy",
     see: "reference/ha.md#which-data-a-guest-starts-from",
     isHarmful: true,
     applies: ({ subject: name, details, world, ops }) => {
       const last = world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.lastNodeName ?? "";
-      const allowed = allowedNodes(name, world, true);
+      const allowed = eligibleNodes(name, world, true);
       const isPinned = allowed.length === 1 && allowed[0]?.name === last;
       const wasEmptied = ops.some(({ op, node, empty }) => op === "pool.mend" && node === last && empty === true);
       if (details.state !== "Recovery" || !isPinned || !wasEmptied) return false;
