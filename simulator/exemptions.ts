@@ -374,11 +374,15 @@ function hasOtherProof({ details: { unfenced }, world: { api, fenceDevices } }: 
   return hasDevice || metadata?.annotations?.[HOST_OFF_ANNOTATION] !== undefined;
 }
 
-function waitsInStartOrder({ subject, details, world: { recorder } }: Case): boolean {
+function waitsInStartOrder({ subject, details, world: { recorder, time } }: Case): boolean {
   const wait = recorder.events.findLast(
     (event) => event.subject === subject && ["boot.waits", "data.start"].includes(event.kind),
   );
-  if (wait?.kind !== "boot.waits" || details.state !== "Started") return false;
+  if (wait?.kind !== "boot.waits") return false;
+  // The host finds out only in the guest's turn that it lacks the newest data.
+  const turn = recorder.events.slice(wait.i).find((event) => event.subject === subject && event.kind === "start.begin");
+  const isRefused = details.state === "Recovery" && turn !== undefined && time.now - turn.t * 1000 < KNOWN_MS;
+  if (details.state !== "Started" && !isRefused) return false;
   const passed = recorder.events.slice(wait.i).filter(({ kind, at }) => kind === "boot.passed-over" && at === wait.at);
   return Number(details.lateMs) < (new Set(passed.map(({ t }) => t)).size + 1) * GRACE_MS;
 }

@@ -91,7 +91,9 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
  */
 function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
-  const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest.metadata.name);
+  const jobs = api
+    .all(REPLICATION_JOBS)
+    .filter(({ spec, metadata }) => spec.guestName === guest.metadata.name && !metadata.deletionTimestamp);
   const updated = [guest.status?.nodeName, ...jobs.map(({ status }) => status?.targetNodeName)];
   return disks.pools.flatMap((pool) =>
     ids.flatMap((id) => {
