@@ -380,8 +380,10 @@ function waitsInStartOrder({ subject, details, world: { recorder, time } }: Case
   );
   if (wait?.kind !== "boot.waits") return false;
   // The host finds out only in the guest's turn that it lacks the newest data.
-  const turn = recorder.events.slice(wait.i).find((event) => event.subject === subject && event.kind === "start.begin");
-  const isRefused = details.state === "Recovery" && turn !== undefined && time.now - turn.t * 1000 < KNOWN_MS;
+  const refusal = recorder.events
+    .slice(wait.i)
+    .find((event) => event.subject === subject && event.kind === "service.data.refused");
+  const isRefused = refusal !== undefined && time.now - refusal.t * 1000 < KNOWN_MS;
   if (details.state !== "Started" && !isRefused) return false;
   const passed = recorder.events.slice(wait.i).filter(({ kind, at }) => kind === "boot.passed-over" && at === wait.at);
   return Number(details.lateMs) < (new Set(passed.map(({ t }) => t)).size + 1) * GRACE_MS;
