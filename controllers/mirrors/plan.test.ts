@@ -136,6 +136,18 @@ it("a site returns the definition as its demotion begins, before its HAResource 
   assert.deepEqual([phase, JSON.parse(definition).isStarted], ["Demoting", true]);
 });
 
+it("if both sites are standbys, the node on which the guest last ran comes before the copies", () => {
+  const nodes = ["n1", "n2"].map((name) => ({ metadata: { name }, spec: {} }));
+  const copy = { name: "n1", role: "Standby", dataTime: NOW };
+  const one = record("web", {}, { epoch: 3, vmid: 100, nodeNames: ["n1"], nodes: [copy], peer: { role: "Standby" } });
+  const firstWith = (mirrorEpoch) => {
+    const disks = [{ vmid: 100, uid: "id-web", role: "Own", mirrorEpoch }];
+    const here = site({ nodes, alive: ["n1", "n2"], inventories: [{ metadata: { name: "n2" }, status: { disks } }] });
+    return holders(here, one, [], true, new Map())[0];
+  };
+  assert.deepEqual([3, 1].map(firstWith), ["n2", "n1"]);
+});
+
 it("an erased promotion is recovered on the node with the newest disks, even if that reports last", () => {
   const inventories = [2, 3].map((run) => ({
     metadata: { name: `n${run}` },

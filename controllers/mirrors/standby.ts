@@ -60,7 +60,7 @@ export function holders(
   isUrgent: boolean,
   load: Map<string, number>,
 ): string[] {
-  const { nodeNames: had = [], nodes: held = [], peer } = record.status ?? {};
+  const { nodeNames: had = [], nodes: held = [], peer, epoch } = record.status ?? {};
   const { nodeNames: allowed, copies = 1 } = peerOf(site, record)?.spec.accept ?? {};
   const fitting = eligibleNodes(site, volumes, allowed).filter(
     (name) => site.alive.includes(name) || (had.includes(name) && !isUrgent && !site.isLost(name)),
@@ -83,9 +83,18 @@ export function holders(
       ? !hasNewest(node) && !isConverting(entryOf(node))
       : (isEmpty(node) && fitting.some(hasNewest)) || isBehind(node);
   const keepsOrder = fitting.some((node) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node)));
+  // After an etcd restore, a standby can have the disks on which the guest ran in this epoch. They have no data time
+  // until they are converted, which only the first node does.
+  const disks = mirroredDisks(site, record);
+  const ranLast = (node: string) =>
+    peer?.role !== "Primary" &&
+    disks[0]?.nodeName === node &&
+    disks[0].role === "Own" &&
+    disks[0].mirrorEpoch === epoch;
   const ranked = fitting.toSorted(
     (a, b) =>
       Number(hasLast(b)) - Number(hasLast(a)) ||
+      Number(ranLast(b)) - Number(ranLast(a)) ||
       (keepsOrder ? place(a) - place(b) : 0) ||
       dataMs(b) - dataMs(a) ||
       place(a) - place(b) ||
@@ -93,7 +102,7 @@ export function holders(
       a.localeCompare(b),
   );
   const isFixed = isUrgent || last !== undefined || isConverting(entryOf(ranked[0] ?? ""));
-  const chosen = (isFixed ? ranked : withBaseFirst(ranked, mirroredDisks(site, record))).slice(0, copies);
+  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks)).slice(0, copies);
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];
 }

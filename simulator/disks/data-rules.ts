@@ -124,8 +124,7 @@ export class DataRules implements DiskObserver {
     const lostMs = missingSpan(content, newest);
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.start", { subject: name, ...shown });
-    // An unplanned promotion sets `newest` back to its copy. A start with every write of the guest still loses nothing.
-    const isLoss = content !== newest && !(numberOf(content) === guest.highest && includes(content, newest));
+    const isLoss = content !== newest;
     const better = isLoss && this.#newerHolder(guest, content);
     this.#judge.check(
       "data.not-newest",

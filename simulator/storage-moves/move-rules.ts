@@ -93,7 +93,9 @@ function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest)
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
   const jobs = api
     .all(REPLICATION_JOBS)
-    .filter(({ spec, metadata }) => spec.guestName === guest.metadata.name && !metadata.deletionTimestamp);
+    .filter(
+      (job) => job.spec.guestName === guest.metadata.name && findCondition(job, "CopiesRemoved")?.status !== "False",
+    );
   const updated = [guest.status?.nodeName, ...jobs.map(({ status }) => status?.targetNodeName)];
   return disks.pools.flatMap((pool) =>
     ids.flatMap((id) => {
