@@ -12,13 +12,21 @@ const writers = (sources: readonly Source[]) =>
       !/\/types\.ts$/.test(file),
   );
 
+/** The Prometheus type that each function of lib/kube/metrics.ts creates. */
+const METRIC_TYPES: Readonly<Record<string, string>> = {
+  counter: "counter",
+  objectCounter: "counter",
+  gauge: "gauge",
+  histogram: "histogram",
+};
+
 export function metricEntries(sources: readonly Source[]): string[] {
   return sources.flatMap((source) =>
-    callsOf(source, ["counter", "gauge", "histogram"]).flatMap(({ name: type, args: [first, , labels] }) => {
+    callsOf(source, Object.keys(METRIC_TYPES)).flatMap(({ name: factory, args: [first, , labels] }) => {
       const name = textOf(first);
       if (name === undefined) return [];
       const each = textsIn(resolved(source, labels)).map((label) => `metric ${name} label ${label}`);
-      return [`metric ${name} ${type}`, ...each];
+      return [`metric ${name} ${METRIC_TYPES[factory]}`, ...each];
     }),
   );
 }
