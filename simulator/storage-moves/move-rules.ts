@@ -91,11 +91,7 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
  */
 function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
-  const jobs = api
-    .all(REPLICATION_JOBS)
-    .filter(
-      (job) => job.spec.guestName === guest.metadata.name && findCondition(job, "CopiesRemoved")?.status !== "False",
-    );
+  const jobs = api.all(REPLICATION_JOBS).filter((job) => job.spec.guestName === guest.metadata.name);
   const updated = [guest.status?.nodeName, ...jobs.map(({ status }) => status?.targetNodeName)];
   return disks.pools.flatMap((pool) =>
     ids.flatMap((id) => {

@@ -75,6 +75,29 @@ test("a copy on a former storage is set aside, unless it may have the newest dat
   assert.equal(setAside.mock.callCount(), 1);
 });
 
+test("a copy from an interrupted move to the current storage is set aside, unless it is newer", async () => {
+  const calls = [];
+  const volume = (id, run) => ({
+    id: root,
+    exists: true,
+    stamp: { run },
+    versions: [{ id, name: id, stamp: { run } }],
+  });
+  const removeWith = (disk) =>
+    removeCopies({
+      ...{ job, source: "n1", targets: ["n2"], nodes: ["n1", "n2"], volumes: [root], strayStorages: [root.storage] },
+      storage: () => ({ inspect: async () => [disk] }),
+      client: async () => ({
+        describe: async () => [{ ...volume("first attempt", 2), replicaOf: job }],
+        setAside: async () => calls.push("setAside"),
+        remove: async () => calls.push("remove"),
+      }),
+    });
+  await assert.rejects(removeWith(volume("second attempt", 1)), { reason: "NoCommonBase" });
+  await removeWith(volume("second attempt", 3));
+  assert.deepEqual(calls, ["setAside", "remove"]);
+});
+
 const losses: [what: string, reason: string, after: (nodes: ToyNodes) => unknown][] = [
   ["is missing", "StorageMissing", () => {}],
   ["was recreated empty", "DataMissing", ({ n1 }) => mkdirSync(n1.path)],

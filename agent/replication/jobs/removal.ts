@@ -15,7 +15,7 @@ import {
   volumeName,
 } from "../../storage/drivers/index.ts";
 import { type AgentJobStatus, condition, nodesOf, ownedBefore, targetOf } from "./job-status.ts";
-import { type ConflictReason, mayBeRollbackArtifact, planVolume } from "./planner.ts";
+import { type ConflictReason, mayBeRollbackArtifact, planVolume, type VolumePlan } from "./planner.ts";
 import type { ReplicationTarget } from "./target.ts";
 
 /**
@@ -191,7 +191,12 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
     for (const [node, client] of clients) {
       const copies = await client.describe(volumes);
       const disks = await inspectVolumes(volumes, (volume) => driverOf(parts, volume));
-      const [disk] = disks.filter((each, i) => !isRedundant(parts, each, copies[i], node));
+      // `setStraysAside` keeps a copy from an interrupted storage move.
+      const isStray = (disk: VolumeState, i: number) =>
+        parts.strayStorages?.includes(volumes[i]?.storage ?? "") &&
+        supersedes(disk, copies[i]) &&
+        isUnrelated(disk, copies[i]);
+      const [disk] = disks.filter((each, i) => !isStray(each, i) && !isRedundant(parts, each, copies[i], node));
       if (disk !== undefined) written.push({ node, name: volumeName(disk.id) });
     }
     return written;
@@ -207,8 +212,8 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
   for (const [node, client] of clients)
     for (const volume of volumes) {
       try {
-        await client.remove(job, volume);
         await setStraysAside(parts, client, volume, node);
+        await client.remove(job, volume);
       } catch (error) {
         const { reason, message } = classify(error);
         if (reason !== "NotOurs" && reason !== "OtherGuest") throw error;
@@ -237,9 +242,7 @@ function isRedundant(
     new QuorateError(reason, `no copy is removed: ${volumeName(disk.id)} on ${node} ${why}`);
   if (!disk.exists || disk.replicaOf !== undefined)
     throw refusal("DataMissing", `may be all that is left, because ${source} does not have the guest's own disk`);
-  // Omit `encrypted`, or `planVolume` might report `EncryptedSource` instead of comparing the snapshots.
-  const { encrypted: _, ...data } = disk;
-  const plan = planVolume(data, copy);
+  const plan = compare(disk, copy);
   const why = `has data that the guest's disk on ${source} lacks`;
   if (plan.kind === "conflict") throw refusal(plan.reason, why);
   if (plan.kind !== "incremental") return true;
@@ -247,14 +250,31 @@ function isRedundant(
   return (copy.writtenBytes ?? 0) === 0;
 }
 
+/** Omits `encrypted`, or `planVolume` might report `EncryptedSource` instead of comparing the snapshots. */
+function compare({ encrypted: _, ...disk }: VolumeState, copy: VolumeState): VolumePlan {
+  return planVolume(disk, copy);
+}
+
+/** Whether the copy is from an earlier attempt to move the disk: it has no snapshot in common with it. */
+function isUnrelated(disk: VolumeState, copy: VolumeState | undefined): boolean {
+  const plan = copy && compare(disk, copy);
+  return plan?.kind === "conflict" && plan.reason === "NoCommonBase";
+}
+
+/** Whether `disk` is the guest's own, and from a run at least as late as the copy. */
+function supersedes(disk: VolumeState | undefined, copy: VolumeState | undefined): boolean {
+  const isOwn = disk?.exists === true && disk.replicaOf === undefined;
+  return isOwn && (disk.stamp?.run ?? 0) >= (copy?.versions.at(-1)?.stamp?.run ?? 0);
+}
+
 /**
- * Cleans up the old copies that `node` still has on storages from which the volume has moved. They become recovery
- * points, because they may share no snapshot with the guest's disk, and so cannot be proven redundant.
+ * Cleans up the copies that storage moves left on `node`: on a former storage, or from an interrupted move to the
+ * current one. They become recovery points, because without a common snapshot they cannot be proven redundant.
  * @throws QuorateError if such a copy may have the newest data
  */
 async function setStraysAside(parts: RemovalParts, client: Client, volume: GuestVolume, node: string): Promise<void> {
   const { job, source, strayStorages = [] } = parts;
-  for (const storage of strayStorages.filter((each) => each !== volume.storage && !parts.storage(each)?.shared)) {
+  for (const storage of strayStorages.filter((each) => !parts.storage(each)?.shared)) {
     const stray = { ...volume, storage };
     const [copy] = await client.describe([stray]).catch((error: unknown) => {
       if (classify(error).reason !== "StorageMissing") throw error;
@@ -263,8 +283,8 @@ async function setStraysAside(parts: RemovalParts, client: Client, volume: Guest
     if (copy?.partial !== undefined && !copy.exists) await client.remove(job, stray);
     if (copy?.exists !== true || copy.replicaOf !== job) continue;
     const [disk] = await driverOf(parts, volume).inspect([volume]);
-    const isNewer = (copy.versions.at(-1)?.stamp?.run ?? 0) > (disk?.stamp?.run ?? 0);
-    if (disk?.exists !== true || disk.replicaOf !== undefined || isNewer) {
+    if (storage === volume.storage && disk !== undefined && !isUnrelated(disk, copy)) continue;
+    if (!supersedes(disk, copy)) {
       const message = `${volumeName(volume)} on storage "${storage}" of ${node} has data that ${source} lacks`;
       throw new QuorateError("DataMissing", message);
     }
