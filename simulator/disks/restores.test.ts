@@ -1,7 +1,7 @@
 /** Histories in which the objects or a clock misstate where the newest data are, or how old a copy is. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CLUSTERS, findCondition, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
+import { CLUSTERS, DISK_INVENTORIES, findCondition, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { makeWorld } from "../make-world.ts";
 import { parseScenario } from "../scenario.ts";
@@ -77,6 +77,25 @@ describe("a guest that has moved since the backup of etcd", () => {
     const { starts, resource } = await play({ guest, steps, until: 160 });
     const [, lostSeconds] = starts.at(-1);
     assert.ok(lostSeconds > 40 && resource.status.lastFailover.ageOfDataSeconds >= lostSeconds, starts.join(" "));
+  });
+
+  it("has no old disks dated as current by a former host that boots into the restore and is isolated", async () => {
+    const steps = {
+      20: { op: "store.backup" },
+      22: [power(false, "node1"), { op: "transfer.link", node: "node3", up: false }],
+      60: [power(false, "node2", "node3"), controllersDie(60), { op: "transfer.link", node: "node3" }],
+      61: ["node4", "node5"].map((node) => ({ op: "agent.kill", node })),
+      62: restore,
+      64: power(true, "node3"),
+      66: power(true, "node1"),
+      75: { op: "node.ring", node: "node1", up: false },
+      76: ["node4", "node5"].map((node) => ({ op: "agent.start", node })),
+    };
+    const guest = { jobs: { node2: { interval: 5 }, node3: { interval: 10 } } };
+    const world = await worldOf({ hosts: [...THREE, "node4", "node5"], guest, steps, until: 95 });
+    assert.ok((await world.run()).some(({ kind }) => kind === "isolation.given-up"));
+    const times = world.api.all(DISK_INVENTORIES).flatMap(({ status }) => status.disks.map((disk) => disk.dataTime));
+    assert.ok(times.length === 3 && !times.some((time) => time > "2026-01-01T00:01:00Z"), times.join());
   });
 
   it("gets no empty disks if the backup predates its first start", async () => {

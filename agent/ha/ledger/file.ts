@@ -8,6 +8,8 @@ export interface StoredLedger {
   readonly renewals: number;
   /** The id of the last boot in which this host ruled out an etcd restore, by comparing with enough other hosts. */
   readonly verifiedBootId?: string | undefined;
+  /** Like `verifiedBootId`, but kept when the check must be repeated. No later boot has started a guest. */
+  readonly activeBootId?: string | undefined;
   /** The nodes missing from corosync when this host last had quorum. Unset until the first etcd restore check. */
   readonly absent?: readonly string[] | undefined;
   /** One entry per Guest, least recently changed first. */
@@ -26,7 +28,13 @@ const ENTRY = record({
   spent: optional(list(text)),
 });
 const LEDGER = new StateFile<StoredLedger>(
-  record({ renewals: count, verifiedBootId: optional(text), absent: optional(list(text)), guests: list(ENTRY) }),
+  record({
+    renewals: count,
+    verifiedBootId: optional(text),
+    activeBootId: optional(text),
+    absent: optional(list(text)),
+    guests: list(ENTRY),
+  }),
   ON_DAMAGE,
 );
 

@@ -105,8 +105,15 @@ export class Ledger {
 
   setVerification(verifiedBootId: string | undefined, absent: readonly string[]): void {
     if (isDeepStrictEqual(this.verification, { verifiedBootId, absent })) return;
-    this.#header = { ...this.#header, verifiedBootId, absent };
+    const activeBootId = verifiedBootId ?? this.#header.verifiedBootId;
+    this.#header = { ...this.#header, verifiedBootId, activeBootId, absent };
     this.recordChange();
+  }
+
+  /** Whether the host has rebooted since it last ruled out an etcd restore. It has then started no guest yet. */
+  isNewBoot(bootId: string): boolean {
+    const { verifiedBootId, activeBootId } = this.#header;
+    return (verifiedBootId ?? activeBootId ?? bootId) !== bootId;
   }
 
   /** Lease annotations: the next renewal count, and the ledger entries that are newer than their objects. */

@@ -32,7 +32,7 @@ import type { Transport } from "./transport.ts";
 import { withoutPause } from "./without-pause.ts";
 
 export interface NodeReplicationOptions extends NodeContext {
-  readonly ledger: Pick<Ledger, "knowsLaterRun">;
+  readonly ledger: Pick<Ledger, "knowsLaterRun" | "isNewBoot">;
   readonly mayBeRestored: () => boolean;
   readonly drivers: Guests;
   readonly guests: GuestWatch;
@@ -357,8 +357,10 @@ export class NodeReplication {
    * not answer promptly or have no copy yet. Never throws.
    */
   async finalSync(guest: Guest, signal: AbortSignal): Promise<void> {
-    const { node, caches, clock } = this.#options;
-    if (this.#options.locks.isHeld(guest.metadata.name, "Standby", "Activation")) return;
+    const { node, caches, clock, host, ledger, locks } = this.#options;
+    // Disks from before the boot may be outdated, and a run would date them as current: see `mayBeOutdated`.
+    if (ledger.isNewBoot(await host.bootId())) return;
+    if (locks.isHeld(guest.metadata.name, "Standby", "Activation")) return;
     const mirrored = this.#receiver.mirrored?.finalSync(guest.metadata.name, signal);
     const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
     const over = new AbortController();
