@@ -277,7 +277,7 @@ async function setStraysAside(parts: RemovalParts, client: Client, volume: Guest
   for (const storage of strayStorages.filter((each) => !parts.storage(each)?.shared)) {
     const stray = { ...volume, storage };
     const [copy] = await client.describe([stray]).catch((error: unknown) => {
-      if (classify(error).reason !== "StorageMissing") throw error;
+      if (storage === volume.storage || classify(error).reason !== "StorageMissing") throw error;
       return [];
     });
     if (copy?.partial !== undefined && !copy.exists) await client.remove(job, stray);
