@@ -39,6 +39,7 @@ function owner(
     abortReceives: async () => undefined,
     sendVolumes: async () => assert.fail("old data must not be sent"),
     finalSync: async () => [],
+    mayRun: () => true,
     permit: () => permitFor(() => guest),
   });
 }
@@ -258,6 +259,7 @@ class Node {
       abortReceives: async () => undefined,
       sendVolumes: async () => assert.fail("old data must not be sent"),
       finalSync: async () => [],
+      mayRun: () => true,
       permit: () => permitFor(() => this.object),
     });
     this.owner.storages.played = () => ({
@@ -516,6 +518,7 @@ class Announced {
       abortReceives: async () => undefined,
       sendVolumes: async () => undefined,
       finalSync: async () => [],
+      mayRun: () => true,
     });
   }
 }

@@ -105,7 +105,7 @@ export class Ledger {
 
   setVerification(verifiedBootId: string | undefined, absent: readonly string[]): void {
     if (isDeepStrictEqual(this.verification, { verifiedBootId, absent })) return;
-    const activeBootId = verifiedBootId ?? this.#header.verifiedBootId;
+    const activeBootId = verifiedBootId ?? this.#header.verifiedBootId ?? this.#header.activeBootId;
     this.#header = { ...this.#header, verifiedBootId, activeBootId, absent };
     this.recordChange();
   }

@@ -143,6 +143,11 @@ export class NodeReplication {
     return isUnsettled && guests.running(guest) !== true;
   }
 
+  /** Whether this boot has never ruled out an etcd restore. Unlike `mayBeOutdated`, false after an agent restart. */
+  async isNewBoot(): Promise<boolean> {
+    return this.#options.ledger.isNewBoot(await this.#options.host.bootId());
+  }
+
   /** Runs the guest's job to `target` ahead of its schedule, if it has one. */
   requestRun(guest: Guest, target: string): void {
     const job = this.#jobTo(target, guest);
@@ -357,9 +362,7 @@ export class NodeReplication {
    * not answer promptly or have no copy yet. Never throws.
    */
   async finalSync(guest: Guest, signal: AbortSignal): Promise<void> {
-    const { node, caches, clock, host, ledger, locks } = this.#options;
-    // Disks from before the boot may be outdated, and a run would date them as current: see `mayBeOutdated`.
-    if (ledger.isNewBoot(await host.bootId())) return;
+    const { node, caches, clock, locks } = this.#options;
     if (locks.isHeld(guest.metadata.name, "Standby", "Activation")) return;
     const mirrored = this.#receiver.mirrored?.finalSync(guest.metadata.name, signal);
     const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
