@@ -1,5 +1,5 @@
 /** Earlier releases, taken from the history of this repository. */
-import { existsSync, globSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { execa } from "execa";
 import { imageConfig, programVersion } from "../../hack/image/index.ts";
@@ -43,6 +43,10 @@ export async function installRelease(lab: Lab, commit: string): Promise<Installe
   const module = (await import(join(folder, file))) as { Installed: typeof Installed };
   // A release would compile its own Helm.
   process.env.KUBEBUILDER_ASSETS ||= dirname((await ensureBinaries(["helm"])).helm);
+  // The previews apply their lab's policy as v1, which needs Kubernetes 1.36. Every lab serves v1beta1.
+  const policy = join(folder, dirname(file), "plain-clusters.yaml");
+  if (!NUMBERED.includes(commit))
+    writeFileSync(policy, readFileSync(policy, "utf8").replace(/k8s\.io\/v1$/gm, "$&beta1"));
   return module.Installed.install(lab);
 }
 
