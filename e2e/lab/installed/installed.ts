@@ -362,7 +362,8 @@ const KERNEL_MESSAGE = /\[ *\d+\.\d{6}\] [^\n]*\n/g;
 
 /**
  * Runs one line on a console. Quotes split the typed markers, so that the terminal's echo does not match them.
- * @param runMs the further time for a line that has begun within `answerMs`. Typing it again would run it twice.
+ * The line is typed only once the shell answers. A booting or busy guest would queue it, and run it with each retry.
+ * @param runMs the further time for the line, if the shell has answered within `answerMs`
  */
 async function typeInto(host: LabHost, socket: string, line: string, answerMs: number, runMs: number): Promise<string> {
   const [program = "", ...args] = [...host.attachCommand(), "socat", "-t0", "-", `UNIX-CONNECT:${socket}`];
@@ -370,16 +371,21 @@ async function typeInto(host: LabHost, socket: string, line: string, answerMs: n
   // The late answer to an earlier line must not count.
   const mark = randomUUID().slice(0, 7);
   const answer = new RegExp(`${mark}-BEGIN\\r?\\n(.*?)${mark}-END (\\d+)`, "s");
-  relay.stdin.on("error", () => undefined).write(`\necho ${mark}-"BEGIN"; ${line}; echo ${mark}-"END" $?\n`);
+  relay.stdin.on("error", () => undefined).write(`\necho ${mark}-"IDLE"\n`);
   let seen = "";
+  let isTyped = false;
   const silence = () => new Error(`no answer on the console; it showed: ${seen.slice(-200)}`);
   const giveUp = () => relay.stdout.destroy(silence());
   let timer = setTimeout(() => {
-    timer = setTimeout(giveUp, seen.includes(`${mark}-BEGIN`) ? runMs : 0);
+    timer = setTimeout(giveUp, isTyped ? runMs : 0);
   }, answerMs);
   try {
     for await (const data of relay.stdout.setEncoding("utf8")) {
       seen += data;
+      if (!isTyped && seen.includes(`${mark}-IDLE`)) {
+        isTyped = true;
+        relay.stdin.write(`echo ${mark}-"BEGIN"; ${line}; echo ${mark}-"END" $?\n`);
+      }
       const [, text = "", status] = answer.exec(seen.replace(KERNEL_MESSAGE, "")) ?? [];
       if (status === "0") return text.replaceAll("\r", "").replace(READY, "").trimEnd();
       if (status !== undefined) throw new Error(`"${line}" failed in the guest (exit ${status}): ${text}`);
