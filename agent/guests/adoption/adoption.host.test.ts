@@ -205,7 +205,8 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
     await assert.rejects(importDisks(container(IN_KERNEL), parts()), /give it the id map|ZFS in user space/);
     await assert.rejects(importDisks(container(!IN_KERNEL, "8Mi"), parts()), /raise the size .* to 16Mi/);
     const running = `mount --move ${folderOf(dataset)} /mnt; echo $$; exec sleep 600 >/dev/null 2>&1`;
-    const pid = await shell(n1, `unshare --mount sh -c '${running}' 2>/dev/null &`);
+    // The substitution waits for the output. A host with its own kernel does not wait for a background process.
+    const pid = await shell(n1, `echo $(unshare --mount sh -c '${running}' 2>/dev/null &)`);
     try {
       await assert.rejects(importDisks(container(!IN_KERNEL), parts()), new RegExp(`is open in process ${pid} of n1`));
     } finally {
