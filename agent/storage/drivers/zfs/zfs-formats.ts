@@ -4,7 +4,7 @@ import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
 import { KeyedMutex } from "../../../runtime/index.ts";
 import { COPY_TIMEOUT_MS, DISK_FILE, diskSize, growDiskFile, requireSize, runOnFile } from "../disk-file.ts";
-import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
+import { type Properties, type Settings, ZfsCli } from "./zfs-cli.ts";
 import { mount, mountParents } from "./zfs-mounts.ts";
 
 /** The volblocksize of new zvols, and the default since OpenZFS 2.2. Smaller blocks waste space on RAIDZ. */
@@ -134,6 +134,7 @@ export async function fillZvol(host: Host, dataset: string, source: string): Pro
 
 const DEVICE_ATTEMPTS = 300;
 const DEVICE_PAUSE_MS = 100;
+const REPAIR_EVERY = 20;
 
 /**
  * Waits for a zvol's link in /dev/zvol, and returns it. Verifies the link with `zvol_id`, because udev updates links
@@ -150,6 +151,12 @@ async function deviceOf(host: Host, dataset: string): Promise<string> {
       // settle`, which also waits for unrelated devices, such as a failing disk.
       await host.run("udevadm", ["trigger", "--settle", device], { timeoutMs: 10_000 }).catch(() => {});
       if ((await ask("/lib/udev/zvol_id", device)) === dataset) return link;
+    } else if (attempt % REPAIR_EVERY === REPAIR_EVERY - 1) {
+      // OpenZFS creates devices in the background, by name, so a zvol that is renamed meanwhile gets none. Setting
+      // `volmode` to the same value creates a missing device, and does not affect an existing one.
+      await ZfsCli.of(host)
+        .change("set", "volmode=dev", dataset)
+        .catch(() => {});
     }
     await delay(DEVICE_PAUSE_MS);
   }

@@ -5,6 +5,7 @@ import { memoryUse } from "../../../host/index.ts";
 import { openStorage } from "../testing/open-storage.ts";
 import { kernelZfs, underTest } from "../testing/under-test.ts";
 import { ZfsCli } from "./zfs-cli.ts";
+import { blockFormat } from "./zfs-formats.ts";
 
 const MIB = 2 ** 20;
 
@@ -34,6 +35,15 @@ describe("a host with ZFS in the kernel", kernelZfs, () => {
     assert.match(await sh(write), / 0$/);
     await machine.zfs("inherit", "direct", "tank/guests/vm-100-root");
     assert.doesNotMatch(await sh(write), / 0$/);
+  });
+
+  test("opens a zvol that has no device although its volmode is set, as after a rename", async () => {
+    const zfs = ZfsCli.of(machine.host);
+    await sh("zfs create -s -V 1M -o readonly=off -o volmode=dev tank/lost");
+    const own = await zfs.own("tank/lost");
+    await sh("zfs set volmode=none tank/lost; while [ -e /dev/zvol/tank/lost ]; do sleep 0.1; done");
+    const path = await blockFormat(zfs, machine.host).open("tank/lost", own, "Writable");
+    assert.equal(await sh(`blockdev --getsize64 ${path}`), `${MIB}`);
   });
 
   test("renames a dataset without remounting its open clone", async () => {
