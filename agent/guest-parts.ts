@@ -390,11 +390,12 @@ function snapshotParts(
   { context, options: { release }, host: { requests, shutdown } }: Wiring,
   { drivers }: DriverParts,
   { guests }: ObserverParts,
-  { finalSync, stopped }: TransferParts,
+  { finalSync, replication, stopped }: TransferParts,
 ) {
   const { host, storages } = context;
   const sets = new ConsistentSets(context, {
     storage: (name) => storages.of(name),
+    isNewBoot: () => replication.isNewBoot(),
     snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
   });
   const restic = `${programOnHost(release)}/bin/restic`;

@@ -79,24 +79,30 @@ describe("a guest that has moved since the backup of etcd", () => {
     assert.ok(lostSeconds > 40 && resource.status.lastFailover.ageOfDataSeconds >= lostSeconds, starts.join(" "));
   });
 
-  it("has no old disks dated as current by a former host that boots into the restore and is isolated", async () => {
-    const steps = {
-      20: { op: "store.backup" },
-      22: [power(false, "node1"), { op: "transfer.link", node: "node3", up: false }],
-      60: [power(false, "node2", "node3"), controllersDie(60), { op: "transfer.link", node: "node3" }],
-      61: ["node4", "node5"].map((node) => ({ op: "agent.kill", node })),
-      62: restore,
-      64: power(true, "node3"),
-      66: power(true, "node1"),
-      75: { op: "node.ring", node: "node1", up: false },
-      76: ["node4", "node5"].map((node) => ({ op: "agent.start", node })),
-    };
-    const guest = { jobs: { node2: { interval: 5 }, node3: { interval: 10 } } };
-    const world = await worldOf({ hosts: [...THREE, "node4", "node5"], guest, steps, until: 95 });
-    assert.ok((await world.run()).some(({ kind }) => kind === "isolation.given-up"));
-    const times = world.api.all(DISK_INVENTORIES).flatMap(({ status }) => status.disks.map((disk) => disk.dataTime));
-    assert.ok(times.length === 3 && !times.some((time) => time > "2026-01-01T00:01:00Z"), times.join());
-  });
+  const SENDS = {
+    "is isolated": ["isolation.given-up", { 75: { op: "node.ring", node: "node1", up: false } }],
+    "resumes a relocation": ["move.begin", { 19: { op: "service.move", service, target: "node3", mode: "restart" } }],
+  };
+  for (const [what, [event, cause]] of Object.entries(SENDS))
+    it(`has no old disks dated as current by a former host that boots into the restore and ${what}`, async () => {
+      const steps = {
+        ...cause,
+        18: { op: "transfer.link", node: "node3", up: false },
+        20: { op: "store.backup" },
+        22: power(false, "node1"),
+        60: [power(false, "node2", "node3"), controllersDie(60), { op: "transfer.link", node: "node3" }],
+        61: ["node4", "node5"].map((node) => ({ op: "agent.kill", node })),
+        62: restore,
+        64: power(true, "node3"),
+        66: power(true, "node1"),
+        76: ["node4", "node5"].map((node) => ({ op: "agent.start", node })),
+      };
+      const guest = { jobs: { node2: { interval: 5 }, node3: { interval: 10 } } };
+      const world = await worldOf({ hosts: [...THREE, "node4", "node5"], guest, steps, until: 95 });
+      assert.ok((await world.run()).some(({ kind, t }) => kind === event && t > 66));
+      const times = world.api.all(DISK_INVENTORIES).flatMap(({ status }) => status.disks.map((disk) => disk.dataTime));
+      assert.ok(times.length === 3 && !times.some((time) => time > "2026-01-01T00:01:00Z"), times.join());
+    });
 
   it("gets no empty disks if the backup predates its first start", async () => {
     const want = (state) => ({ op: "service.want", service, state });

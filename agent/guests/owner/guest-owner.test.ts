@@ -39,7 +39,6 @@ function owner(
     abortReceives: async () => undefined,
     sendVolumes: async () => assert.fail("old data must not be sent"),
     finalSync: async () => [],
-    mayRun: () => true,
     permit: () => permitFor(() => guest),
   });
 }
@@ -259,7 +258,6 @@ class Node {
       abortReceives: async () => undefined,
       sendVolumes: async () => assert.fail("old data must not be sent"),
       finalSync: async () => [],
-      mayRun: () => true,
       permit: () => permitFor(() => this.object),
     });
     this.owner.storages.played = () => ({
@@ -518,7 +516,6 @@ class Announced {
       abortReceives: async () => undefined,
       sendVolumes: async () => undefined,
       finalSync: async () => [],
-      mayRun: () => true,
     });
   }
 }

@@ -48,10 +48,7 @@ export interface GuestOwnerOptions extends StartDisksOptions, Omit<StoppedGuests
   readonly inventory: LocalInventory;
   readonly media: Pick<GuestMedia, "of">;
   readonly health: Pick<GuestHealth, "startEnded">;
-  readonly replication: Pick<
-    NodeReplication,
-    "abortReceives" | "finalSync" | "forwardCopy" | "isNewBoot" | "mayRun" | "sendVolumes"
-  >;
+  readonly replication: Pick<NodeReplication, "abortReceives" | "finalSync" | "forwardCopy" | "sendVolumes">;
   readonly sync: {
     /** @throws StartRefused while the guest lacks a job that must protect its first write */
     beforeStart(guest: Guest): Promise<void>;
@@ -186,10 +183,7 @@ export class GuestOwner {
   /** Stops the guest, then replicates its last writes to all reachable copies. */
   async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
     const { node, guest: guestOf, replication } = this.#options;
-    const wasRunning = replication.mayRun(name);
     await this.#end(name, options, signal);
-    // Disks from before the boot may be outdated, and a replication run would date them as current.
-    if (!wasRunning && (await replication.isNewBoot())) return;
     const guest = guestOf(name);
     const isNewest = guest?.status?.nodeName === node && guest.status.lastNodeName === node;
     if (isNewest && this.#newestHere(guest).length > 0) await replication.finalSync(guest, signal);

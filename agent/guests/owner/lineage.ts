@@ -82,16 +82,11 @@ export async function turnIntoCopy(
   const name = snapshotName(job, clock.wallMs(), taken);
   const used = states.filter(({ id }) => !pending?.has(id.volume));
   const after = await idleStamp(host, disks[0]?.[0].vmid ?? 0);
-  const stampOf = (some: readonly VolumeState[]) => nextStamp(some, { atRest: true, wallMs: clock.wallMs(), after });
+  const stampOf = (some: readonly VolumeState[]) =>
+    nextStamp(some, { atRest: true, mayBeStale: true, wallMs: clock.wallMs(), after });
   // If the disks disagree, claim the least. A start would roll an unstamped snapshot back as an interrupted transfer.
   const [least] = used.flatMap((one) => stampOf([one]) ?? []).sort((a, b) => rankOf(a) - rankOf(b));
-  const made = stampOf(used) ?? (copyOf === undefined ? least : undefined);
-  // These disks are stale, so the new snapshot's stamp must not date their data to now. Reuse the last known time.
-  const newest = used[0]?.versions.at(-1)?.stamp;
-  const ofRun = [newest, after].flatMap((each) => (each && each.run === made?.run ? each : []));
-  const [last] = ofRun.sort((a, b) => b.sequence - a.sequence);
-  const known = used[0]?.stamp?.sequence === 0 && last ? last : used[0]?.stamp;
-  const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };
+  const stamp = stampOf(used) ?? (copyOf === undefined ? least : undefined);
   const driverOf = ({ storage }: GuestVolume) => {
     const driver = storages.of(storage);
     if (driver?.replication !== undefined) return { driver, replication: driver.replication };

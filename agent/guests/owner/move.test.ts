@@ -55,7 +55,6 @@ async function move(object: Guest, waited = () => {}): Promise<void> {
     guest: () => ({ ...object, status: { ...object.status, nodeName: bound } }),
     abortReceives: async () => undefined,
     finalSync: async () => [],
-    mayRun: () => true,
     sendVolumes: async (_, target) => {
       const isFinal = owner.locks.isHeld("web1", "MigrationCutover");
       assert.equal(owner.locks.whyBusy("web1", { operation: "Mirror" }) !== undefined, isFinal);

@@ -32,7 +32,6 @@ function owner(host: FakeHost, given: string[], clock = systemClock): OwnerWithF
     abortReceives: async () => undefined,
     sendVolumes: async () => undefined,
     finalSync: async () => [],
-    mayRun: () => true,
     permit: () => assert.fail("nothing is started"),
   });
   const changeOwner = async (_id: unknown, from: readonly string[], to: string) => given.push(`${from} -> ${to}`) > 0;

@@ -8,7 +8,7 @@ export interface StoredLedger {
   readonly renewals: number;
   /** The id of the last boot in which this host ruled out an etcd restore, by comparing with enough other hosts. */
   readonly verifiedBootId?: string | undefined;
-  /** Like `verifiedBootId`, but kept when the check must be repeated. No later boot has started a guest. */
+  /** Like `verifiedBootId`, but kept when the check must be repeated. */
   readonly activeBootId?: string | undefined;
   /** The nodes missing from corosync when this host last had quorum. Unset until the first etcd restore check. */
   readonly absent?: readonly string[] | undefined;

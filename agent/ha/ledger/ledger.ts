@@ -110,7 +110,7 @@ export class Ledger {
     this.recordChange();
   }
 
-  /** Whether the host has rebooted since it last ruled out an etcd restore. It has then started no guest yet. */
+  /** Whether the host has rebooted since it last ruled out an etcd restore. Its disks may then be outdated. */
   isNewBoot(bootId: string): boolean {
     const { verifiedBootId, activeBootId } = this.#header;
     return (verifiedBootId ?? activeBootId ?? bootId) !== bootId;

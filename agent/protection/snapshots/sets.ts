@@ -25,6 +25,8 @@ import { journalFile, type RestoreJournal, readJournal, writeJournal } from "./r
 
 export interface ConsistentSetsOptions extends Pick<NodeContext, "host" | "clock"> {
   readonly storage: (name: string) => StorageDriver | undefined;
+  /** See `Ledger.isNewBoot`. */
+  readonly isNewBoot?: () => Promise<boolean>;
   /** Returns the guest's snapshot mutex, which its replication runs also use. */
   readonly snapshotMutex: (vmid: number) => {
     take<T>(work: () => Promise<T>): Promise<T>;
@@ -90,7 +92,8 @@ export class ConsistentSets {
     await named?.(name);
     try {
       // A failover judges a copy's age by the stamp of its newest snapshot, so this snapshot needs a stamp too.
-      const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs(), after });
+      const [atRest, mayBeStale] = [(await isAtRest?.()) === true, await this.#options.isNewBoot?.()];
+      const stamp = nextStamp(before, { atRest, mayBeStale, wallMs: clock.wallMs(), after });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
       // Replication sends this snapshot only if it has a hold (`zfs hold`), so add holds once it is on all volumes.
       for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);

@@ -186,6 +186,7 @@ export class NodeReplication {
   source(guest: Guest) {
     return {
       isAtRest: () => this.#options.isAtRest(guest),
+      isNewBoot: () => this.isNewBoot(),
       isMigrating: () => this.#options.locks.isHeld(guest.metadata.name, "MigrationMemory"),
       quiesce: this.#quiesce(guest, false),
     };
@@ -364,7 +365,9 @@ export class NodeReplication {
   async finalSync(guest: Guest, signal: AbortSignal): Promise<void> {
     const { node, caches, clock, locks } = this.#options;
     if (locks.isHeld(guest.metadata.name, "Standby", "Activation")) return;
-    const mirrored = this.#receiver.mirrored?.finalSync(guest.metadata.name, signal);
+    // A standby cannot compare run numbers, so it would accept outdated disks as the newest.
+    const mirrors = (await this.isNewBoot()) ? undefined : this.#receiver.mirrored;
+    const mirrored = mirrors?.finalSync(guest.metadata.name, signal);
     const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
     const over = new AbortController();
     const limit = AbortSignal.any([signal, over.signal]);

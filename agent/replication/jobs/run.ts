@@ -195,8 +195,9 @@ class Run {
 
   async #stamp(disks: readonly VolumeState[], observedMs?: number, after?: Stamp): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
+    const mayBeStale = atRest && (await this.#parts.isNewBoot?.());
     const wallMs = observedMs ?? this.#clock.wallMs();
-    const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs, after }), this.#request];
+    const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, mayBeStale, wallMs, after }), this.#request];
     // A storage move sends two disks of a volume.
     const volumes = new Set(disks.map(({ id }) => id.volume)).size;
     const isCounted = stamp !== undefined && hasSessions(stamp) && !this.#request.isPartial;

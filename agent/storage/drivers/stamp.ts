@@ -91,14 +91,20 @@ export function withoutInterim({ interim: _, ...stamp }: Stamp): Stamp {
   return stamp;
 }
 
-/**
- * The stamp for the next snapshot of a guest's disks. Undefined if the disks' stamps are missing or disagree.
- * @param atRest the guest was neither running nor starting at some time after `disks` were read
- * @param after a stamp that only a copy has, and that the new one must exceed even if the clock was set back
- */
+interface Moment {
+  /** The guest was neither running nor starting at some time after its disks were read. */
+  readonly atRest: boolean;
+  /** The guest may have run elsewhere since. Disks at rest keep their last known time, or they would hide a loss. */
+  readonly mayBeStale?: boolean | undefined;
+  readonly wallMs: number;
+  /** A stamp that only a copy has, and that the new one must exceed even if the clock was set back. */
+  readonly after?: Stamp | undefined;
+}
+
+/** The stamp for the next snapshot of a guest's disks. Undefined if the disks' stamps are missing or disagree. */
 export function nextStamp(
   disks: readonly (Stamped & { readonly versions: readonly Stamped[] })[],
-  { atRest, wallMs, after }: { readonly atRest: boolean; readonly wallMs: number; readonly after?: Stamp | undefined },
+  { atRest, mayBeStale, wallMs, after }: Moment,
 ): Stamp | undefined {
   const own = disks[0]?.stamp;
   if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
@@ -107,16 +113,16 @@ export function nextStamp(
   if (own.sequence > 0) return own;
   const { run } = own;
   const stamps = [after, ...disks.flatMap(({ versions }) => versions.map(({ stamp }) => stamp))];
-  const taken = stamps.map((stamp) => (stamp?.run === run ? stamp.sequence : 0));
+  const last = stamps.reduce<Stamp>((a, b) => (b?.run === run && b.sequence >= a.sequence ? b : a), own);
   // The new snapshot's `sequence` must be the highest of this guest run, but earlier snapshots may survive only on
   // other nodes. To exceed their numbers too, use at least the seconds since the guest started.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
-  const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
+  const sequence = Math.min(Math.max(last.sequence + 1, seconds), MAX_SEQUENCE);
   // A disk that was just added lacks the earlier sessions in its stamp.
   const count = ({ stamp }: Stamped) => (stamp?.includedSessionIds?.length ?? 0) + (stamp?.sessionId ? 1 : 0);
   const sessions = sessionsIn(disks.toSorted((a, b) => count(a) - count(b)).at(-1)?.stamp);
   const end = atRest && { final: true as const, ...afterSession(sessions) };
-  return { run, sequence, ...sessions, ...end, dataTime: rfc3339(wallMs) };
+  return { run, sequence, ...sessions, ...end, dataTime: atRest && mayBeStale ? last.dataTime : rfc3339(wallMs) };
 }
 
 /** Validates a stamp read from a disk or received from another node. Undefined if it is malformed. */
