@@ -1,7 +1,7 @@
 /** Histories in which the objects or a clock misstate where the newest data are, or how old a copy is. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CLUSTERS, DISK_INVENTORIES, findCondition, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
+import { CLUSTERS, DISK_INVENTORIES, findCondition, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { makeWorld } from "../make-world.ts";
 import { parseScenario } from "../scenario.ts";
@@ -101,7 +101,8 @@ describe("a guest that has moved since the backup of etcd", () => {
       const world = await worldOf({ hosts: [...THREE, "node4", "node5"], guest, steps, until: 95 });
       assert.ok((await world.run()).some(({ kind, t }) => kind === event && t > 66));
       const times = world.api.all(DISK_INVENTORIES).flatMap(({ status }) => status.disks.map((disk) => disk.dataTime));
-      assert.ok(times.length === 3 && !times.some((time) => time > "2026-01-01T00:01:00Z"), times.join());
+      times.push(...world.api.all(REPLICATION_JOBS).map(({ status }) => status.lastSyncTime));
+      assert.ok(times.length === 5 && !times.some((time) => time > "2026-01-01T00:01:00Z"), times.join());
     });
 
   it("gets no empty disks if the backup predates its first start", async () => {

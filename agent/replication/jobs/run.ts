@@ -97,6 +97,8 @@ class Run {
   /** Lets the guest's other jobs prune the snapshots that this replication run had reserved for sending. */
   #endUse = () => {};
   #consistency: ReplicationSuccess["consistency"];
+  /** The time of data that may be older than their snapshot, in Unix seconds. */
+  #staleAt: number | undefined;
   readonly #request: ReplicationRequest;
   readonly #parts: ReplicationParts;
   readonly #log: RunLog;
@@ -163,8 +165,7 @@ class Run {
     const volumes = this.#plan(disks, copies);
     this.#endUse = this.#snapshotMutex.use(volumes.flatMap(({ plan }) => plan.via));
     for (const volume of volumes) await volume.prepare();
-    const after = await idleStamp(this.#parts.host, jobVmid(this.#request.job));
-    const name = await this.#snapshot(volumes, await this.#stamp(disks, undefined, after));
+    const name = await this.#snapshot(volumes, await this.#stamp(disks, undefined, await this.#idleStamp()));
     const [now, whole] = [await this.#inspect(), newestCompleteSet(copies)?.name];
     for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
     return { kind: "Prepared", disks, volumes, name };
@@ -178,7 +179,7 @@ class Run {
     const bytes = sent.reduce((sum, volume) => sum + volume.bytes, 0);
     const success: ReplicationSuccess = {
       snapshot: name,
-      createdAt: sent[0]?.createdAt ?? 0,
+      createdAt: this.#staleAt ?? sent[0]?.createdAt ?? 0,
       consistency: this.#consistency,
       volumes: sent.map(({ createdAt: _, ...volume }) => volume),
       bytes,
@@ -193,11 +194,17 @@ class Run {
     return success;
   }
 
-  async #stamp(disks: readonly VolumeState[], observedMs?: number, after?: Stamp): Promise<Stamp | undefined> {
+  #idleStamp(): Promise<Stamp | undefined> {
+    return idleStamp(this.#parts.host, jobVmid(this.#request.job));
+  }
+
+  async #stamp(disks: readonly VolumeState[], observedMs?: number, idle?: Stamp): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
     const mayBeStale = atRest && (await this.#parts.isNewBoot?.());
+    const after = mayBeStale ? await this.#idleStamp() : idle;
     const wallMs = observedMs ?? this.#clock.wallMs();
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, mayBeStale, wallMs, after }), this.#request];
+    this.#staleAt = mayBeStale && stamp ? Date.parse(stamp.dataTime) / 1000 : undefined;
     // A storage move sends two disks of a volume.
     const volumes = new Set(disks.map(({ id }) => id.volume)).size;
     const isCounted = stamp !== undefined && hasSessions(stamp) && !this.#request.isPartial;

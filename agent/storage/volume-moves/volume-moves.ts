@@ -101,7 +101,7 @@ export class VolumeMoves {
   }
 
   async #reconcile(guest: Guest, signal: AbortSignal): Promise<void> {
-    const { guests, locks, guestRecords, moveReports } = this.#parts;
+    const { guests, locks, guestRecords, moveReports, replication } = this.#parts;
     const { name, generation } = guest.metadata;
     const moves = volumeMoves(guest);
     if (moves.length === 0) return this.#cancel(name);
@@ -118,7 +118,8 @@ export class VolumeMoves {
     if (!isKnown || this.#isBusy(name)) return;
     const fingerprint = JSON.stringify([moves, generation, isRunning]);
     // Do not wait for synchronous replication to release the guest's lock: it does so only once the move requests it.
-    const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
+    const locked = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
+    const busy = replication.mayBeOutdated(name) ? "the host has not ruled out an etcd restore" : locked;
     const obstacle =
       obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
     // A retry shows the last failure until it begins to copy.
