@@ -61,14 +61,27 @@ export async function makeDist(): Promise<Packages & { readonly plugin: string }
   return { chart: join(dist, `quorate-chart-${version}.tgz`), image, plugin: prefix };
 }
 
-/** Upgrades the chart, and waits until all pods are replaced and the Cluster is ready. */
-export async function upgradeToCheckout(lab: Lab, packages?: Packages): Promise<Installed> {
+export function upgradeToCheckout(lab: Lab, packages?: Packages): Promise<Installed> {
+  return replacePods(lab, () => Installed.install(lab, { packages }));
+}
+
+/** Returns to the chart's previous revision, which `release` has installed. */
+export function rollBackTo(release: Installed): Promise<Installed> {
+  return replacePods(release.lab, async () => {
+    const { helm } = await ensureBinaries(["helm"]);
+    await execa(helm, ["rollback", "quorate", "-n", "quorate-system", "--kubeconfig", release.lab.kubeconfig]);
+    return release;
+  });
+}
+
+/** Changes the chart's version, and waits until all pods are replaced and the Cluster is ready. */
+async function replacePods(lab: Lab, change: () => Promise<Installed>): Promise<Installed> {
   // The pods that hold up drains have completed, and keep their image.
   const pods = ["get", "pods", "-n", "quorate-system", "-l", "app.kubernetes.io/component!=drain"];
   const query = [...pods, "-o", "jsonpath={.items[*].spec.containers[0].image}"];
   const images = async () => (await lab.kubectl(query)).trim().split(" ");
   const [old = ""] = await images();
-  const installed = await Installed.install(lab, { packages });
+  const installed = await change();
   await waitFor(async () => !(await images()).includes(old), 240_000, "all pods to be replaced", { intervalMs: 2000 });
   await installed.untilCondition("Ready", 240_000);
   return installed;
