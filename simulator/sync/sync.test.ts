@@ -227,10 +227,10 @@ if (LONG) {
     assert.deepEqual((await play(steps, 90)).start, ["node3", 0]);
   });
 
-  test("unconfirmed clones on a node in maintenance wait for its end, like any older copy", async () => {
+  test("unconfirmed clones on a node in maintenance are forwarded, like any newest copy", async () => {
     const outage = { 22: drain("node2"), 25: api(false), 70: power("node1"), 75: api(true) };
-    const { start, claims } = await play({ ...outage, 130: { ...drain("node2"), enable: false } }, 160);
-    assert.deepEqual([start, claims], [["node2", 0], [false]]);
+    const { start, claims } = await play(outage, 160);
+    assert.deepEqual([start, claims], [["node3", 0], [false]]);
   });
 
   const add = { op: "volume.add", service };
