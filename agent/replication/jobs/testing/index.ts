@@ -230,8 +230,9 @@ export async function commandsOf(
     const { host } = machine;
     const { run, spawn } = host;
     const started = (command: string, args: readonly string[]) => {
-      // A host behind SSH reads files by commands; a real one starts no process for that.
-      if (underTest.isKernelZfs && ["cat", "test"].includes(command)) return () => {};
+      // A host behind SSH reads and writes files by commands; a real one starts no process for that.
+      const isFileAccess = ["cat", "test"].includes(command) || args[1]?.startsWith("cat | install ");
+      if (underTest.isKernelZfs && isFileAccess) return () => {};
       lines.push([name, command, ...args].join(" "));
       const position = chain + 1;
       return () => {
