@@ -59,7 +59,14 @@ export class NodeAgent {
     this.#parts.guest.moves.poke();
     this.#parts.cluster.fencing.reconcile();
     // Save the guests' run numbers on the host, to detect an etcd restore later. A periodic task retries a failure.
-    if (guest !== undefined) this.#parts.host.ledger.save().catch(() => undefined);
+    if (guest !== undefined) this.#saveLedger().catch(() => undefined);
+  }
+
+  /** A host that has never joined stays unchanged until it passes its prechecks. */
+  async #saveLedger(): Promise<void> {
+    const { ledger } = this.#parts.host;
+    const isNew = ledger.verification.absent === undefined && this.#parts.cluster.prechecks.results !== undefined;
+    if (!isNew) await ledger.save();
   }
 
   /** When the LRM loop last ran, in `clock.elapsedMs()`. The liveness probe checks its age. */
@@ -137,7 +144,7 @@ export class NodeAgent {
   /** Starts all periodic tasks but the LRM. @param withdrawn is aborted if a shutdown of the host is cancelled */
   #startLoops(bootId: string, withdrawn: AbortController, signal: AbortSignal): Promise<void>[] {
     const { caches, clock, log } = this.#context;
-    const { corosync, keeper, ledger, qdevice, shutdown } = this.#parts.host;
+    const { corosync, keeper, qdevice, shutdown } = this.#parts.host;
     const { drivers, guests, health, media, machines, owner, recoveryPoints, replication, sleep } = this.#parts.guest;
     const { fencing, membership, prechecks, report } = this.#parts.cluster;
     const reboots = new Reboots(this.#context, { corosync, guests }, bootId);
@@ -165,7 +172,7 @@ export class NodeAgent {
       every(PRECHECKS_MS, "prechecks", () => prechecks.reconcile()),
       every(TICK_MS, "keeper", () => keeper.keep()),
       every(TICK_MS, "caches", async () => caches.catchUp()),
-      every(TICK_MS, "ledger", () => ledger.save()),
+      every(TICK_MS, "ledger", () => this.#saveLedger()),
       every(TICK_MS, "witnesses", async () => this.#lrm?.verifyObjects(corosync.quorum)),
       every(TICK_MS, "fencing", async () => fencing.reconcile()),
       every(TICK_MS, "guests", () => this.#observeGuests()),
