@@ -9,6 +9,7 @@ import { neverTwo, undisturbed, untilRolledOut } from "./membership.ts";
 import { sceneOf } from "./scene.ts";
 import { hostOf, installSharedGuest, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
+import { explainFailures } from "./web1.ts";
 
 const skip = whyNoLab() ?? false;
 const ROUNDS = sized(2, 10);
@@ -25,6 +26,7 @@ async function install(lab: Lab) {
 /** Two hosts, and two Kubernetes nodes that are none of the cluster's: corosync-qnetd runs on one of those. */
 describe("two hosts with an outside vote", { skip }, () => {
   const scene = sceneOf("two-hosts", install, { hosts: 4, services: true });
+  explainFailures(() => scene().installed, "clusters,clusternodes");
   const qnetd = (field: string) => scene().lab.kubectl(["get", ...QNETD, "-o", `jsonpath={${field}}`]);
   const container = () => qnetd(".status.containerStatuses[?(@.ready==true)].containerID");
 
