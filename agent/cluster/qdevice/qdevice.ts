@@ -63,15 +63,15 @@ export class QDevice {
     const server = cluster()?.spec.qdevice?.host;
     // Leave corosync-qdevice alone while the host has a corosync.conf that Quorate did not write.
     if (await hasForeignConf(host)) return this.#found.confirm(what);
-    try {
-      const state = await this.#align(settings);
-      this.#state = (await this.#refusal(server)) ?? state;
-      if (this.#state.service !== "Failed") this.#found.confirm(what);
-    } catch (error) {
+    const failed = (error: unknown): QDeviceState => {
       const { reason, message } = classify(error);
       if (this.#state?.message !== message) log.error({ reason }, `corosync-qdevice: ${message}`);
-      this.#state = { service: "Failed", message: message.slice(0, 1000) };
-    }
+      return { service: "Failed", message: message.slice(0, 1000) };
+    };
+    const state = await this.#align(settings).catch(failed);
+    // Check the server even if the service failed: any state but Refused lets the controllers add its vote.
+    this.#state = (await this.#refusal(server).catch(failed)) ?? state;
+    if (this.#state.service !== "Failed") this.#found.confirm(what);
     this.#server = server;
   }
 
