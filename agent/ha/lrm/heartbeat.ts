@@ -24,6 +24,8 @@ interface LrmAccess {
   readonly onGap: () => void;
 }
 
+const WITNESS_RENEWAL_MS = 400;
+
 export class Heartbeat {
   mode: ReportedMode = "Idle";
   readonly #options: LrmOptions;
@@ -46,7 +48,7 @@ export class Heartbeat {
   /** How long the LRM loop may sleep. Shortened when the CRM needs prompt Lease renewals to fence another node. */
   pauseMs(usualMs: number): number {
     const ahead = this.#closings(this.#options.clock.elapsedMs()).filter((since) => since < 0);
-    return this.#isClosing() ? CLOSING_RENEWAL_MS : Math.ceil(Math.min(usualMs, ...ahead.map((since) => -since)));
+    return Math.ceil(Math.min(this.#intervalMs(usualMs), ...ahead.map((since) => -since)));
   }
 
   /**
@@ -57,9 +59,16 @@ export class Heartbeat {
     return quorate || (isolation !== "Reset" && this.#options.lease.isHeld);
   }
 
-  /** Whether a lost node's watchdog deadline has just passed, so the CRM needs this Lease renewed to fence it. */
-  #isClosing(): boolean {
-    return this.#closings(this.#options.clock.elapsedMs()).some((since) => since >= 0 && since < CLOSING_MS);
+  /** The time between renewals. Shorter after a lost node's watchdog deadline, when the CRM needs them to fence it. */
+  #intervalMs(usualMs: number): number {
+    const now = this.#options.clock.elapsedMs();
+    if (this.#closings(now).some((since) => since >= 0 && since < CLOSING_MS)) return CLOSING_RENEWAL_MS;
+    // This host may have lost the node earlier than the others did. The CRM then needs its report at their deadline,
+    // which is unknown here, but precedes the deadline of the last membership change.
+    const { fenceMs = 0, silenceMs = Infinity } = this.#options.proofDelays();
+    const isWitness = this.#silentSince.some((since) => now - since >= silenceMs);
+    const isRecent = this.#changedAt.some((at) => now - at < fenceMs);
+    return isWitness && isRecent ? Math.min(usualMs, WITNESS_RENEWAL_MS) : usualMs;
   }
 
   /** Milliseconds since each deadline by which a lost node's watchdog must have fired; negative for future ones. */
@@ -102,7 +111,7 @@ export class Heartbeat {
     const { renewIntervalMs, lease, keeper } = this.#options;
     // Without quorum, only Lease renewals keep the watchdog from resetting the host, so renew twice as often.
     const usual = inputs.quorate ? renewIntervalMs : renewIntervalMs / 2;
-    const interval = this.#isClosing() ? CLOSING_RENEWAL_MS : usual;
+    const interval = this.#intervalMs(usual);
     const isReported = this.#reportOf(inputs) === (this.#pendingReport ?? this.#lastReport);
     if (isReported && now - this.#lastBeat < interval) return;
     await this.#lrm.attempt("renew the node's Lease", async () => {
