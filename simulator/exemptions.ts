@@ -31,6 +31,8 @@ export interface Case {
   readonly health: Health;
   /** The scenario operations injected so far, excluding faults whose trigger has not fired yet. */
   readonly ops: readonly Op[];
+  /** The part of `ops` since the subject's last start. */
+  readonly opsSinceStart: readonly Op[];
 }
 
 export interface Exemption {
@@ -116,6 +118,24 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "its host was lost before the agent could confirm the guest under an armed watchdog",
     see: "concepts/fencing.md#how-it-works",
     applies: isUnguarded,
+  },
+  "written-until-reset": {
+    rules: /^data\.(too-old|loss-not-shown)/,
+    because: "the age of data is measured at the loss of the host, and the guest can write until the host is reset",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
+    applies: ({ details, world }) => Number(details.excessMs) <= Math.max(20_000, world.recoveryBound),
+  },
+  "clones-seem-too-old": {
+    rules: /^data\.not-newest/,
+    because: "the newer writes are in synchronous clones, and their node's last snapshot exceeds the guest's age limit",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
+    applies: ({ details }) => details.seemsTooOld === true,
+  },
+  "no-usable-data": {
+    rules: /^guest\.(not-running|in-error)/,
+    because: "no healthy host has data that the guest may start from without consent",
+    see: "how-to/ha.md#limit-data-loss",
+    applies: ({ details }) => details.lacksData === true,
   },
   "broken-watchdog": {
     rules: /^(guest|data|sync)\./,
@@ -246,9 +266,9 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "count-lost": {
     rules: /^start\.too-often/,
-    because: "the status that counts its attempts was deleted or restored",
+    because: "the status that counts its attempts was deleted or restored since its last start",
     see: "how-to/ha.md#start-failures",
-    applies: ({ subject, ops }) => ops.some((op) => erasesStatus(op, subject)),
+    applies: ({ subject, opsSinceStart }) => opsSinceStart.some((op) => erasesStatus(op, subject)),
   },
   "restore-unsettled": {
     rules: /^(late-fence|data\.unused|progress\.host-without-agent)/,

@@ -193,11 +193,11 @@ export class Invariants {
     for (const { node, what } of this.#parts.leaks()) this.#judge.check("leak", what, { node });
     for (const { metadata, status } of this.#wanted()) {
       const { name: id } = metadata;
-      const isDown = !this.#wasUp.has(id) && !this.#parts.lacksData(id);
+      const isDown = !this.#wasUp.has(id);
       const { state = "none", nodeName: node } = status ?? {};
-      const shown = { state, node, nodes: this.#parts.guests.nodesOf(id) };
+      const shown = { state, node, nodes: this.#parts.guests.nodesOf(id), lacksData: this.#parts.lacksData(id) };
       if (state !== "Error") this.#judge.check("guest.not-running", id, isDown && shown);
-      else this.#judge.check("guest.in-error", id, isDown && !this.#failed.has(id) && {});
+      else this.#judge.check("guest.in-error", id, isDown && !this.#failed.has(id) && shown);
     }
   }
 

@@ -20,8 +20,8 @@ export class Judge {
   readonly #world: Stage & { readonly recorder: Recorder };
   readonly #health: Health;
   readonly #recorded = new Set<string>();
-  /** Each guest's last start, in virtual milliseconds. */
-  readonly #lastStart = new Map<string, number>();
+  /** Each guest's last start: its virtual time, and how many operations preceded it. */
+  readonly #lastStart = new Map<string, { readonly at: number; readonly ops: number }>();
 
   constructor(world: Stage & { readonly recorder: Recorder }, health: Health) {
     this.#world = world;
@@ -31,17 +31,19 @@ export class Judge {
   /** Counts a guest's start. Call it before checking invariants, so that failures are attributed to this start. */
   started(guest: string): void {
     this.starts += 1;
-    this.#lastStart.set(guest, this.#world.time.now);
+    this.#lastStart.set(guest, { at: this.#world.time.now, ops: this.ops.length });
   }
 
   /** Records an invariant check, as failed if `details` is given. Ignores repeated failures per guest run and node. */
   check(rule: string, subject: string, details?: Details | false): void {
     if (!details) return void this.#count(rule, "held");
     const world = this.#world;
-    const failure = { subject, details, world, health: this.#health, ops: this.ops };
+    const start = this.#lastStart.get(subject);
+    const opsSinceStart = this.ops.slice(start?.ops);
+    const failure = { subject, details, world, health: this.#health, ops: this.ops, opsSinceStart };
     const [verdict = "violated", exemption] =
       Object.entries(EXEMPTIONS).find(([, { rules, applies }]) => rules.test(rule) && applies(failure)) ?? [];
-    const run = `${subject} ${this.#lastStart.get(subject)}`;
+    const run = `${subject} ${start?.at}`;
     const key = `${rule} ${verdict} ${run} ${details.nodes ?? details.node}`;
     if (this.#recorded.has(key)) return;
     this.#recorded.add(key);

@@ -1,6 +1,6 @@
 /**
- * The invariants on guests' data. They are checked against the numbered writes on the simulated disks, never against a
- * status. A failure becomes an event of class `violation`:
+ * The invariants on guests' data. What a node holds is read from the numbered writes on the simulated disks, never from
+ * a status. A failure becomes an event of class `violation`:
  *
  * - data.wrong-report: the DiskInventory of a healthy node differs from its pool.
  * - data.not-newest: a guest started without writes that a healthy node has.
@@ -43,7 +43,7 @@ import type { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
 import type { Pool } from "./pool.ts";
 import { type Content, includes, missingSpan, numberOf } from "./records.ts";
-import { ShownLosses, unseenMs } from "./shown-losses.ts";
+import { ShownLosses } from "./shown-losses.ts";
 import { TrueReports } from "./true-reports.ts";
 
 /** A failed replication run delays the next one by up to this long. */
@@ -60,6 +60,8 @@ const LONGEST_BACKOFF_MS = 320_000;
 interface Holder {
   readonly node: string;
   readonly content: Content;
+  /** The data is in synchronous clones, and the node's last snapshot is older than `maxDataAgeSeconds`. */
+  readonly seemsTooOld?: boolean;
 }
 
 /** An orderly stop of a guest, and the nodes to which its last writes must be replicated. */
@@ -129,13 +131,13 @@ export class DataRules implements DiskObserver {
     this.#judge.check(
       "data.not-newest",
       name,
-      better && { ...shown, holder: better.node, has: numberOf(better.content) },
+      better && { ...shown, holder: better.node, has: numberOf(better.content), seemsTooOld: better.seemsTooOld },
     );
     const resource = this.#resource(guest);
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
-    const isTooOld =
-      resource?.guest !== undefined || (!isAccepted && lostMs > limitMs(resource) + unseenMs(this.#world));
-    this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs });
+    const excessMs = resource?.guest === undefined ? lostMs - limitMs(resource) : undefined;
+    const isTooOld = excessMs === undefined || (!isAccepted && excessMs > 0);
+    this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs, excessMs });
     if (!isLoss) return;
     if (this.#pauses(guest) && !isAccepted) this.#sync.losesWithPause(guest, node, content);
     this.#sync.loses(guest, node, content);
@@ -271,10 +273,12 @@ export class DataRules implements DiskObserver {
 
   #newerHolder(guest: Writer, content: Content): Holder | undefined {
     const holders = this.#holders(guest);
-    // With a limit on the data's age (`maxDataAgeSeconds`), do not expect a failover to choose a synchronous copy: the
-    // CRM may lack proof that the copy is recent enough.
-    const targets = limitMs(this.#resource(guest)) < Infinity ? [] : holders;
-    const clones = targets.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
+    const oldest = this.#world.time.now - limitMs(this.#resource(guest));
+    const clones = holders.map(({ node, content: copied }) => ({
+      node,
+      content: this.#sync.clonedOn(guest, node),
+      seemsTooOld: (copied?.at ?? 0) < oldest,
+    }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
     return newer.find(({ node }) => this.health.isKnown(node, KNOWN_MS)) ?? newer[0];
   }

@@ -17,14 +17,6 @@ interface Loss {
   readonly earlier: string | undefined;
 }
 
-/**
- * By how much a status may understate a failover's data loss. The CRM measures up to the host's disconnection, but the
- * guest keeps writing until the watchdog resets the host.
- */
-export function unseenMs({ recoveryBound }: Stage): number {
-  return Math.max(20_000, recoveryBound);
-}
-
 export class ShownLosses {
   readonly #world: Stage;
   readonly #health: Health;
@@ -65,8 +57,10 @@ export class ShownLosses {
     this.#open.delete(guest);
     const failover = this.#failover(guest);
     const shown = failover?.targetNodeName === node ? failover.ageOfDataSeconds : undefined;
-    const isHidden = failover === undefined || (shown ?? 0) * 1000 + unseenMs(this.#world) < lostMs;
-    this.#judge.check("data.loss-not-shown", guest, isHidden && { node, lostMs, shown, isReplaced });
+    // The status counts whole seconds.
+    const excessMs = failover && lostMs - (shown ?? 0) * 1000;
+    const isHidden = excessMs === undefined || excessMs > 1000;
+    this.#judge.check("data.loss-not-shown", guest, isHidden && { node, lostMs, shown, excessMs, isReplaced });
   }
 
   #failover(name: string): Failover | undefined {
