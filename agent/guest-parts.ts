@@ -399,7 +399,8 @@ function snapshotParts(
     snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
   });
   const restic = `${programOnHost(release)}/bin/restic`;
-  const backups = new NodeBackups(context, { drivers, finalSync, requests, restic, sets, stopped });
+  const mayBeOutdated = (guest: string) => replication.mayBeOutdated(guest);
+  const backups = new NodeBackups(context, { drivers, finalSync, mayBeOutdated, requests, restic, sets, stopped });
   const snapshots = nodeSnapshots(context, {
     drivers,
     finalSync,

@@ -63,6 +63,14 @@ test("missed runs cause one snapshot, and lost or local snapshots do not expire 
     said.map((one) => /"name":"([^"]+)"/.exec(one)?.[1]),
     ["web1.p.20260310-1200", "old"],
   );
+  const expiresAfterRestore = (status, hours) => {
+    const conditions = [{ type: "StoreWentBack", status, lastTransitionTime: ago(hours * 3600) }];
+    const clusters = [{ metadata: { name: "lab" }, status: { conditions } }];
+    const guestSnapshots = [made("old", 30, "True"), made("good", 6, "True")];
+    return /"delete"/.test(writes({ clusters, guestSnapshots, snapshotPolicies: [policy] }).join());
+  };
+  assert.deepEqual([expiresAfterRestore("False", 23), expiresAfterRestore("True", 25)], [false, false]);
+  assert.deepEqual([expiresAfterRestore("False", 25), expiresAfterRestore("True", 31)], [true, true]);
 });
 
 test("a retention keeps the newest of each period, in its time zone", () => {

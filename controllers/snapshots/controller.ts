@@ -79,7 +79,8 @@ export function planSnapshots(
   { staying }: Partial<Facts>,
 ): Plan<never, Facts> {
   const { guestSnapshots: objects, snapshotPolicies: policies } = snapshot;
-  const isUp = stays(snapshot.self) && stays(clusterOf(snapshot));
+  const cluster = clusterOf(snapshot);
+  const isUp = stays(snapshot.self) && stays(cluster);
   const guests = new Map(
     snapshot.guests.filter((guest) => isUp && stays(guest)).map((guest) => [guest.metadata.name, guest]),
   );
@@ -89,7 +90,9 @@ export function planSnapshots(
   if (staying === undefined && undecided.some((at) => at <= wallMs)) return { needs: ["staying"] };
   const planned = policies
     .filter((one) => isUp && stays(one))
-    .map((one) => planPolicy(one, withoutStandbys([...guests.values()], snapshot.guestMirrors), objects, wallMs));
+    .map((one) =>
+      planPolicy(one, withoutStandbys([...guests.values()], snapshot.guestMirrors), objects, { cluster, wallMs }),
+    );
   const times = [...undecided, ...planned.map(({ nextMs }) => nextMs)].filter((at) => at > wallMs);
   const brought = objects.map((object) => {
     const guest = guests.get(object.spec.guestName);

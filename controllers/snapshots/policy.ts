@@ -1,11 +1,13 @@
 /** Decides which GuestSnapshots a SnapshotPolicy creates and deletes. Pure. */
 import {
+  type Cluster,
   type Finding,
   findCondition,
   GUEST_SNAPSHOTS,
   type Guest,
   type GuestSnapshot,
   hadDisks,
+  isKeptAfterRestore,
   isSelected,
   MANAGERS,
   POLICY_LABEL,
@@ -23,7 +25,7 @@ export function planPolicy(
   policy: SnapshotPolicy,
   all: readonly Guest[],
   objects: readonly GuestSnapshot[],
-  wallMs: number,
+  { cluster, wallMs }: { readonly cluster: Cluster | undefined; readonly wallMs: number },
 ): { work: Work; nextMs: number } {
   const { metadata, spec, status } = policy;
   const guests = all.filter(
@@ -42,7 +44,9 @@ export function planPolicy(
   const asked = isDue
     ? guests.filter((guest) => !ownOf(guest).some(isServed)).map((guest) => ask(policy, guest, wallMs))
     : [];
-  const expired = isActive ? guests.flatMap((guest) => beyondRetention(policy, ownOf(guest))) : [];
+  const expired = (isActive ? guests : [])
+    .flatMap((guest) => beyondRetention(policy, ownOf(guest)))
+    .filter((one) => !isKeptAfterRestore(cluster, timeOf(one), wallMs));
   const ready = readiness(policy, problem, guests.flatMap(ownOf));
   const wanted = {
     observedGeneration: metadata.generation ?? 0,
@@ -67,13 +71,14 @@ function ask({ metadata: { name: policy, namespace = "" } }: SnapshotPolicy, gue
   return create(GUEST_SNAPSHOTS, { metadata, spec: { guestName } }, MANAGERS.snapshots);
 }
 
+const timeOf = ({ status }: GuestSnapshot) => Date.parse(status?.creationTime ?? "");
+
 /** The snapshots that the policy's retention deletes. Only Ready ones count, so a failed one displaces no good one. */
 function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]): GuestSnapshot[] {
   const good = own.filter((one) => findCondition(one, "Ready")?.status === "True");
   // Apply the retention rules separately to the replicated snapshots. Otherwise, while replication lags, pruning could
   // delete every snapshot that exists on another node.
   const copied = good.filter((one) => findCondition(one, "Replicated")?.status === "True");
-  const timeOf = ({ status }: GuestSnapshot) => Date.parse(status?.creationTime ?? "");
   const kept = new Set(
     [good, copied].flatMap((candidates) => [...retained(candidates, timeOf, spec.retention, spec.timeZone)]),
   );

@@ -40,6 +40,7 @@ export interface LedgerEntry {
   readonly spent?: readonly string[];
 }
 
+const RETENTION_GRACE_MS = 86_400_000;
 const LONGEST_RELEASE = 200;
 /** The highest run number that a disk can record. */
 const MAX_RUN = 2 ** 21 - 1;
@@ -88,6 +89,20 @@ export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): b
 /** Whether a request of this time may have returned with an etcd restore, after it was carried out or cancelled. */
 export function predatesRestore(cluster: Pick<Cluster, "status"> | undefined, time = ""): boolean {
   return Date.parse(findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime ?? "") >= Date.parse(time);
+}
+
+/**
+ * Whether retention must keep a backup or snapshot of this time. An etcd restore can bring back a shorter retention, or
+ * a guest's older disks, so the user gets a day to reapply policies and to restore data.
+ */
+export function isKeptAfterRestore(
+  cluster: Pick<Cluster, "status"> | undefined,
+  timeMs: number,
+  wallMs: number,
+): boolean {
+  const { status, lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};
+  const changedMs = Date.parse(lastTransitionTime);
+  return timeMs <= changedMs && (status === "True" || wallMs < changedMs + RETENTION_GRACE_MS);
 }
 
 /** Parses a Lease's `LEDGER_ANNOTATION`. Drops malformed entries, which would block their guests' starts forever. */

@@ -1,7 +1,16 @@
 /** Histories in which the objects or a clock misstate where the newest data are, or how old a copy is. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CLUSTERS, DISK_INVENTORIES, findCondition, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
+import {
+  BACKUPS,
+  CLUSTERS,
+  DISK_INVENTORIES,
+  findCondition,
+  GUEST_SNAPSHOTS,
+  GUESTS,
+  HA_RESOURCES,
+  REPLICATION_JOBS,
+} from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { makeWorld } from "../make-world.ts";
 import { parseScenario } from "../scenario.ts";
@@ -16,12 +25,12 @@ const DAILY = { jobs: { node2: { schedule: "daily" } } };
 const MOVED = { 20: { op: "store.backup" }, 22: { op: "service.move", service, target: "node2", mode: "live" } };
 
 /** A machine begins on node1, and the steps are by virtual second. Two hosts get a QDevice. */
-function worldOf({ hosts = THREE, guest = DAILY, steps, until }, defect?: string) {
+function worldOf({ hosts = THREE, guest = DAILY, steps, until, protection = false }, defect?: string) {
   return makeWorld(
     parseScenario({
       defect,
       timings: "quorate",
-      cluster: { transfer_network: true, qdevice: hosts.length === 2 },
+      cluster: { transfer_network: true, qdevice: hosts.length === 2, protection },
       setup: {
         nodes: Object.fromEntries(hosts.map((name) => [name, { power: true, network: true }])),
         services: { [service]: { node: "node1", want: "started", machine: true, volumes: 1, ...guest } },
@@ -203,6 +212,30 @@ if (LONG)
       const { starts, ready } = await play({ hosts: PAIR, steps: CUT, until: 70 });
       assert.deepEqual([starts, ready.reason], [[], "HostsNotHeard"]);
       assert.match(ready.message, /kubectl quorate confirm-off node2/);
+    });
+
+    it("neither backs up its outdated disks after an etcd restore, nor dates them as current", async () => {
+      const backUp = { op: "backup.take", service };
+      const steps = {
+        20: { op: "store.backup" },
+        22: power(false, "node1"),
+        60: [power(false, "node2"), controllersDie(3)],
+        62: restore,
+        64: power(true, "node1"),
+        80: backUp,
+        113: backUp,
+        120: { op: "snapshot.take", service },
+      };
+      const world = await worldOf({ hosts: PAIR, protection: true, steps, until: 215 });
+      await world.run();
+      const { snapshots } = world.disks.at("node1").find(world.disks.writers.get(service).volumes[0]);
+      assert.equal(findCondition(world.api.all(GUEST_SNAPSHOTS)[0], "Ready").status, "True");
+      assert.ok(snapshots.every(({ stamp }) => stamp.dataTime < "2026-01-01T00:01:00Z"));
+      const messages = world.api.all(BACKUPS).map((backup) => findCondition(backup, "Ready").message);
+      assert.ok(
+        messages.length > 0 && messages.every((text) => /cannot rule out an etcd restore/.test(text)),
+        `${messages}`,
+      );
     });
 
     it("does not start from its copy when the other returns", async () => {

@@ -70,6 +70,8 @@ export async function takeSnapshot(parts: BackupParts, backup: Backup, signal: A
 async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSignal) {
   const { caches, clock, locks, node } = parts;
   const { guestName } = backup.spec;
+  // After an etcd restore, a stopped guest may have run elsewhere. Its old disks must not become the newest backup.
+  if (parts.mayBeOutdated(guestName)) await parts.requests.untilSettled(guestName, signal);
   const hasArrived = () => (caches.guest(guestName)?.status?.lastNodeName ?? node) === node;
   for (const untilMs = clock.elapsedMs() + ARRIVAL_MS; !hasArrived() && clock.elapsedMs() <= untilMs; )
     await clock.sleep(1_000, signal);

@@ -18,7 +18,7 @@ import { isForeign, isInUse, objectsOf } from "./catalog.ts";
 import { expirable, expired } from "./expiry.ts";
 import { forgetOldExports } from "./export-work.ts";
 import type { StoredBackup } from "./format.ts";
-import { type BackupParts, setCondition } from "./parts.ts";
+import { type BackupParts, currentCluster, setCondition } from "./parts.ts";
 import type { Repository } from "./restic-repository.ts";
 import { reportDamage } from "./verification.ts";
 
@@ -38,7 +38,9 @@ export async function cleanUp(
     return setCondition(parts, store, { type: "Pruned", status: "Unknown", reason: "AppendOnly", message });
   }
   const isPaused = isDamaged(store) || isUnverified(store);
-  const objects = await confirmedObjects(parts, store);
+  // An etcd restore can revive a request to discard a backup, or a shorter retention.
+  if (!(await parts.requests.isSettled())) throw new QuorateError("StoreLocked", "etcd may have been restored");
+  const objects = await objectsOf(parts, store);
   const ids = await unwantedIds(parts, store, { stored, objects, isPaused });
   const { lastPruneTime = store.metadata.creationTimestamp, lastPruneAttemptTime = lastPruneTime } = store.status ?? {};
   const isDayOver = parts.clock.wallMs() - Date.parse(lastPruneAttemptTime ?? "") > PRUNE_MS;
@@ -68,14 +70,6 @@ export async function cleanUp(
   await reportPrune(parts, store, undefined);
 }
 
-/** The store's Backups, without any request to discard one that an etcd restore has revived. */
-async function confirmedObjects(parts: BackupParts, store: BackupStore): Promise<readonly Backup[]> {
-  const objects = await objectsOf(parts, store);
-  if (!objects.some(({ spec }) => spec.state === "Discarded")) return objects;
-  if (!(await parts.requests.isSettled())) throw new QuorateError("StoreLocked", "etcd may have been restored");
-  return objectsOf(parts, store);
-}
-
 async function unwantedIds(
   parts: BackupParts,
   store: BackupStore,
@@ -88,6 +82,7 @@ async function unwantedIds(
   const discarded = new Set(objects.flatMap(({ spec, status }) => (spec.state === "Discarded" ? [status?.id] : [])));
   return expired({
     stored: ours.filter((each) => mayExpire.has(each) || discarded.has(each.id)),
+    cluster: await currentCluster(parts),
     objects,
     policies: policies.filter(({ spec }) => spec.storeName === store.metadata.name),
     guests: new Set(caches.guests().map(stableUid)),

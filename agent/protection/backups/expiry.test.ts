@@ -38,6 +38,16 @@ test("retention skips backups of another guest, policy or release, and all in a 
   assert.deepEqual(removed([made("new", 1), made("old", 2)], { isPaused: true }), []);
 });
 
+test("for a day after an etcd restore, only later backups expire", () => {
+  const stored = [made("new", 0.1), made("later", 0.2), made("earlier", 3)];
+  const settled = (days) => {
+    const lastTransitionTime = new Date(NOW - days * DAY_MS).toISOString();
+    return { cluster: { status: { conditions: [{ type: "StoreWentBack", status: "False", lastTransitionTime }] } } };
+  };
+  assert.deepEqual(removed(stored, settled(0.9)), ["later"]);
+  assert.deepEqual(removed(stored, settled(1.1)), ["later", "earlier"]);
+});
+
 test("a recreated guest displaces no backup of its predecessor", () => {
   const earlier = [made("real", 9, { uid: "earlier" }), made("older", 10, { uid: "earlier" })];
   assert.deepEqual(removed([...earlier, made("blank", 1), made("blank too", 2)]), ["blank too"]);

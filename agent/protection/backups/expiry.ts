@@ -1,5 +1,12 @@
 /** Selects the expired, discarded and abandoned backups to remove from a restic repository. Pure. */
-import { type Backup, type BackupPolicy, hasEnded, retained } from "../../../crds/index.ts";
+import {
+  type Backup,
+  type BackupPolicy,
+  type Cluster,
+  hasEnded,
+  isKeptAfterRestore,
+  retained,
+} from "../../../crds/index.ts";
 import type { ObjectMeta } from "../../../lib/kube/index.ts";
 import { FILES_FORMAT, FORMAT, type StoredBackup } from "./format.ts";
 
@@ -10,6 +17,7 @@ const CLOCK_SLACK_MS = 300_000;
 export interface StoreContent {
   /** The backups of one cluster in one store. */
   readonly stored: readonly StoredBackup[];
+  readonly cluster: Cluster | undefined;
   readonly objects: readonly Backup[];
   readonly policies: readonly BackupPolicy[];
   /** The uids of existing Guests. A deleted guest's backups never expire, as they may be its only remaining data. */
@@ -19,7 +27,15 @@ export interface StoreContent {
   readonly wallMs: number;
 }
 
-export function expired({ stored, objects, policies, guests, isPaused, wallMs }: StoreContent): StoredBackup[] {
+export function expired({
+  stored,
+  cluster,
+  objects,
+  policies,
+  guests,
+  isPaused,
+  wallMs,
+}: StoreContent): StoredBackup[] {
   const discarded = new Set(objects.flatMap(({ spec, status }) => (spec.state === "Discarded" ? [status?.id] : [])));
   const ended = new Set(objects.filter(hasEnded).map(({ metadata }) => metadata.name));
   const known = stored.filter(({ format }) => format === FORMAT || format === FILES_FORMAT);
@@ -32,7 +48,9 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
     const own = good.filter(({ policy, uid }) => policy === metadata.name && guests.has(uid));
     return [...Map.groupBy(own, ({ guest, uid }) => `${guest} ${uid}`).values()].flatMap((guestBackups) => {
       const kept = retention && retained(guestBackups, ({ timeMs }) => timeMs, retention, timeZone);
-      return guestBackups.filter((each) => kept?.has(each) === false);
+      return guestBackups.filter(
+        (each) => kept?.has(each) === false && !isKeptAfterRestore(cluster, each.timeMs, wallMs),
+      );
     });
   });
   const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>

@@ -7,6 +7,7 @@ import {
   type BackupStore,
   exportObjects,
   exportText,
+  isKeptAfterRestore,
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { NamespaceTerminatingError, rfc3339 } from "../../../lib/kube/index.ts";
@@ -14,7 +15,7 @@ import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import { patchStatus } from "../../runtime/index.ts";
 import { expirable } from "./expiry.ts";
 import { expiredExports } from "./exports.ts";
-import { type BackupParts, clusterUidOf, STATE, setCondition } from "./parts.ts";
+import { type BackupParts, clusterUidOf, currentCluster, STATE, setCondition } from "./parts.ts";
 import type { Repository } from "./restic-repository.ts";
 
 /** Saves the cluster's objects in the store after a BackupPolicy has run. A failure only sets a condition. */
@@ -47,12 +48,10 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
 export async function forgetOldExports(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   if (store.status?.exportedScheduleTime === undefined) return;
   const ours = (await repository.exports(parts.namespace)).filter(({ cluster }) => cluster === clusterUidOf(parts));
+  const [cluster, wallMs] = [await currentCluster(parts), expiryTimeMs(parts.clock)];
   const stored = expirable(ours, parts.caches.cluster()?.metadata);
-  const expired = expiredExports(
-    stored,
-    clusterUidOf(parts),
-    await policiesOf(parts, store),
-    expiryTimeMs(parts.clock),
+  const expired = expiredExports(stored, clusterUidOf(parts), await policiesOf(parts, store), wallMs).filter(
+    ({ timeMs }) => !isKeptAfterRestore(cluster, timeMs, wallMs),
   );
   await repository.forget(expired.map(({ id }) => id));
 }

@@ -3,6 +3,8 @@ import {
   BACKUP_STORES,
   type Backup,
   type BackupStore,
+  CLUSTERS,
+  type Cluster,
   conditionOf,
   type Finding,
   inPhase,
@@ -39,6 +41,8 @@ export interface BackupParts
   > {
   /** The path of restic on the host. */
   readonly restic: string;
+  /** See `NodeReplication.mayBeOutdated`. */
+  readonly mayBeOutdated: (guest: string) => boolean;
   readonly caches: Pick<
     NodeCaches,
     "cluster" | "isAdopted" | "guest" | "guests" | "jobs" | "nodes" | "resource" | "subscribe"
@@ -139,4 +143,10 @@ export function progressOf(parts: BackupParts, type: ResourceType, object: KubeO
     const progress = { bytes, total, bytesPerSecond, etaSeconds: Math.ceil((total - bytes) / bytesPerSecond) };
     patchStatus(parts, type, object, { progress }).catch(() => {});
   };
+}
+
+/** Reads the Cluster from the API server, because the cache would show an etcd restore too late. */
+export async function currentCluster({ caches, client }: BackupParts): Promise<Cluster | undefined> {
+  const cluster = caches.cluster();
+  return cluster && client.get(CLUSTERS, cluster.metadata);
 }

@@ -1,7 +1,6 @@
 /** Restores from backups. Disks are downloaded to scratch space first, so a failed download changes nothing. */
 import {
   BACKUPS,
-  CLUSTERS,
   type ClusterStorage,
   DRILL_LABEL,
   GUESTS,
@@ -32,7 +31,7 @@ import { isForeign } from "./catalog.ts";
 import { loadedFolder } from "./files.ts";
 import { MANIFESTS_FILE } from "./format.ts";
 import type { WantedBackup } from "./load.ts";
-import { type BackupParts, phaseOf, progressOf, STATE, withStore } from "./parts.ts";
+import { type BackupParts, currentCluster, phaseOf, progressOf, STATE, withStore } from "./parts.ts";
 
 type Volume = GuestDefinition["volumes"][number];
 
@@ -168,9 +167,8 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
 }
 
 /** Refuses a Restore from before an etcd restore: it may have been cancelled, and the guest may have run since. */
-async function requireNotRevived({ caches, client }: BackupParts, { metadata }: Restore): Promise<void> {
-  const cluster = caches.cluster();
-  if (predatesRestore(cluster && (await client.get(CLUSTERS, cluster.metadata)), metadata.creationTimestamp))
+async function requireNotRevived(parts: BackupParts, { metadata }: Restore): Promise<void> {
+  if (predatesRestore(await currentCluster(parts), metadata.creationTimestamp))
     throw new QuorateError("NotRestored", "etcd was restored, so this Restore may be outdated; create a new one");
 }
 

@@ -200,7 +200,7 @@ class Run {
 
   async #stamp(disks: readonly VolumeState[], observedMs?: number, idle?: Stamp): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
-    const mayBeStale = atRest && (await this.#parts.isNewBoot?.());
+    const mayBeStale = await this.#parts.isNewBoot?.();
     const after = mayBeStale ? await this.#idleStamp() : idle;
     const wallMs = observedMs ?? this.#clock.wallMs();
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, mayBeStale, wallMs, after }), this.#request];

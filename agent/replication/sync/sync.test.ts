@@ -145,6 +145,12 @@ test("a snapshot outranks an idle run's stamp although the clock was set back", 
   assert.deepEqual([next({ ...stamp, sequence: 5000 }), next({ ...stamp, run: 2, sequence: 5000 })], [5001, 1]);
 });
 
+test("disks that may be outdated keep their time, also while a refused start locks the guest", () => {
+  const stamp = { run: 1, sequence: 0, dataTime: "2026-01-01T00:00:00Z" };
+  const moment = { atRest: false, mayBeStale: true, wallMs: Date.parse("2026-01-02") };
+  assert.equal(nextStamp([{ stamp, versions: [] }], moment).dataTime, stamp.dataTime);
+});
+
 test("a paused guest does not resume at a demoted site", () => {
   const view = { node: "n1", isHeld: true, pauses: false };
   assert.deepEqual(

@@ -94,7 +94,7 @@ export function withoutInterim({ interim: _, ...stamp }: Stamp): Stamp {
 interface Moment {
   /** The guest was neither running nor starting at some time after its disks were read. */
   readonly atRest: boolean;
-  /** The guest may have run elsewhere since. Disks at rest keep their last known time, or they would hide a loss. */
+  /** The guest may have run elsewhere since. The disks keep their last known time, or they would hide a loss. */
   readonly mayBeStale?: boolean | undefined;
   readonly wallMs: number;
   /** A stamp that only a copy has, and that the new one must exceed even if the clock was set back. */
@@ -122,7 +122,7 @@ export function nextStamp(
   const count = ({ stamp }: Stamped) => (stamp?.includedSessionIds?.length ?? 0) + (stamp?.sessionId ? 1 : 0);
   const sessions = sessionsIn(disks.toSorted((a, b) => count(a) - count(b)).at(-1)?.stamp);
   const end = atRest && { final: true as const, ...afterSession(sessions) };
-  return { run, sequence, ...sessions, ...end, dataTime: atRest && mayBeStale ? last.dataTime : rfc3339(wallMs) };
+  return { run, sequence, ...sessions, ...end, dataTime: mayBeStale ? last.dataTime : rfc3339(wallMs) };
 }
 
 /** Validates a stamp read from a disk or received from another node. Undefined if it is malformed. */

@@ -229,5 +229,6 @@ async function partsOf(site: Site): Promise<BackupParts> {
     requests: NEVER_RESTORED,
     stopped: { isAtRest: async () => false, whileStopped: () => assert.fail("the guest runs") },
     finalSync: async () => {},
+    mayBeOutdated: () => false,
   };
 }
