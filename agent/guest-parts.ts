@@ -405,6 +405,7 @@ function snapshotParts(
     drivers,
     finalSync,
     guests,
+    mayBeOutdated,
     requests,
     sets,
     stopped,

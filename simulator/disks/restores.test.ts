@@ -214,7 +214,7 @@ if (LONG)
       assert.match(ready.message, /kubectl quorate confirm-off node2/);
     });
 
-    it("neither backs up its outdated disks after an etcd restore, nor dates them as current", async () => {
+    it("takes no backup or snapshot of its outdated disks after an etcd restore", async () => {
       const backUp = { op: "backup.take", service };
       const steps = {
         20: { op: "store.backup" },
@@ -228,14 +228,11 @@ if (LONG)
       };
       const world = await worldOf({ hosts: PAIR, protection: true, steps, until: 215 });
       await world.run();
-      const { snapshots } = world.disks.at("node1").find(world.disks.writers.get(service).volumes[0]);
-      assert.equal(findCondition(world.api.all(GUEST_SNAPSHOTS)[0], "Ready").status, "True");
-      assert.ok(snapshots.every(({ stamp }) => stamp.dataTime < "2026-01-01T00:01:00Z"));
-      const messages = world.api.all(BACKUPS).map((backup) => findCondition(backup, "Ready").message);
-      assert.ok(
-        messages.length > 0 && messages.every((text) => /cannot rule out an etcd restore/.test(text)),
-        `${messages}`,
-      );
+      const requests = [...world.api.all(BACKUPS), ...world.api.all(GUEST_SNAPSHOTS)];
+      assert.equal(requests.length, 3);
+      for (const { status } of requests) assert.equal(status.snapshotName, undefined);
+      for (const i of [0, 2])
+        assert.match(findCondition(requests[i], "Ready").message, /cannot rule out an etcd restore/);
     });
 
     it("does not start from its copy when the other returns", async () => {

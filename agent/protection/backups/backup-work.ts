@@ -22,7 +22,7 @@ import { type KubeObject, rfc3339 } from "../../../lib/kube/index.ts";
 import { guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
 import { mapSettled, patchStatus } from "../../runtime/index.ts";
 import { changesBetween, type GuestVolume } from "../../storage/drivers/index.ts";
-import { requireNoRestore } from "../snapshots/index.ts";
+import { requireNoRestore, untilDisksAreCurrent } from "../snapshots/index.ts";
 import { isResultOf } from "./catalog.ts";
 import {
   type BackupParts,
@@ -70,8 +70,7 @@ export async function takeSnapshot(parts: BackupParts, backup: Backup, signal: A
 async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSignal) {
   const { caches, clock, locks, node } = parts;
   const { guestName } = backup.spec;
-  // After an etcd restore, a stopped guest may have run elsewhere. Its old disks must not become the newest backup.
-  if (parts.mayBeOutdated(guestName)) await parts.requests.untilSettled(guestName, signal);
+  await untilDisksAreCurrent(parts, guestName, signal);
   const hasArrived = () => (caches.guest(guestName)?.status?.lastNodeName ?? node) === node;
   for (const untilMs = clock.elapsedMs() + ARRIVAL_MS; !hasArrived() && clock.elapsedMs() <= untilMs; )
     await clock.sleep(1_000, signal);

@@ -35,14 +35,13 @@ export interface BackupParts
     | "random"
     | "locks"
     | "requests"
+    | "mayBeOutdated"
     | "stopped"
     | "drivers"
     | "finalSync"
   > {
   /** The path of restic on the host. */
   readonly restic: string;
-  /** See `NodeReplication.mayBeOutdated`. */
-  readonly mayBeOutdated: (guest: string) => boolean;
   readonly caches: Pick<
     NodeCaches,
     "cluster" | "isAdopted" | "guest" | "guests" | "jobs" | "nodes" | "resource" | "subscribe"

@@ -19,6 +19,7 @@ import { Memo } from "../../../lib/memo.ts";
 import { guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
 import { runReconciler, watchOf } from "../../runtime/index.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
+import { untilDisksAreCurrent } from "./current-disks.ts";
 import type { SnapshotParts } from "./parts.ts";
 import {
   recordOf,
@@ -251,8 +252,9 @@ export class GuestSnapshots {
     signal: AbortSignal,
   ): Promise<{ set: string; facts: SnapshotMetadata }> {
     const { drivers, locks, namespace, node, sets, stopped, storages } = this.#parts;
-    const { guest } = pass;
-    const { name } = guest.metadata;
+    const { name } = pass.guest.metadata;
+    await untilDisksAreCurrent(this.#parts, name, signal);
+    const guest = this.#parts.caches.guest(name) ?? pass.guest;
     if (object.metadata.annotations?.[FOUND_ANNOTATION] !== undefined)
       throw new QuorateError("DataMissing", `the snapshot of this object is not on ${node}; delete the object`);
     const shared = volumesOf(guest).find(({ storageName }) => storages.of(storageName)?.shared === true);
@@ -312,6 +314,9 @@ export class GuestSnapshots {
           ? metadata.annotations?.[FOUND_ANNOTATION] === set || metadata.name === record?.name
           : status.snapshotName === set;
       if (vmidOfSet(set) === undefined || objects.some(isNamed) || !isKept(record)) continue;
+      // Until an etcd restore is on record, a restored policy would apply its former retention to the object.
+      if (record?.policy !== undefined && !(await this.#parts.requests.isSettled()))
+        throw new QuorateError("Locked", "GuestSnapshots are recreated once an etcd restore is ruled out");
       const isFree = record !== undefined && this.#watched.get(`${namespace}/${record.name}`) === undefined;
       const metadata = {
         namespace,

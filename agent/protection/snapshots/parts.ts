@@ -19,6 +19,8 @@ export interface SnapshotParts
   };
   readonly storages: Pick<Storages, "of" | "localVolumes">;
   readonly requests: RequestGuard;
+  /** See `NodeReplication.mayBeOutdated`. */
+  readonly mayBeOutdated: (guest: string) => boolean;
   readonly sets: ConsistentSets;
   readonly drivers: Pick<Guests, "quiesce">;
   /** Replicates a stopped guest's disks, which would otherwise wait for the next scheduled run. Never throws. */

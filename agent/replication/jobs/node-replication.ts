@@ -186,7 +186,8 @@ export class NodeReplication {
   source(guest: Guest) {
     return {
       isAtRest: () => this.#options.isAtRest(guest),
-      isNewBoot: () => this.isNewBoot(),
+      // A live migration can bring a running guest to such a host, and its disks are current.
+      isNewBoot: async () => this.#options.guests.running(guest.metadata.name) !== true && this.isNewBoot(),
       isMigrating: () => this.#options.locks.isHeld(guest.metadata.name, "MigrationMemory"),
       quiesce: this.#quiesce(guest, false),
     };
