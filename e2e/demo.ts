@@ -229,7 +229,7 @@ async function demo(): Promise<void> {
   kubectl quorate ui -n lab
   kubectl quorate logs web1 -n lab
   quorate lab --name ${name} exec client curl ${NOTES}
-  quorate lab --name ${name} exec client ssh -i ${key} demo@${ADDRESS}
+  quorate lab --name ${name} exec client ssh -i ${key} -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=${key}.hosts demo@${ADDRESS}
   quorate lab --help              # every fault
   quorate lab down --name ${name}    # end it`);
 }

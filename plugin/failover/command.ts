@@ -70,13 +70,7 @@ function prove(node: ClusterNode, format: Format): void {
 /** Prints the last failover's timeline, or writes it as SVG. @throws QuorateError NoFenceRecord, FileNotWritten */
 function draw(objects: FailoverObjects, name: string | undefined, options: Format & { svg?: string }): void {
   const facts = findFailover(objects, name);
-  if (facts === undefined) {
-    const whose = name === undefined ? "" : ` of ${name}`;
-    throw new QuorateError(
-      "NoFenceRecord",
-      `there is no failover${whose} on record; "kubectl get clusternodes,haresources" lists the names`,
-    );
-  }
+  if (facts === undefined) throw new QuorateError("NoFenceRecord", whyNoTimeline(objects, name));
   if (options.svg === undefined) {
     show(options, failoverReport(facts), (_, style) => showFailover(facts, style));
     return;
@@ -87,6 +81,17 @@ function draw(objects: FailoverObjects, name: string | undefined, options: Forma
     throw new QuorateError("FileNotWritten", `the picture was not written: ${(error as Error).message}`);
   }
   print(`${options.svg}\n`);
+}
+
+/** A guest also fails over without a fence: after its pool fails, or after an etcd restore. */
+function whyNoTimeline({ resources }: FailoverObjects, name: string | undefined): string {
+  const guest = resources.find(
+    ({ metadata, status }) => status?.lastFailover && (name ?? metadata.name) === metadata.name,
+  )?.metadata;
+  if (guest !== undefined)
+    return `the last failover of ${guest.name} has no fence on record to draw; for its times and data loss: kubectl quorate why ${guest.name} -n ${guest.namespace}`;
+  const whose = name === undefined ? "" : ` of ${name}`;
+  return `there is no failover${whose} on record; "kubectl get clusternodes,haresources" lists the names`;
 }
 
 async function nodeOf({ client, namespace }: Connection, name: string): Promise<ClusterNode> {

@@ -71,7 +71,8 @@ function withoutObstacle({ view, resource, guest }: Case): string {
   if (resource.status?.state !== resource.spec.state) return "nothing blocks it: the controllers are reconciling it";
   const ready = findCondition(resource, "Ready");
   if (ready?.status !== "False") return "it is in the requested state, and satisfies all placement rules";
-  const turn = "; after a boot of its host it may wait for its turn (event WaitsForItsTurn)";
+  const turn =
+    "; after a boot of its host it may wait for its turn (event WaitsForItsTurn), or for the other hosts (NotHeardYet)";
   return `${ready.message}${resource.spec.state === "Started" ? turn : ""}`;
 }
 

@@ -47,7 +47,7 @@ export async function requireChosen(
 }
 
 function describeMissingData(data: NodeData): string {
-  if (!("volume" in data)) return `its data here are of ${data.chosen.dataTime}, and newer ones were chosen`;
+  if (!("volume" in data)) return `its data here are of ${data.chosen.dataTime}, but newer ones were expected`;
   const { name, storageName } = data.volume;
   return data.is === "NoCopy"
     ? `volume "${name}" has no disk or complete copy`

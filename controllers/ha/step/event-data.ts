@@ -30,7 +30,7 @@ export interface EventData {
   "guest.move.blocked": { readonly target: string; readonly why: string };
   "guest.move.postponed": { readonly failures: number; readonly seconds: number };
   "guest.move.waits": { readonly target: string; readonly elsewhere: string };
-  "guest.recover": Node & { readonly target: string };
+  "guest.recover": Node & { readonly target: string; readonly dataTime?: string };
   "guest.recover.no-target": Node;
   "guest.data.refused": Node & { readonly message: string };
   "guest.data.returned": Node;

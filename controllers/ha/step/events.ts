@@ -54,7 +54,8 @@ const EVENTS: {
   "guest.recover": {
     reason: "Recovered",
     level: "notice",
-    message: (s, d) => `guest ${s} of node ${d.node} is recovered on node ${d.target}`,
+    message: (s, d) =>
+      `guest ${s} of node ${d.node} is recovered on node ${d.target}${d.dataTime ? `, from its data of ${d.dataTime}` : ""}`,
   },
   "guest.data.refused": {
     reason: "WrongData",

@@ -81,12 +81,14 @@ export function recover(guest: Case, world: World): Change | undefined {
   const { events, effects } = staleLock(guest);
   const to: DecidedState =
     view.requested === "Started" ? "Started" : view.requested === "Disabled" ? "Stopped" : "RequestStop";
+  const data = node === best ? chosenOn(id, node, world) : undefined;
+  const dated = data?.dataTime === undefined ? {} : { dataTime: data.dataTime };
   return {
-    events: [haEvent("guest.recover", id, { node: record.node, target: node }), ...events],
+    events: [haEvent("guest.recover", id, { node: record.node, target: node, ...dated }), ...events],
     effects,
     to,
     bind: node,
-    data: node === best ? chosenOn(id, node, world) : undefined,
+    data,
     record: { node, guarded: running === undefined, failover },
     shown: to === "Stopped" ? {} : { node },
   };

@@ -76,7 +76,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   if (node === undefined) return undefined;
   if (node.member || node.agentAlive) {
     if (node.spokeAt === undefined || node.spokeAt <= since)
-      return `the agent of node ${name} has not renewed its Lease since; check it, or power the host off`;
+      return `the agent of node ${name} has not renewed its Lease since; if this lasts for minutes, restart the agent, or power the host off`;
     return node.guests === undefined
       ? `the agent of node ${name} does not report which guests run there; update it, or power the host off`
       : undefined;
