@@ -282,6 +282,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: ({ world, health }) => world.time.now - health.restoredAt < START_MS,
   },
+  "lease-deleted-during-start": {
+    rules: /^guest\.started-without-lease/,
+    because: "a user's deletion removed the Lease while the guest's process was starting",
+    see: "how-to/disaster-recovery.md#objects-were-deleted",
+    applies: ({ details, world }) => world.time.now - Number(details.deletedAt) <= START_MS,
+  },
   "deleted-during-start": {
     rules: /^data\.(too-old|loss-not-shown)/,
     because: "its HAResource had no age limit, and was deleted while the failover's process was starting",

@@ -39,6 +39,7 @@ import type { Judge } from "./judge.ts";
 import type { Recorder, SimEvent } from "./recorder.ts";
 import type { Op, Scenario } from "./scenario.ts";
 import type { Leak } from "./storage-moves/move-rules.ts";
+import type { VirtualTime } from "./virtual-time.ts";
 
 /** The injected faults that justify a fence. A fence in a scenario without any of them is a violation. */
 const MAY_FENCE = /^(node\.(?!remake)|network\.|keeper\.|quorum\.override)/;
@@ -47,6 +48,7 @@ const FAILURES = new Set(["start.fail", "run.fail", "stop.fail", "move.fail"]);
 
 export interface WatchedParts {
   readonly scenario: Scenario;
+  readonly time: VirtualTime;
   readonly recorder: Recorder;
   readonly judge: Judge;
   readonly guests: Guests;
@@ -74,6 +76,8 @@ export class Invariants {
   readonly #failedHere = new Map<string, number>();
   /** By host: its running guests that were under HA when it last reached the API server. */
   readonly #knownUnderHa = new Map<string, readonly string[]>();
+  /** By Lease name, in virtual milliseconds. */
+  readonly #deletedAt = new Map<string, number>();
   readonly #wasUp = new Set<string>();
   /** Guests with a failed start, stop or move. */
   readonly #failed = new Set<string>();
@@ -100,7 +104,8 @@ export class Invariants {
     const holder = lease === undefined ? "" : leaseHolder(lease);
     this.#noteGuestsUnderHa(node);
     this.#judge.started(id);
-    this.#judge.check("guest.started-without-lease", id, holder !== `${node}/${bootOf(node)}` && { node, holder });
+    const shown = { node, holder, deletedAt: lease ? undefined : this.#deletedAt.get(nodeLeaseName(node)) };
+    this.#judge.check("guest.started-without-lease", id, holder !== `${node}/${bootOf(node)}` && shown);
     if (!guests.onSeveral.has(id)) this.#judge.check("guest.runs-twice", id);
   }
 
@@ -108,6 +113,8 @@ export class Invariants {
   written({ type, before, after }: StoreWrite): void {
     if (type.plural === LEASES.plural && before !== undefined && after !== undefined)
       this.#leaseWritten(leaseHolder(before as Lease), leaseHolder(after as Lease));
+    if (type.plural === LEASES.plural && before !== undefined && after === undefined)
+      this.#deletedAt.set(before.metadata.name, this.#parts.time.now);
     if (type.plural === CLUSTER_NODES.plural && after !== undefined)
       this.#nodeWritten(before as ClusterNode | undefined, after as ClusterNode);
     if (type.plural === HA_RESOURCES.plural && (before === undefined || after === undefined))

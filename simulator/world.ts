@@ -134,6 +134,7 @@ export class World implements Stage {
     this.admin = this.api.client();
     this.invariants = new Invariants({
       scenario,
+      time: this.time,
       recorder: this.recorder,
       guests: this.guests,
       api: this.api,
