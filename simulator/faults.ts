@@ -149,17 +149,18 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "skip-round": () => undefined,
 };
 
-/** Does what StoreWentBack asks for: applies erased ClusterNodes or, after a quorum override, deletes hostless ones. */
+/** Does what StoreWentBack asks for: applies erased ClusterNodes, and deletes hostless ones that may have joined. */
 function correctNodes(world: Stage): void {
   const { message = "" } = findCondition(world.api.all(CLUSTERS)[0], STORE_WENT_BACK) ?? {};
   const hadOverride = world.scenario.batches.some(({ ops }) => ops.some((op) => op.expected_votes !== undefined));
+  const mayHaveJoined = hadOverride || world.names.some((name) => (world.corosync.loaded(name)?.version ?? 1) > 1);
   for (const { type, object } of declaredObjects(world.scenario)) {
     if (type.kind !== "ClusterNode") continue;
     const { name } = object.metadata;
     const isErased = world.isMember(name) && !world.api.peek(type, object.metadata);
     if (isErased && message.includes("apply its ClusterNode")) create(world, type, object);
     const isAwaited = message.includes(`node ${name} `) && message.includes("delete its ClusterNode");
-    if (isAwaited && hadOverride && !world.scenario.nodes[name]?.joined) remove(world, type, name);
+    if (isAwaited && mayHaveJoined && !world.scenario.nodes[name]?.joined) remove(world, type, name);
   }
 }
 
