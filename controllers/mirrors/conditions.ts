@@ -93,7 +93,7 @@ function changeOfRoles(site: Site, record: GuestMirror): Explanation | undefined
     return ["NotStopped", `the peer asks for the guest, and ${obstacle}`];
   if (reason !== undefined) return [reason, message];
   const messages = {
-    Promoting: "this site has become the primary; a Promotion starts the guest here, and one at the peer takes it back",
+    Promoting: `this site has become the primary; a Promotion starts the guest here${obstacle ? "" : ", and one at the peer takes it back"}`,
     Stopping: "the peer is being promoted, so the guest is stopped here",
     Sending: "the guest is stopped, and the rest of its data are sent to the peer",
     Demoting: "the peer was promoted, so the guest is stopped here. If its host is lost: kubectl quorate confirm-off",

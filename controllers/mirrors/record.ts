@@ -56,6 +56,8 @@ const BEFORE_HANDOVER = "promotion-";
 
 /** The `obstacle` of a promoted site that has lost its Guest. The standby responds with the guest's definition. */
 const NO_DEFINITION = "its Guest is missing at the primary; promote it there first";
+/** The `obstacle` of a promoted site whose disks may have writes that the peer lacks. The peer compares this text. */
+const MAY_HAVE_RUN = "it may have run at the primary, which has yet to activate it again; promote it there first";
 
 /** Whether the switch between primary and standby is waiting for the guest to stop on all nodes of this site. */
 export function awaitsRest({ status }: GuestMirror): boolean {
@@ -93,8 +95,6 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     ...(phase === "Promoting" &&
       promoted?.mirrorEpoch === epoch && { vmid: promoted.vmid, nodeNames: [promoted.nodeName] }),
   };
-  const lacksDefinition =
-    phase === "Promoting" && (guest ?? was.peer?.definition ?? was.promotedDataTime) === undefined;
   const status = {
     observedGeneration: record.metadata.generation,
     role: roleOf(phase),
@@ -105,12 +105,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     request: roleOf(phase) === "Standby" ? given.promotionRequest.request : undefined,
     catchUp: (roleOf(phase) === "Standby" && given.promotionRequest.isCatchingUp) || undefined,
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
-    obstacle:
-      phase === "Active" || phase === "Stopping"
-        ? (whyNotSendable(site, record) ?? whyNotStoppable(site, guest))
-        : lacksDefinition
-          ? NO_DEFINITION
-          : undefined,
+    obstacle: obstacleOf(site, record, guest, standing),
     contactRequest: contactRequest(site, epoch, given.promotionRequest),
     clearance: clearanceOf(site, record, standing),
     ...scheduleOf(site, record, guest, standing),
@@ -121,6 +116,15 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     promotedDataTime: promotedDataTime(site, record, standing),
   };
   return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== undefined));
+}
+
+/** Why this site cannot hand the guest over for the peer's planned promotion. */
+function obstacleOf(site: Site, record: GuestMirror, guest: Guest | undefined, state: RoleState): string | undefined {
+  if (state.phase === "Active" || state.phase === "Stopping")
+    return whyNotSendable(site, record) ?? whyNotStoppable(site, guest);
+  if (state.phase !== "Promoting") return undefined;
+  if ((guest ?? record.status?.peer?.definition ?? record.status?.promotedDataTime) === undefined) return NO_DEFINITION;
+  return promotedDataTime(site, record, state) === undefined ? MAY_HAVE_RUN : undefined;
 }
 
 /**
@@ -371,8 +375,8 @@ function definitionOf(
     return undefined;
   // The peer needs a definition to promote the guest again, after an etcd restore has erased its Guest.
   // Record it as the demotion begins, before `forcedStop` disables the HAResource.
-  const isAsked =
-    (phase === "Demoting" || phase === "Following") && peer?.phase === "Promoting" && peer.obstacle !== undefined;
+  const lacksGuest = peer?.phase === "Promoting" && peer.obstacle !== undefined && peer.obstacle !== MAY_HAVE_RUN;
+  const isAsked = (phase === "Demoting" || phase === "Following") && lacksGuest;
   if (isAsked || (phase === "Promoting" && isErased(peer))) return definition ?? returnedDefinition(site, record);
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
   // Do not read a just-promoted Guest into `status.definition`: it has yet to start, and would be recorded as stopped.

@@ -115,6 +115,27 @@ it("a volume that was added after the promotion returns with the guest's definit
   assert.deepEqual([volumes(), sites.starts.at(-1)?.hasAll, sites.violations], [wanted, true, []]);
 });
 
+it("a planned Promotion at the peer fails until the erased promotion is repeated", async () => {
+  const promoted = await promote("promotion");
+  using sites = promoted.sites;
+  const { a, b } = sites;
+  await sites.run(5);
+  b.powerOff();
+  promoted.restore();
+  for (const site of [a, b]) site.powerOn();
+  await sites.until("the demotion", () => a.record(GUEST)?.status?.phase === "Following");
+  await sites.run(20);
+  for (const [site, outcome] of [
+    [a, "PeerNotReady"],
+    [b, "Completed"],
+    [a, "Completed"],
+  ]) {
+    assert.equal(await outcomeOf(sites, sites.promote(site)), outcome);
+    await sites.run(10);
+  }
+  assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll, sites.violations], ["a", true, []]);
+});
+
 it("the peer can take the guest back if the host with the recovered disks is lost", async () => {
   const promoted = await promote("promotion");
   using sites = promoted.sites;
