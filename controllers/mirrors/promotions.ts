@@ -13,6 +13,7 @@ import {
 } from "../../crds/index.ts";
 import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
+import { mirroredDisks, unrecordedPrimary } from "./disks.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
 import { preflight, whyNoHandover } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
@@ -184,6 +185,11 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
       promotionRequest: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },
     };
   }
+  const newer = type === "Planned" ? mayHaveNewerDisks(site, record) : undefined;
+  if (newer !== undefined) {
+    const waits = `it may have run on ${newer} since the promotion that this site's objects have lost. Bring that node back, or accept the data on ${holder}: delete this Promotion, and promote unplanned here`;
+    return { entry: now(entry, "Preparing", "NodeLost", waits) };
+  }
   if (held?.role !== "Primary" || held.epoch !== epoch)
     return { entry: now(entry, "Preparing", held?.reason ?? "Preparing", held?.message ?? "its disks are made ready") };
   const lacking = definition.volumes.map(({ name }) => name).filter((name) => !held.volumeNames?.includes(name));
@@ -205,6 +211,15 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
     writes: preparation(site, record, guest, definition, promotion.metadata.uid ?? ""),
     jobs: jobWrites(site, record, guest, definition, promotion.metadata.uid ?? ""),
   };
+}
+
+/** A node that may have newer disks than a recovered GuestMirror names. A silent node's inventory can predate them. */
+function mayHaveNewerDisks(site: Site, record: GuestMirror): string | undefined {
+  const { epoch = 0, promotedDataTime, nodeNames: [holder] = [] } = record.status ?? {};
+  if (epoch <= 1 || promotedDataTime !== undefined) return undefined;
+  const newest = unrecordedPrimary(site, record, mirroredDisks(site, record));
+  if (newest?.mirrorEpoch === epoch && newest.nodeName !== holder) return newest.nodeName;
+  return site.inventories.map(({ metadata }) => metadata.name).find((node) => !site.alive.includes(node));
 }
 
 function start({ site, record, entry }: Case): Progress {

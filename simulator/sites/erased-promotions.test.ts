@@ -1,7 +1,15 @@
 /** An etcd restore at a promoted site erases the promotion, with the Guest that it created. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { GUEST_MIRRORS, GUESTS, HA_RESOURCES, MIGRATIONS, MIRRORS, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
+import {
+  GUEST_MIRRORS,
+  GUESTS,
+  HA_RESOURCES,
+  MIGRATIONS,
+  MIRRORS,
+  PROMOTIONS,
+  WITHOUT_PEER_ANNOTATION,
+} from "../../crds/index.ts";
 import { edit, keyOf, manifestsOf, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
@@ -135,6 +143,27 @@ it("a planned Promotion at the peer fails until the erased promotion is repeated
   }
   assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll, sites.violations], ["a", true, []]);
 });
+
+for (const returns of [true, false])
+  it(`a repeated promotion waits for the host of a later move, ${returns ? "which returns" : "unless it is unplanned"}`, async () => {
+    const promoted = await promoteAndMove("promotion");
+    using sites = promoted.sites;
+    const { a, b } = sites;
+    b.powerOff();
+    promoted.restore();
+    for (const site of [a, b]) site.powerOn();
+    b.powerOff(b.nodes.slice(2));
+    await sites.until("the demotion", () => a.record(GUEST)?.status?.phase === "Following");
+    await sites.run(30);
+    const waiting = sites.promote(b);
+    await sites.run(20);
+    assert.deepEqual([sites.runsAt, waiting().status.guests[0].reason], ["", "NodeLost"]);
+    await b.admin.delete(PROMOTIONS, waiting().metadata);
+    if (returns) b.powerOn(b.nodes.slice(2));
+    await sites.run(30);
+    assert.equal(await outcomeOf(sites, sites.promote(b, returns ? "Planned" : "Unplanned")), "Completed");
+    assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll], ["b", returns]);
+  });
 
 it("the peer can take the guest back if the host with the recovered disks is lost", async () => {
   const promoted = await promote("promotion");
