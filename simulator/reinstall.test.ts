@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COROSYNC_KEYS } from "../crds/index.ts";
+import { CLUSTER_NODES, COROSYNC_KEYS } from "../crds/index.ts";
 import { SECRETS } from "../lib/kube/index.ts";
 import { parseScenario } from "./scenario.ts";
 import { World } from "./world.ts";
@@ -15,4 +15,16 @@ test("a reinstalled release recovers the corosync key from the hosts", async () 
   await world.run();
   assert.ok(keys());
   assert.deepEqual(seen, [keys(), undefined]);
+});
+
+test("ClusterNodes that are recreated between two HA rounds get their state again", async () => {
+  const host = { power: true, network: true };
+  const setup = { nodes: { n1: host, n2: host, n3: host }, services: {} };
+  const steps = [[{ op: "objects.reapply", seconds: 0.1, adopt_after: 5 }], [{ op: "cluster.adopt" }]];
+  const world = await World.make(parseScenario({ setup, steps, step_times: [12.4, 18], end_time: 30 }));
+  await world.run();
+  assert.deepEqual(
+    world.api.all(CLUSTER_NODES).map(({ status }) => status?.state),
+    ["Online", "Online", "Online"],
+  );
 });
