@@ -81,3 +81,26 @@ it("a guest that has never run can be moved, and gets its disks at the target", 
   const times = await play({ 20: [RELOCATE], 25: [want("started")] }, 35, [], created);
   assert.deepEqual([times("move.ok").length, times("move.fail"), times("start.ok").length], [1, [], 1]);
 });
+
+for (const [what, more] of [
+  ["an HA guest", {}],
+  ["a guest without HA", { run_strategy: "Always" }],
+] as const) {
+  it(`the slow move of ${what} does not delay the failover from a host that shuts down`, async () => {
+    const guest = { node: "n1", volumes: 1, jobs: { n2: {} } };
+    const ops = {
+      19: [{ op: "transfer.link", node: "n3", seconds: 300 }],
+      20: [{ ...RELOCATE, service: "vm102", target: "n3" }],
+      22: [{ op: "node.shutdown", node: "n1" }],
+    };
+    assert.equal((await play(ops, 45, [], { [service]: guest, vm102: { ...guest, ...more } }))("start.ok").length, 1);
+  });
+}
+
+it("a host's shutdown does not cut short the stop of a guest that is being moved", async () => {
+  const times = await play({ 20: [RELOCATE], 25: [{ op: "node.shutdown", node: "n1" }] }, 135);
+  assert.deepEqual(
+    times("start.ok").map((t) => t >= 110),
+    [true],
+  );
+});

@@ -55,18 +55,20 @@ function planCommands(underHa: boolean, world: World): readonly Change[] {
  * - the CRM has replaced the command;
  * - the whole cluster shuts down;
  * - it is a live migration, and this host must stop its guests; or
- * - this host is isolated, and the HA guest still runs: copying its disks could delay all failovers for hours.
+ * - this host must stop the guest, which still runs: copying its disks could delay all failovers for hours. An isolated
+ *   host must stop only its HA guests.
  */
 export function giveUpMoves(world: World): readonly Change[] {
   const { view, state } = world;
-  const mustEnd = state.isolation !== undefined || (world.policy.guestsEndWithHost && endsGuests(world));
+  const endsAll = world.policy.guestsEndWithHost && endsGuests(world);
+  const mustEnd = state.isolation !== undefined || endsAll;
   return Object.keys(view.work)
     .sort()
     .filter((id) => {
       const work = named(view.work, id);
       if (work?.action !== "move" || work.outcome !== undefined) return false;
       const guest = named(view.guests, id);
-      const isCopying = state.isolation !== undefined && guest?.running === true && guest.withoutHa === undefined;
+      const isCopying = mustEnd && guest?.running === true && (endsAll || guest.withoutHa === undefined);
       return (
         guest?.command.uid !== work.uid || (mustEnd && work.mode === "live") || isCopying || clusterGoesDown(world)
       );

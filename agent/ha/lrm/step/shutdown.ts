@@ -172,7 +172,7 @@ function stopGuests(world: World): readonly Change[] {
   const running = runningHere(view, hostGoesDown(world) ? Object.keys(view.guests) : undefined).filter(
     (id) => !state.shutdownStops.includes(id) && named(view.work, id) === undefined && !deferred.includes(id),
   );
-  const ids = [...running, ...(clusterGoesDown(world) ? stoppedByFailedMove(world) : [])];
+  const ids = [...running, ...(world.policy.guestsEndWithHost && endsGuests(world) ? stoppedByFailedMove(world) : [])];
   if (ids.length === 0) return [];
   return [
     {
