@@ -104,3 +104,18 @@ it("a host's shutdown does not cut short the stop of a guest that is being moved
     [true],
   );
 });
+
+for (const state of ["started", "stopped"]) {
+  it(`a moved guest is ${state} although the controllers' watches lag behind its binding`, async () => {
+    const ails = { op: "api.ails", nodes: [], controllers: true };
+    const ops = {
+      20: [RELOCATE],
+      21: [{ ...ails, watch_lag_ms: 40_000 }, want(state)],
+      24: [{ op: "agent.kill", node: "n2" }],
+      25: [{ op: "watches.break", forgets: true }],
+      60: [ails, { op: "agent.ensure", node: "n2" }, { op: "watches.break", forgets: true }],
+    };
+    const times = await play(ops, 70, [], { [service]: { node: "n1" } });
+    assert.deepEqual([times("service.bound-elsewhere"), times("start.ok").length], [[], state === "started" ? 1 : 0]);
+  });
+}

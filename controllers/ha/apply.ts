@@ -93,6 +93,8 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
       const write = writeOf(effect, objects, context, now);
       if (write === undefined) return false;
       if (effect.type === "setNodeOwner" && effect.forced) await requireSameLease(effect.from, objects, context);
+      if (effect.type === "setResource" && effect.record.state === "Error")
+        await confirmOtherBinding(effect, objects, context);
       // Changing `Guest.status.nodeName` lets another node start the guest, so only the current leader may do it.
       if (effect.type === "setNodeOwner") requireMayAct(context);
       await execute(client, write, { signal });
@@ -147,6 +149,23 @@ async function requireSameLease(node: string, { leases }: ClusterObjects, contex
   const lease = await client.get(LEASES, { namespace, name: nodeLeaseName(node) }, { signal });
   if (lease?.metadata.resourceVersion === leaseOf(node, leases)?.metadata.resourceVersion) return;
   throw new QuorateError("ProofOutdated", `no guest is taken from node "${node}": its Lease has changed meanwhile`);
+}
+
+/**
+ * Verifies with an uncached read that a Guest which seems bound to another node really is. The watch may lag behind the
+ * CRM's own binding, and only a user can end the state Error.
+ * @throws QuorateError BindingChanged
+ */
+async function confirmOtherBinding(
+  { guest: name, record }: Extract<CrmEffect, { type: "setResource" }>,
+  { guests }: ClusterObjects,
+  { client, namespace, signal }: ApplyContext,
+): Promise<void> {
+  const cached = guests.find(({ metadata }) => metadata.name === name)?.status?.nodeName;
+  if (cached === record.node) return;
+  const guest = await client.get(GUESTS, { namespace, name }, { signal });
+  if (guest?.status?.nodeName === cached) return;
+  throw new QuorateError("BindingChanged", `the binding of Guest "${name}" has changed; its state is decided again`);
 }
 
 /** Checks leadership before an irreversible write. @throws QuorateError LeadershipLost */
