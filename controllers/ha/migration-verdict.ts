@@ -174,7 +174,9 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const arrived = (message: string): MigrationVerdict => ({ state: "Succeeded", reason: "Arrived", message });
   const lost = record.failover?.from;
-  if (lost !== undefined && lost !== target && lost === migration.status?.sourceNodeName && !migration.spec.force)
+  // A completed move clears `failover`. The source need not be the lost node: it may only have forwarded its copy.
+  const source = migration.status?.sourceNodeName ?? target;
+  if (lost !== undefined && lost !== target && source !== target && !migration.spec.force)
     return failed(
       "MoveFailed",
       `${lost} failed before the move ended. HA has recovered "${guest}" on ${target}, where it may lack its last writes; see status.lastFailover of its HAResource`,

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CLUSTERS, findCondition, GUESTS, GUESTS_ANNOTATION, HA_RESOURCES, MIGRATIONS } from "../../crds/index.ts";
+import { atTarget } from "./migration-verdict.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 
 /** Three nodes, and web on n1, where it runs. */
@@ -93,6 +94,13 @@ describe("migrations of one guest", () => {
       await migrate(world, node, node);
       await world.until("the move", async () => (await said(world, node)).startsWith("Succeeded"));
     }
+  });
+
+  it("fail after a failover through a third node, unless the guest was on the target already", () => {
+    const record = { state: "Stopped", node: "n3", failover: { from: "n1" } };
+    const stateFrom = (sourceNodeName?: string) =>
+      atTarget({ spec: { guestName: "web", targetNodeName: "n3" }, status: { sourceNodeName } }, record).state;
+    assert.deepEqual(["n2", "n3", undefined].map(stateFrom), ["Failed", "Succeeded", "Succeeded"]);
   });
 
   it("end independently: an invalid one does not fail the others", async () => {
