@@ -74,6 +74,16 @@ describe("objects in a namespace without a Cluster", () => {
     assert.deepEqual(statusIn(write).status.conditions.at(-1), error);
   });
 
+  it("stop claiming a current copy, and keep a warning about an old one", () => {
+    for (const clusters of [[], [cluster({})]]) {
+      const types = (status: string) => {
+        const resources = [object({ state: "Started", conditions: [{ type: "Fresh", status }] })];
+        return statusIn(writes({ clusters, resources })[0]).status.conditions.map(({ type }) => type);
+      };
+      assert.deepEqual([types("True"), types("False")], [["Ready"], ["Ready", "Fresh"]]);
+    }
+  });
+
   it("leave the status to an agent that has reported on a guest, and to the end of a migration", () => {
     const running = { conditions: [{ type: "Ready", status: "True", reason: "Running", message: "" }] };
     assert.deepEqual(writes({ guests: [object(running)] }), []);

@@ -5,6 +5,7 @@ import {
   HA_GROUPS,
   HA_RESOURCES,
   HA_RULES,
+  type HAResource,
   isAdopted,
   MANAGERS,
   MIGRATIONS,
@@ -13,6 +14,7 @@ import {
 import { type ResourceType, rfc3339 } from "../../lib/kube/index.ts";
 import { type Conditioned, conditionWrite, type Finding } from "../conditions.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, type Plan } from "../runtime/index.ts";
+import { FRESH } from "./data-loss.ts";
 import { awaitsAgent, initialReadyWrite } from "./guest-status.ts";
 import { isEnded } from "./migrations.ts";
 import { isQueued, queuedWrite } from "./queued.ts";
@@ -53,13 +55,21 @@ export function planUnattended(
     work: apart(
       ...guests.filter(awaitsAgent).flatMap((guest) => initialReadyWrite(guest, ready, wall) ?? []),
       ...resources.flatMap((resource) =>
-        isQueued(resource) ? (queuedWrite(resource, ready, wall) ?? []) : writerFor(HA_RESOURCES)(resource),
+        isQueued(resource)
+          ? (queuedWrite(resource, ready, wall) ?? [])
+          : writerFor(HA_RESOURCES)(withoutFreshClaim(resource)),
       ),
       ...groups.flatMap(writerFor(HA_GROUPS)),
       ...rules.flatMap(writerFor(HA_RULES)),
       ...migrations.filter((migration) => !isEnded(migration)).flatMap(writerFor(MIGRATIONS, waits)),
     ),
   };
+}
+
+/** Drops Fresh=True, because the copies age while replication is paused and no CRM updates that condition. */
+function withoutFreshClaim(resource: HAResource): HAResource {
+  const conditions = resource.status?.conditions?.filter(({ type, status }) => type !== FRESH || status !== "True");
+  return { ...resource, status: { ...resource.status, conditions: conditions ?? [] } };
 }
 
 /** The condition Ready of an object whose Cluster is missing, or does not control its hosts yet. */
