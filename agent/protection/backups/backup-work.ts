@@ -182,13 +182,18 @@ export async function closeLeftSnapshots(
 export async function releaseSnapshots(parts: BackupParts, guest: Guest): Promise<void> {
   const volumes = volumeRefs(guest).filter((volume) => hasSnapshots(parts, [volume]));
   if (volumes.length === 0) return;
-  const sets = (await parts.sets.list(volumes)).filter(({ name }) => name.includes(`-${USER}-`));
-  if (sets.length === 0) return;
+  const names = new Set<string>();
+  // A recreated Guest's disks keep an earlier uid until their adoption. The current uid is last, as that may
+  // happen between two listings.
+  for (const uid of [...(guest.status?.adoptedFrom ?? []), guest.metadata.uid ?? ""])
+    for (const { name } of await parts.sets.list(volumes.map((ref) => ({ ...ref, guest: uid }))))
+      if (name.includes(`-${USER}-`)) names.add(name);
+  if (names.size === 0) return;
   const { items } = await parts.client.list(BACKUPS, {
     namespace: parts.namespace,
     labelSelector: `${BACKUP_IN_USE_LABEL}=true`,
   });
-  for (const { name } of sets)
+  for (const name of names)
     if (!items.some(({ status }) => status?.snapshotName === name)) await parts.sets.release(volumes, name);
 }
 
