@@ -8,6 +8,7 @@ import {
   RECOVERY_POINTS,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
+  volumeMoves,
 } from "../../crds/index.ts";
 import { change, create, remove } from "../administration.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
@@ -88,8 +89,15 @@ export function operateOnDisks(op: Op, world: Stage): boolean {
   return operation !== undefined;
 }
 
-function repair({ disks }: Stage): void {
+function repair(world: Stage): void {
+  const { api, disks } = world;
   for (const pool of disks.pools) disks.setPool(pool.node, "Available");
   disks.transfers.cut.clear();
   disks.transfers.slow.clear();
+  // The retry after a full pool can take half an hour, so an administrator runs a job that holds up a storage move.
+  for (const { metadata, spec, status } of api.all(REPLICATION_JOBS)) {
+    const owner = api.peek(GUESTS, { namespace: NAMESPACE, name: spec.guestName });
+    if (status?.lastRun?.reason === "NoSpace" && owner !== undefined && volumeMoves(owner).length > 0)
+      change(world, REPLICATION_JOBS, metadata.name, { spec: { runNow: `${world.time.now}` } });
+  }
 }

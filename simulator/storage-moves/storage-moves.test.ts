@@ -124,3 +124,9 @@ for (const [name, step] of LONG ? MATRIX : SHORT) test(`${name} at ${step}`, () 
 for (const step of LONG ? MOVE_STEPS : [])
   test(`with a snapshot, the source loses power at ${step}`, () =>
     survives("the source loses power", step, op("snapshot.take")));
+
+if (LONG)
+  test("a move that waits for a job whose target was full ends after the repair", async () => {
+    const steps = { 10: { op: "pool.fill", node: "node3" }, 12: op("job.run", { target: "node3" }), 16: move() };
+    assert.deepEqual(moved(await play({ ...steps, 25: { op: "repair" } }, 60)), ["node1 fast", "node1 fast"]);
+  });
