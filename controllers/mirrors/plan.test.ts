@@ -510,14 +510,18 @@ describe("a Promotion", () => {
 
   it("fails if it is planned, and a current answer shows that the peer cannot hand the guest over", () => {
     const peers = [{ ...peer(), status: { nodes: [{ name: "n1", connected: true }] } }];
-    const reasonFor = (statement: object, answers = contactRequest(site({}), 1, {})) => {
-      const one = copy({}, { peer: { definition: definitionOf(guest(), undefined), answers, ...statement } });
+    const reasonFor = (statement: object, answers = contactRequest(site({}), 1, {}), phase = "Following") => {
+      const one = copy({}, { phase, peer: { definition: definitionOf(guest(), undefined), answers, ...statement } });
       const planned = promotion({}, { startTime: NOW, guests: [{ name: "web", phase: "Waiting" }] });
       return advance(site({ guestMirrors: [one], alive: ["n1"], peers }), planned)[0]?.entry.reason;
     };
     assert.equal(reasonFor({ epoch: 0 }), "NotAtPeer");
     assert.equal(reasonFor({ epoch: 1, role: "Standby", phase: "Following" }), "NoPrimary");
     assert.equal(reasonFor({ epoch: 0 }, "outdated"), "WaitsForPeer");
+    const erased = { epoch: 1, role: "Standby", obstacle: "an etcd restore erased its promotion there" };
+    for (const phase of ["Following", "Demoting", "Released"])
+      assert.equal(reasonFor(erased, undefined, phase), "PeerNotReady");
+    assert.equal(reasonFor(erased, "outdated"), "WaitsForPeer");
   });
 
   it("does not act on a confirmation that is ten minutes old", () => {

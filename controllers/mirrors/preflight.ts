@@ -29,10 +29,7 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   if (role !== "Primary" && dataTime === undefined)
     return { reason: "NoCopy", message: "this site has no complete copy of it; wait for the first run" };
   const needsPeer = isPlanned && !(role === "Primary" && isCleared(record, site.cluster, site.liveBoots));
-  if (needsPeer && peer?.obstacle !== undefined && isConnected(site, peerOf(site, record))) {
-    const remedy = isErased(peer) ? `; GuestMirror "${record.metadata.name}" names the remedy` : "";
-    return { reason: "PeerNotReady", message: `the peer cannot hand it over: ${peer.obstacle}${remedy}` };
-  }
+  if (needsPeer && peer?.obstacle !== undefined && isConnected(site, peerOf(site, record))) return peerNotReady(record);
   if (!definition.isStarted) return undefined;
   if (isDisarmed(site) && haSpecHere(site, record.metadata.name, definition) !== undefined)
     return {
@@ -45,8 +42,15 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   return typeof start === "object" ? start : undefined;
 }
 
+function peerNotReady({ metadata, status: { peer } = {} }: GuestMirror): Obstacle {
+  const remedy = isErased(peer) ? `; GuestMirror "${metadata.name}" names the remedy` : "";
+  return { reason: "PeerNotReady", message: `the peer cannot hand it over: ${peer?.obstacle}${remedy}` };
+}
+
 /** Why a planned promotion can never complete: the peer does not know the guest, or is a standby too. */
-export function whyNoHandover({ status: { phase, peer } = {} }: GuestMirror): Obstacle | undefined {
+export function whyNoHandover(record: GuestMirror): Obstacle | undefined {
+  const { phase, peer } = record.status ?? {};
+  if (isErased(peer)) return peerNotReady(record);
   if (peer?.role === undefined)
     return {
       reason: "NotAtPeer",
