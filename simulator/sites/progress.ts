@@ -178,9 +178,11 @@ export class Progress {
     return [...unfinished, ...down, ...behind];
   }
 
-  #isDown({ guests, scenario, invariants, dataRules }: World, guest: string): boolean {
+  #isDown(cluster: World, guest: string): boolean {
+    const { guests, scenario, invariants, dataRules } = cluster;
     const isWanted = scenario.services[guest]?.want === "started" && !this.#stopped.has(guest);
-    const needsPerson = invariants.stateOf(guest) === "Error" || dataRules.lacksData(guest);
+    const needsPerson =
+      invariants.stateOf(guest) === "Error" || dataRules.lacksData(guest) || hasFailedManualStart(cluster, guest);
     return isWanted && guests.nodesOf(guest).length === 0 && !needsPerson;
   }
 
@@ -233,6 +235,17 @@ export class Progress {
         }));
     });
   }
+}
+
+/** Whether the scenario made the last requested start of a `Manual` guest fail. That run strategy has no retries. */
+function hasFailedManualStart({ scenario, guests, recorder }: World, guest: string): boolean {
+  const { run_strategy: strategy, failure_model: model } = scenario.services[guest] ?? {};
+  if (strategy !== "Manual" || !model?.start_failures || !guests.failing.has(guest)) return false;
+  const isRequest = (op?: Op) => op?.op === "service.want" && op.service === guest;
+  const last = recorder.events.findLast(
+    ({ kind, subject, cmd }) => (kind === "start.fail" && subject === guest) || isRequest(cmd as Op | undefined),
+  );
+  return last?.kind === "start.fail";
 }
 
 /** Functions that return the error of a failed snapshot or backup restore, keyed by the plural of the object's kind. */
