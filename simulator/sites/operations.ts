@@ -97,14 +97,15 @@ function promote(sites: Sites, cluster: World, guestNames: string[], isUnplanned
   });
 }
 
-function runMirror(sites: Sites, guest: string): void {
-  change(homeOf(sites, guest), MIRRORS, guest, { spec: { runNow: `${sites.time.now}` } });
+function runMirror(sites: Sites, guest: string, consent: { setAside?: boolean } = {}): void {
+  change(homeOf(sites, guest), MIRRORS, guest, { spec: { ...consent, runNow: `${sites.time.now}` } });
 }
 
 /**
  * Repairs both sites and the link between them, and then recovers as an administrator would:
  * - reapplies Mirrors that an etcd restore removed
  * - retries failed ReplicationJobs and Mirrors
+ * - lets a Mirror start over if the standby has lost the last common snapshot with a pool
  * - promotes each guest that has no active primary, as an unplanned Promotion only if its GuestMirror advises that
  */
 function repair(op: Op, sites: Sites): void {
@@ -121,7 +122,7 @@ function repair(op: Op, sites: Sites): void {
       createMirror(sites, guest);
       continue;
     }
-    runMirror(sites, guest);
+    runMirror(sites, guest, { setAside: hasLostBase(sites, guest) });
     const isActive = clusters.some((cluster) => sites.record(cluster, guest)?.status?.phase === "Active");
     const isPromoted = clusters.flatMap(openPromotions).some(({ spec }) => spec.guestNames?.includes(guest));
     const cluster = sites.primaryOf(guest);
@@ -133,6 +134,19 @@ function repair(op: Op, sites: Sites): void {
 
 function startIfNeeded(cluster: World, guest: string): void {
   if (needsStart(cluster, guest)) cluster.inject({ op: "service.want", service: guest, state: "started" });
+}
+
+/** Whether the mirror asks for `setAside`, a standby's pool was emptied, and the sites' disks share no snapshot. */
+function hasLostBase(sites: Sites, guest: string): boolean {
+  const { disks } = sites;
+  const primary = sites.primaryOf(guest);
+  const standby = sites.peerOf(primary);
+  if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;
+  const { volumes = [] } = disks.writers.get(guest) ?? {};
+  const snapshotsAt = ({ names }: World) =>
+    names.flatMap((node) => volumes.flatMap((id) => disks.at(node).find(id)?.snapshots ?? [])).map(({ id }) => id);
+  const wasEmptied = standby.judge.ops.some(({ op, empty }) => op === "pool.mend" && empty === true);
+  return wasEmptied && !snapshotsAt(standby).some((id) => snapshotsAt(primary).includes(id));
 }
 
 function hasLostMirror(sites: Sites, name: string): boolean {
