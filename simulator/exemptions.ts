@@ -228,9 +228,11 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       const guest = disks.writers.get(subject.replace("synchronous clones of ", ""));
       const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest?.name);
       const { id, wasInSync, disks: cloned = [] } = disks.sync.clones.get(`${guest?.name}@${node}`) ?? {};
-      const areNewest = cloned.some(
-        ({ ref }) => disks.at(String(node)).find(ref)?.snapshots.at(-1)?.stamp?.sessionId === id,
-      );
+      const areNewest = cloned.some(({ ref }) => {
+        // A storage move leaves a copy without a job on its former storage.
+        const copy = disks.at(String(node)).find(ref) ?? disks.pool(String(node), ref.storage).find(ref);
+        return copy?.snapshots.at(-1)?.stamp?.sessionId === id;
+      });
       return wasInSync === true && areNewest && jobs.every(({ status }) => status?.targetNodeName !== node);
     },
   },
