@@ -18,7 +18,7 @@ export class Health {
   readonly #lives = new Map<string, number>();
   /** The hosts that have not been healthy since the last restore of etcd. */
   readonly #unreported = new Set<string>();
-  /** Until when the controllers may wait for a host that failed while others had not reported. */
+  /** Until when the controllers may wait for a node that was absent while others had not reported. */
   #settlesAt = -Infinity;
   /**
    * Each host's last contact with a majority of the hosts: its boot count then, and the hosts that stayed off since.
@@ -49,10 +49,10 @@ export class Health {
       "view",
       pods.every(({ link }) => isQuick(link)),
     );
-    // Each late report makes the controllers account for all hosts again.
+    // Each late report makes the controllers account for all declared nodes again, even those that never joined.
     if (
       this.#unreported.size > 0 &&
-      this.#joined.some((node) => !this.#unreported.has(node) && !this.isOnline(node, SAMPLED_MS))
+      this.#world.names.some((node) => !this.#unreported.has(node) && !this.isOnline(node, SAMPLED_MS))
     )
       this.#settlesAt = time.now + this.#world.recoveryBound + REPORTED_MS;
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))

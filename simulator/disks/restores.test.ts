@@ -309,3 +309,25 @@ if (LONG)
     assert.equal(events.filter(({ kind }) => kind === "store.settled").length, 2);
     assert.deepEqual([world.recorder.violation, world.api.all(GUESTS)[0].status.nodeName], [undefined, "node2"]);
   });
+
+if (LONG)
+  it("a restore may wait one fence delay for a node that never joined", async () => {
+    const nodes = Object.fromEntries(THREE.map((name) => [name, { power: true, network: true }]));
+    const world = await makeWorld(
+      parseScenario({
+        timings: "quorate",
+        cluster: { watchdog_seconds: 40 },
+        setup: {
+          nodes: { ...nodes, absent: { power: false, network: true, joined: false } },
+          services: { [service]: { node: "node1", want: "started", volumes: 1, ...DAILY } },
+        },
+        steps: [[{ op: "store.backup" }], power(false, ...THREE), [restore], power(true, ...THREE)],
+        step_times: [12, 20, 22, 25],
+        end_time: 135,
+      }),
+    );
+    const events = await world.run();
+    assert.match(events.findLast(({ kind }) => kind === "data.unused").because, /restore of etcd/);
+    assert.equal(world.recorder.violation, undefined);
+    assert.equal(events.find(({ kind }) => kind === "final").running_on, "node1");
+  });
