@@ -22,7 +22,7 @@ import { type KubeObject, rfc3339 } from "../../../lib/kube/index.ts";
 import { guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
 import { mapSettled, patchStatus } from "../../runtime/index.ts";
 import { changesBetween, type GuestVolume } from "../../storage/drivers/index.ts";
-import { requireNoRestore, untilDisksAreCurrent } from "../snapshots/index.ts";
+import { requireNoRestore } from "../snapshots/index.ts";
 import { isResultOf } from "./catalog.ts";
 import {
   type BackupParts,
@@ -70,7 +70,11 @@ export async function takeSnapshot(parts: BackupParts, backup: Backup, signal: A
 async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSignal) {
   const { caches, clock, locks, node } = parts;
   const { guestName } = backup.spec;
-  await untilDisksAreCurrent(parts, guestName, signal);
+  // A backup of outdated disks would count as the newest, and retention would remove better ones.
+  if (parts.mayBeOutdated(guestName))
+    await parts.requests.untilSettled(guestName, signal).catch((error: unknown) => {
+      throw new QuorateError("Locked", classify(error).message);
+    });
   const hasArrived = () => (caches.guest(guestName)?.status?.lastNodeName ?? node) === node;
   for (const untilMs = clock.elapsedMs() + ARRIVAL_MS; !hasArrived() && clock.elapsedMs() <= untilMs; )
     await clock.sleep(1_000, signal);

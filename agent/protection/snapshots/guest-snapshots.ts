@@ -19,7 +19,6 @@ import { Memo } from "../../../lib/memo.ts";
 import { guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
 import { runReconciler, watchOf } from "../../runtime/index.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
-import { untilDisksAreCurrent } from "./current-disks.ts";
 import type { SnapshotParts } from "./parts.ts";
 import {
   recordOf,
@@ -252,9 +251,11 @@ export class GuestSnapshots {
     signal: AbortSignal,
   ): Promise<{ set: string; facts: SnapshotMetadata }> {
     const { drivers, locks, namespace, node, sets, stopped, storages } = this.#parts;
-    const { name } = pass.guest.metadata;
-    await untilDisksAreCurrent(this.#parts, name, signal);
-    const guest = this.#parts.caches.guest(name) ?? pass.guest;
+    const { guest } = pass;
+    const { name } = guest.metadata;
+    // A snapshot of outdated disks would count as the newest, and retention would remove better ones.
+    if (this.#parts.mayBeOutdated(name))
+      throw new QuorateError("Locked", `${node} cannot rule out an etcd restore yet; it is retried`);
     if (object.metadata.annotations?.[FOUND_ANNOTATION] !== undefined)
       throw new QuorateError("DataMissing", `the snapshot of this object is not on ${node}; delete the object`);
     const shared = volumesOf(guest).find(({ storageName }) => storages.of(storageName)?.shared === true);
@@ -307,6 +308,7 @@ export class GuestSnapshots {
   async #recreate({ guest, sets, objects }: Pass): Promise<void> {
     const { client, namespace, node } = this.#parts;
     const guestName = guest.metadata.name;
+    let isSettled: boolean | undefined;
     for (const { name: set } of sets) {
       const record = this.#records.get(set);
       const isNamed = ({ metadata, status }: GuestSnapshot) =>
@@ -315,8 +317,10 @@ export class GuestSnapshots {
           : status.snapshotName === set;
       if (vmidOfSet(set) === undefined || objects.some(isNamed) || !isKept(record)) continue;
       // Until an etcd restore is on record, a restored policy would apply its former retention to the object.
-      if (record?.policy !== undefined && !(await this.#parts.requests.isSettled()))
-        throw new QuorateError("Locked", "GuestSnapshots are recreated once an etcd restore is ruled out");
+      if (record?.policy !== undefined) {
+        isSettled ??= await this.#parts.requests.isSettled();
+        if (!isSettled) continue;
+      }
       const isFree = record !== undefined && this.#watched.get(`${namespace}/${record.name}`) === undefined;
       const metadata = {
         namespace,
@@ -327,6 +331,8 @@ export class GuestSnapshots {
       const spec = { guestName, ...(record?.description !== undefined && { description: record.description }) };
       await client.create(GUEST_SNAPSHOTS, { metadata, spec }, { fieldManager: agentManager(node) });
     }
+    if (isSettled === false)
+      throw new QuorateError("Locked", "GuestSnapshots of policies are recreated once an etcd restore is ruled out");
   }
 }
 

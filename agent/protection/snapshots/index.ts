@@ -3,7 +3,6 @@
  * guest never starts from partly restored or partly cloned disks: files on the host track both across crashes.
  */
 export { takeSet } from "./consistent-set.ts";
-export { untilDisksAreCurrent } from "./current-disks.ts";
 export { nodeSnapshots } from "./node-snapshots.ts";
 export type { SnapshotParts } from "./parts.ts";
 export { deletedSets, forgetDeletedSets } from "./records.ts";
