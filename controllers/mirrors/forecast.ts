@@ -10,7 +10,7 @@ import {
 } from "../../crds/index.ts";
 import { counted, listed } from "../counted.ts";
 import { inStartOrder } from "./order.ts";
-import { nodeWithCopy, preflight, startFrom, tooOld, whyNoHandover } from "./preflight.ts";
+import { awaitsNewerDisks, nodeWithCopy, preflight, startFrom, tooOld, whyNoHandover } from "./preflight.ts";
 import { jobTargets } from "./protection.ts";
 import { isConnected, type Obstacle, peerOf, type Site } from "./site.ts";
 import { definitionOrWhy, haSpecHere, newGuest } from "./take-over.ts";
@@ -90,7 +90,7 @@ function forecast(
   const obstacle =
     refusal ??
     (typeof start === "object" ? start : undefined) ??
-    (isPlanned ? awayPeer(site, record) : undefined) ??
+    (isPlanned ? (awayPeer(site, record) ?? awaitsNewerDisks(site, record)) : undefined) ??
     (isOld ? tooOld(dataTime, acceptDataAgeSeconds, site.wallMs, site.wallMs) : undefined);
   const guest = newGuest(record, definition);
   return {

@@ -12,6 +12,7 @@ import {
 } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import { onRecord, place, worldOf } from "../ha/index.ts";
+import { mirroredDisks, unrecordedPrimary } from "./disks.ts";
 import { isConnected, isDisarmed, type Obstacle, peerOf, type Site } from "./site.ts";
 import { holders } from "./standby.ts";
 import { definitionOrWhy, haSpecHere, newGuest } from "./take-over.ts";
@@ -59,6 +60,18 @@ export function whyNoHandover(record: GuestMirror): Obstacle | undefined {
   return phase === "Following" && peer.phase === "Following"
     ? { reason: "NoPrimary", message: "both sites are standbys; promote it unplanned at the site with the newer data" }
     : undefined;
+}
+
+/** Names a node that may have newer disks than a recovered GuestMirror. A silent node's inventory may be old. */
+export function awaitsNewerDisks(site: Site, record: GuestMirror): Obstacle | undefined {
+  const { phase, epoch = 0, promotedDataTime, nodeNames: [holder] = [] } = record.status ?? {};
+  if (phase !== "Promoting" || epoch <= 1 || promotedDataTime !== undefined) return undefined;
+  const newest = unrecordedPrimary(site, record, mirroredDisks(site, record));
+  const silent = site.inventories.find(({ metadata }) => !site.alive.includes(metadata.name))?.metadata.name;
+  const node = newest?.mirrorEpoch === epoch && newest.nodeName !== holder ? newest.nodeName : silent;
+  if (node === undefined) return undefined;
+  const message = `it may have run on ${node} since the promotion that this site's objects have lost. Bring that node back, or accept older data: delete any open Promotion, and promote unplanned here`;
+  return { reason: "NodeLost", message };
 }
 
 /** The node whose standby copy a promotion would use as the guest's disks; undefined if it is offline. */

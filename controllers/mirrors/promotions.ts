@@ -13,9 +13,8 @@ import {
 } from "../../crds/index.ts";
 import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
-import { mirroredDisks, unrecordedPrimary } from "./disks.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
-import { preflight, whyNoHandover } from "./preflight.ts";
+import { awaitsNewerDisks, preflight, whyNoHandover } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
 import { jobWrites } from "./protection.ts";
 import { isFresh } from "./record.ts";
@@ -25,6 +24,8 @@ import { definitionOrWhy, newGuest, preparation } from "./take-over.ts";
 import { promoteUnplanned } from "./unplanned.ts";
 
 const START_MS = 300_000;
+/** How long the CRM gets to clear an Error from before the promotion. */
+const EARLIER_ERROR_MS = 30_000;
 
 export function isOpen({ metadata, status }: Promotion): boolean {
   return metadata.deletionTimestamp === undefined && status?.phase !== "Completed" && status?.phase !== "Failed";
@@ -185,11 +186,8 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
       promotionRequest: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },
     };
   }
-  const newer = type === "Planned" ? mayHaveNewerDisks(site, record) : undefined;
-  if (newer !== undefined) {
-    const waits = `it may have run on ${newer} since the promotion that this site's objects have lost. Bring that node back, or accept the data on ${holder}: delete this Promotion, and promote unplanned here`;
-    return { entry: now(entry, "Preparing", "NodeLost", waits) };
-  }
+  const newer = type === "Planned" ? awaitsNewerDisks(site, record) : undefined;
+  if (newer !== undefined) return { entry: now(entry, "Preparing", newer.reason, newer.message) };
   if (held?.role !== "Primary" || held.epoch !== epoch)
     return { entry: now(entry, "Preparing", held?.reason ?? "Preparing", held?.message ?? "its disks are made ready") };
   const lacking = definition.volumes.map(({ name }) => name).filter((name) => !held.volumeNames?.includes(name));
@@ -213,15 +211,6 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
   };
 }
 
-/** A node that may have newer disks than a recovered GuestMirror names. A silent node's inventory can predate them. */
-function mayHaveNewerDisks(site: Site, record: GuestMirror): string | undefined {
-  const { epoch = 0, promotedDataTime, nodeNames: [holder] = [] } = record.status ?? {};
-  if (epoch <= 1 || promotedDataTime !== undefined) return undefined;
-  const newest = unrecordedPrimary(site, record, mirroredDisks(site, record));
-  if (newest?.mirrorEpoch === epoch && newest.nodeName !== holder) return newest.nodeName;
-  return site.inventories.map(({ metadata }) => metadata.name).find((node) => !site.alive.includes(node));
-}
-
 function start({ site, record, entry }: Case): Progress {
   if (record.status?.role !== "Primary")
     return { entry: failed(entry, "PeerIsUp", "the peer has taken the guest meanwhile") };
@@ -240,7 +229,8 @@ function start({ site, record, entry }: Case): Progress {
   }
   const startMs = Date.parse(entry.startTime ?? "");
   const { state, lastTransitionTime = "" } = site.resources.get(entry.name)?.status ?? {};
-  const hasGivenUp = state === "Error" && Date.parse(lastTransitionTime) >= startMs;
+  const hasGivenUp =
+    state === "Error" && (Date.parse(lastTransitionTime) >= startMs || site.wallMs - startMs >= EARLIER_ERROR_MS);
   if (!hasGivenUp && site.wallMs - startMs < START_MS) return { entry };
   return {
     entry: failed(
