@@ -2,6 +2,7 @@
 import {
   CLUSTER_UID,
   type Cluster,
+  findCondition,
   HA_GROUPS,
   HA_RESOURCES,
   HA_RULES,
@@ -68,7 +69,9 @@ export function planUnattended(
 
 /** Drops Fresh=True, because the copies age while replication is paused and no CRM updates that condition. */
 function withoutFreshClaim(resource: HAResource): HAResource {
-  const conditions = resource.status?.conditions?.filter(({ type, status }) => type !== FRESH || status !== "True");
+  if (findCondition(resource, FRESH)?.status !== "True") return resource;
+  // Without Ready, the conditions are written even if Ready has not changed.
+  const conditions = resource.status?.conditions?.filter(({ type }) => type !== FRESH && type !== "Ready");
   return { ...resource, status: { ...resource.status, conditions: conditions ?? [] } };
 }
 
