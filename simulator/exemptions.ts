@@ -274,7 +274,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "restore-unsettled": {
     rules: /^(late-fence|data\.unused|progress\.host-without-agent)/,
-    because: "a host has not reported since the restore of etcd",
+    because: "since the restore of etcd, a host has not reported, or the wait for an absent node has not ended",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: ({ health }) => health.isRestoreUnsettled,
   },
@@ -288,7 +288,9 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^guest\.started-without-lease/,
     because: "a user's deletion removed the Lease while the guest's process was starting",
     see: "how-to/disaster-recovery.md#objects-were-deleted",
-    applies: ({ details, world }) => world.time.now - Number(details.deletedAt) <= START_MS,
+    applies: ({ details: { deletedAt, node }, world, ops }) =>
+      world.time.now - Number(deletedAt) <= START_MS &&
+      ops.some((op) => op.op === "namespace.delete" || deletes(op, "Cluster") || deletes(op, "ClusterNode", node)),
   },
   "deleted-during-start": {
     rules: /^data\.(too-old|loss-not-shown)/,
@@ -337,6 +339,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       const isSpent = status?.state === "Error" && tried.length > (spec?.maxRelocations ?? 0);
       return guests.failing.has(name) || (isSpent && tried.some((node) => guests.hasPanicked(name, node)));
     },
+  },
+  "manual-start-failed": {
+    rules: /^progress\.not-running/,
+    because: "its last requested start has failed, and the run strategy Manual has no retries",
+    see: "reference/guests.md#run-strategies",
+    applies: ({ details }) => details.hasFailedStart === true,
   },
   "start-order": {
     rules: /^data\.unused/,

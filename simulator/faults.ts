@@ -153,7 +153,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 function correctNodes(world: Stage): void {
   const { message = "" } = findCondition(world.api.all(CLUSTERS)[0], STORE_WENT_BACK) ?? {};
   const hadOverride = world.scenario.batches.some(({ ops }) => ops.some((op) => op.expected_votes !== undefined));
-  const mayHaveJoined = hadOverride || world.names.some((name) => (world.corosync.loaded(name)?.version ?? 1) > 1);
+  const mayHaveJoined = hadOverride || world.recorder.events.some(({ kind }) => kind === "config.erased");
   for (const { type, object } of declaredObjects(world.scenario)) {
     if (type.kind !== "ClusterNode") continue;
     const { name } = object.metadata;

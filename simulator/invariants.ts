@@ -76,7 +76,7 @@ export class Invariants {
   readonly #failedHere = new Map<string, number>();
   /** By host: its running guests that were under HA when it last reached the API server. */
   readonly #knownUnderHa = new Map<string, readonly string[]>();
-  /** By Lease name, in virtual milliseconds. */
+  /** By holder: when its Lease was deleted, in virtual milliseconds. */
   readonly #deletedAt = new Map<string, number>();
   readonly #wasUp = new Set<string>();
   /** Guests with a failed start, stop or move. */
@@ -104,7 +104,7 @@ export class Invariants {
     const holder = lease === undefined ? "" : leaseHolder(lease);
     this.#noteGuestsUnderHa(node);
     this.#judge.started(id);
-    const shown = { node, holder, deletedAt: lease ? undefined : this.#deletedAt.get(nodeLeaseName(node)) };
+    const shown = { node, holder, deletedAt: lease ? undefined : this.#deletedAt.get(`${node}/${bootOf(node)}`) };
     this.#judge.check("guest.started-without-lease", id, holder !== `${node}/${bootOf(node)}` && shown);
     if (!guests.onSeveral.has(id)) this.#judge.check("guest.runs-twice", id);
   }
@@ -114,7 +114,7 @@ export class Invariants {
     if (type.plural === LEASES.plural && before !== undefined && after !== undefined)
       this.#leaseWritten(leaseHolder(before as Lease), leaseHolder(after as Lease));
     if (type.plural === LEASES.plural && before !== undefined && after === undefined)
-      this.#deletedAt.set(before.metadata.name, this.#parts.time.now);
+      this.#deletedAt.set(leaseHolder(before as Lease), this.#parts.time.now);
     if (type.plural === CLUSTER_NODES.plural && after !== undefined)
       this.#nodeWritten(before as ClusterNode | undefined, after as ClusterNode);
     if (type.plural === HA_RESOURCES.plural && (before === undefined || after === undefined))

@@ -87,6 +87,9 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
   "store.restore": (_op, world) => {
     const locked = world.lockedServices();
     world.restore?.();
+    const restored = world.api.all(CLUSTERS)[0]?.status?.config?.version ?? 0;
+    if (world.names.some((name) => (world.corosync.loaded(name)?.version ?? 0) > restored))
+      world.env("config.erased", {});
     for (const service of world.lockedServices().filter((name) => !locked.includes(name)))
       world.time.after(30_000, () => administer({ op: "service.unlock", service }, world));
   },

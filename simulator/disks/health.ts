@@ -1,4 +1,4 @@
-import { CLUSTERS, GUEST_MIRRORS } from "../../crds/index.ts";
+import { CLUSTER_NODES, CLUSTERS, GUEST_MIRRORS } from "../../crds/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
 import { isAdopted } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
@@ -52,7 +52,9 @@ export class Health {
     // Each late report makes the controllers account for all declared nodes again, even those that never joined.
     if (
       this.#unreported.size > 0 &&
-      this.#world.names.some((node) => !this.#unreported.has(node) && !this.isOnline(node, SAMPLED_MS))
+      [...this.#joined, ...this.#world.api.all(CLUSTER_NODES).map(({ metadata }) => metadata.name)].some(
+        (node) => !this.#unreported.has(node) && !this.isOnline(node, SAMPLED_MS),
+      )
     )
       this.#settlesAt = time.now + this.#world.recoveryBound + REPORTED_MS;
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))

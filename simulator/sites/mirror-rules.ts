@@ -18,8 +18,8 @@ const CONNECTED_MS = 15_000;
 
 export class MirrorRules {
   readonly #sites: Sites;
-  /** Guests promoted on a user's false claim that the peer was off. Cleared once one site is a standby again. */
-  readonly #falselyConfirmed = new Set<string>();
+  /** By guest: the site that a user falsely confirmed as off. Cleared once one site is a standby again. */
+  readonly #falselyConfirmed = new Map<string, World>();
   /** Guests being promoted without the old primary's cooperation, so that losing their last writes is expected. */
   readonly #seized = new Set<string>();
   /** By guest: the site that an unplanned Promotion allowed to start it without waiting for the peer's answer. */
@@ -69,7 +69,7 @@ export class MirrorRules {
           // In this unplanned promotion, the user confirmed that the other site is off, but it is only unreachable. If
           // it may still be the primary, do not count the guest running at both sites as Quorate's fault.
           if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
-            this.#falselyConfirmed.add(guest);
+            this.#falselyConfirmed.set(guest, sites.peerOf(cluster));
         }
     }
   }
@@ -125,8 +125,9 @@ export class MirrorRules {
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
     // A former primary that was falsely confirmed off keeps writing, so the histories split before the start here.
     const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
-    if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
+    if (runsAtPeer && this.#falselyConfirmed.get(name) === cluster) sites.disks.diverged(name);
     cluster.judge.check("data.promotion-loses", name, content !== guest.newest && shown);
+    if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
   }
 }
 

@@ -51,6 +51,7 @@ export function operate(op: Op, sites: Sites): void {
   if (takesMirroredVmid(op, cluster, sites)) return;
   if (op.only_starts === true) for (const guest of mirroredGuests(sites)) startIfNeeded(sites.primaryOf(guest), guest);
   else if (op.op === "repair") repair(op, sites);
+  else if (op.op === "pool.mend") mendPool(op, cluster, sites);
   // A promotion may have come between the lock and its removal.
   else if (op.op === "service.unlock") for (const each of sites.clusters.values()) each.inject(op);
   else if (operation === undefined) cluster.inject(op);
@@ -105,7 +106,7 @@ function runMirror(sites: Sites, guest: string, consent: { setAside?: boolean } 
  * Repairs both sites and the link between them, and then recovers as an administrator would:
  * - reapplies Mirrors that an etcd restore removed
  * - retries failed ReplicationJobs and Mirrors
- * - lets a Mirror start over if the standby has lost the last common snapshot with a pool
+ * - lets a Mirror start over if a site has lost the last common snapshot with a pool
  * - promotes each guest that has no active primary, as an unplanned Promotion only if its GuestMirror advises that
  */
 function repair(op: Op, sites: Sites): void {
@@ -136,17 +137,26 @@ function startIfNeeded(cluster: World, guest: string): void {
   if (needsStart(cluster, guest)) cluster.inject({ op: "service.want", service: guest, state: "started" });
 }
 
-/** Whether the mirror asks for `setAside`, a standby's pool was emptied, and the sites' disks share no snapshot. */
-function hasLostBase(sites: Sites, guest: string): boolean {
-  const { disks } = sites;
-  const primary = sites.primaryOf(guest);
-  const standby = sites.peerOf(primary);
-  if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;
+function sharesSnapshot({ clusters, disks }: Sites, guest: string): boolean {
   const { volumes = [] } = disks.writers.get(guest) ?? {};
-  const snapshotsAt = ({ names }: World) =>
-    names.flatMap((node) => volumes.flatMap((id) => disks.at(node).find(id)?.snapshots ?? [])).map(({ id }) => id);
-  const wasEmptied = standby.judge.ops.some(({ op, empty }) => op === "pool.mend" && empty === true);
-  return wasEmptied && !snapshotsAt(standby).some((id) => snapshotsAt(primary).includes(id));
+  const [one = [], other = []] = [...clusters.values()].map(({ names }) =>
+    names.flatMap((node) => volumes.flatMap((id) => disks.at(node).find(id)?.snapshots ?? [])).map(({ id }) => id),
+  );
+  return one.some((id) => other.includes(id));
+}
+
+function mendPool(op: Op, cluster: World, sites: Sites): void {
+  const based = mirroredGuests(sites).filter((guest) => sharesSnapshot(sites, guest));
+  cluster.inject(op);
+  for (const guest of based) if (!sharesSnapshot(sites, guest)) cluster.env("mirror.base-lost", { subject: guest });
+}
+
+/** Whether the mirror asks for `setAside`, after an emptied pool has taken the last snapshot that the sites shared. */
+function hasLostBase(sites: Sites, guest: string): boolean {
+  const primary = sites.primaryOf(guest);
+  if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;
+  const wasLost = primary.recorder.events.some(({ kind, subject }) => kind === "mirror.base-lost" && subject === guest);
+  return wasLost && !sharesSnapshot(sites, guest);
 }
 
 function hasLostMirror(sites: Sites, name: string): boolean {
@@ -158,9 +168,9 @@ function hasLostMirror(sites: Sites, name: string): boolean {
   );
 }
 
-/** Whether a user must restart a guest with `runStrategy: Manual`, because it crashed or a host rebooted. */
+/** Whether a user must restart a guest with `runStrategy: Manual`, because it has failed or a host has rebooted. */
 function needsStart({ scenario, guests, nodes, judge }: World, guest: string): boolean {
   if (scenario.services[guest]?.run_strategy !== "Manual" || guests.nodesOf(guest).length > 0) return false;
   const hasFailed = judge.ops.some(({ op, service }) => service === guest && /^guest\.(kill|panic)/.test(op));
-  return hasFailed || [...nodes.values()].some(({ boots }) => boots > 1);
+  return hasFailed || guests.failing.has(guest) || [...nodes.values()].some(({ boots }) => boots > 1);
 }

@@ -128,6 +128,7 @@ export class Progress {
         ...shown,
         ...(lacksPeer && { lacksPeer }),
         ...(awaitsChoice && { awaitsChoice }),
+        ...(!needsPeer && hasFailedManualStart(cluster, guest) && { hasFailedStart: true }),
       });
     }
   }
@@ -178,11 +179,9 @@ export class Progress {
     return [...unfinished, ...down, ...behind];
   }
 
-  #isDown(cluster: World, guest: string): boolean {
-    const { guests, scenario, invariants, dataRules } = cluster;
+  #isDown({ guests, scenario, invariants, dataRules }: World, guest: string): boolean {
     const isWanted = scenario.services[guest]?.want === "started" && !this.#stopped.has(guest);
-    const needsPerson =
-      invariants.stateOf(guest) === "Error" || dataRules.lacksData(guest) || hasFailedManualStart(cluster, guest);
+    const needsPerson = invariants.stateOf(guest) === "Error" || dataRules.lacksData(guest);
     return isWanted && guests.nodesOf(guest).length === 0 && !needsPerson;
   }
 
