@@ -155,7 +155,9 @@ function mendPool(op: Op, cluster: World, sites: Sites): void {
 function hasLostBase(sites: Sites, guest: string): boolean {
   const primary = sites.primaryOf(guest);
   if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;
-  const wasLost = primary.recorder.events.some(({ kind, subject }) => kind === "mirror.base-lost" && subject === guest);
+  const wasLost = [...sites.clusters.values()].some(({ recorder }) =>
+    recorder.events.some(({ kind, subject }) => kind === "mirror.base-lost" && subject === guest),
+  );
   return wasLost && !sharesSnapshot(sites, guest);
 }
 
