@@ -218,6 +218,30 @@ for (const choice of ["a", "b"])
     assert.deepEqual([sites.runsAt, sites.violations], [choice, []]);
   });
 
+it("after restores at both sites, the promotion returns although the first primary has lost its disks", async () => {
+  const restores = [];
+  const beforeMirror = async (early) => {
+    await early.run(12);
+    restores.push(early.a.api.backup(), early.b.api.backup());
+  };
+  using sites = await TwoSites.mirrored({ hosts: 3, beforeMirror });
+  const { a, b } = sites;
+  const [mirror] = manifestsOf(a, [MIRRORS], "Git");
+  await sites.run(5);
+  a.powerOff();
+  assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+  await sites.run(5);
+  b.powerOff();
+  for (const { name } of a.nodes) sites.disks.pool(name).volumes.clear();
+  for (const restore of restores) restore();
+  for (const site of [a, b]) site.powerOn();
+  await sites.run(40);
+  await a.admin.create(MIRRORS, mirror.object);
+  await sites.run(30);
+  assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
+  assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll, sites.violations], ["b", true, []]);
+});
+
 it("a GuestMirror that was deleted after the restore stays deleted across a reboot", async () => {
   const promoted = await promote("mirror");
   using sites = promoted.sites;

@@ -202,7 +202,7 @@ export class Exchange {
   /** Whether an etcd restore erased this site's GuestMirror while it was the primary. */
   #wasErased({ id, statement }: GuestReport): boolean {
     const { caches, inventory, ledger } = this.#parts;
-    if (statement?.role !== "Standby" || findCondition(caches.cluster(), STORE_WENT_BACK) === undefined) return false;
+    if (statement === undefined || findCondition(caches.cluster(), STORE_WENT_BACK) === undefined) return false;
     return inventory.hasPromotedDisks(id) && !ledger.isMirrorDeleted(id);
   }
 
