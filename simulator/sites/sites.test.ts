@@ -233,8 +233,10 @@ describe("two sites", () => {
     await sites.run(30);
     const back = sites.promote(a);
     await sites.run(30);
-    assert.deepEqual([back()?.status?.phase, b.record(GUEST)?.status?.phase], ["Running", "Promoting"]);
+    assert.deepEqual([back()?.status?.guests[0].reason, b.record(GUEST)?.status?.phase], ["PeerNotReady", "Promoting"]);
     sites.promote(b);
+    await sites.until("the activation", () => a.record(GUEST)?.status?.peer?.phase === "Active");
+    sites.promote(a);
     await sites.until("the way back", () => a.record(GUEST)?.status?.phase === "Active");
     assert.ok(includes(sites.disks.at("a1").startable(sites.writer.volumes)?.content, sites.writer.newest));
   });
