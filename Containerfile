@@ -1,6 +1,6 @@
 # The image of `make image`, built by a container engine on any system:
-#   podman build --platform linux/arm64 -t quorate/quorate:0.2.0 .
-#   docker build --platform linux/arm64 -t quorate/quorate:0.2.0 -f Containerfile .
+#   podman build --platform linux/arm64 -t quorate/quorate:0.3.0 .
+#   docker build --platform linux/arm64 -t quorate/quorate:0.3.0 -f Containerfile .
 # The first stage runs on the target platform, because it takes Node, koffi and the Debian packages of that architecture.
 ARG BUILDER=node:24-bookworm-slim
 ARG GO=golang:1.26-bookworm
@@ -19,7 +19,7 @@ FROM scratch
 COPY --from=build /rootfs /
 LABEL org.opencontainers.image.title="quorate"
 LABEL org.opencontainers.image.description="High-availability clusters of Linux hosts with local disks, run from Kubernetes objects"
-LABEL org.opencontainers.image.version="0.2.0"
+LABEL org.opencontainers.image.version="0.3.0"
 LABEL org.opencontainers.image.licenses="Apache-2.0"
 ENV PATH=/opt/quorate/bin:/usr/sbin:/usr/bin:/sbin:/bin
 ENV NODE_ENV=production

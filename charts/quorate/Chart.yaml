@@ -2,8 +2,8 @@ apiVersion: v2
 name: quorate
 description: High-availability clusters of Linux hosts with local disks, run from Kubernetes objects
 type: application
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 kubeVersion: ">=1.33.0-0"
 keywords: [corosync, high-availability, quorum, fencing, failover, replication, zfs, virtual-machines, operator]
 annotations:
@@ -13,7 +13,7 @@ annotations:
   artifacthub.io/prerelease: "true"
   artifacthub.io/images: |
     - name: quorate
-      image: docker.io/quorate/quorate:0.2.0
+      image: docker.io/quorate/quorate:0.3.0
   artifacthub.io/crds: |
     - {kind: Cluster, version: v1alpha1, name: clusters.quorate.dev, displayName: Cluster, description: "A corosync cluster; everything in its namespace belongs to it"}
     - {kind: ClusterNode, version: v1alpha1, name: clusternodes.quorate.dev, displayName: Cluster node, description: "A host of the cluster"}
