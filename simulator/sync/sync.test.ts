@@ -355,6 +355,14 @@ if (LONG) {
     assert.deepEqual(start, ["node2", 0]);
   });
 
+  test("a join waits until a recreated Cluster is adopted", async () => {
+    const steps = { 25: { op: "objects.reapply", kind: "Cluster" }, 30: link(false), 40: link(true) };
+    for (const synchronous of ["Continue", "Pause"]) {
+      const { reasons, state } = await play({ ...steps, 60: { op: "cluster.adopt" } }, 90, { synchronous });
+      assert.deepEqual([reasons.includes("JoinFailed"), state], [false, "InSync"]);
+    }
+  });
+
   const stepsOf = (row) => share(SYNC_STEPS, { row, always: ["promote"] });
   // A Guest that is recreated during any failover stays down until a person has placed it.
   for (const [name, fault] of Object.entries(syncFaults(service)))

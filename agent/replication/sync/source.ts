@@ -201,7 +201,10 @@ export class Source {
   }
 
   #reaches(job: ReplicationJob | undefined): boolean {
-    return job !== undefined && findCondition(this.#parts.caches.node(targetOf(job)), "AgentReady")?.status === "True";
+    const { caches } = this.#parts;
+    // The links and storages are unknown until a recreated Cluster is adopted.
+    if (job === undefined || caches.cluster() === undefined) return false;
+    return findCondition(caches.node(targetOf(job)), "AgentReady")?.status === "True";
   }
 
   async #execute(action: Action, view: SourceView, signal: AbortSignal): Promise<void> {
