@@ -125,12 +125,6 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: ({ details, world }) => Number(details.excessMs) <= Math.max(20_000, world.recoveryBound),
   },
-  "clones-seem-too-old": {
-    rules: /^data\.not-newest/,
-    because: "the newer writes are in synchronous clones, and their node's last snapshot exceeds the guest's age limit",
-    see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: ({ details }) => details.seemsTooOld === true,
-  },
   "no-usable-data": {
     rules: /^guest\.(not-running|in-error)/,
     because: "no healthy host has data that the guest may start from without consent",

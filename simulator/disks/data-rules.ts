@@ -60,8 +60,6 @@ const LONGEST_BACKOFF_MS = 320_000;
 interface Holder {
   readonly node: string;
   readonly content: Content;
-  /** The data is in synchronous clones, and the node's last snapshot is older than `maxDataAgeSeconds`. */
-  readonly seemsTooOld?: boolean;
 }
 
 /** An orderly stop of a guest, and the nodes to which its last writes must be replicated. */
@@ -131,7 +129,7 @@ export class DataRules implements DiskObserver {
     this.#judge.check(
       "data.not-newest",
       name,
-      better && { ...shown, holder: better.node, has: numberOf(better.content), seemsTooOld: better.seemsTooOld },
+      better && { ...shown, holder: better.node, has: numberOf(better.content) },
     );
     const resource = this.#resource(guest);
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
@@ -273,12 +271,7 @@ export class DataRules implements DiskObserver {
 
   #newerHolder(guest: Writer, content: Content): Holder | undefined {
     const holders = this.#holders(guest);
-    const oldest = this.#world.time.now - limitMs(this.#resource(guest));
-    const clones = holders.map(({ node, content: copied }) => ({
-      node,
-      content: this.#sync.clonedOn(guest, node),
-      seemsTooOld: (copied?.at ?? 0) < oldest,
-    }));
+    const clones = holders.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
     return newer.find(({ node }) => this.health.isKnown(node, KNOWN_MS)) ?? newer[0];
   }

@@ -648,4 +648,10 @@ if (LONG) {
     const { world, state } = await observe(steps, 120, pause);
     assert.ok(state === "InSync" && written(world) > 80, `${state} ${written(world)}`);
   });
+
+  test("an age limit does not prefer another job's snapshot to clones with an old base", async () => {
+    const jobs = { node2: { schedule: "daily", synchronous: "Continue" }, node3: { interval: 5 } };
+    const steps = { 63: [power("node1"), power("node2")], 66: power("node2", true) };
+    assert.equal((await play(steps, 100, { guest: { max_data_age: 20, jobs } })).start[0], "node2");
+  });
 }
