@@ -123,10 +123,11 @@ export class MirrorRules {
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
-    // A former primary that was falsely confirmed off keeps writing, so the histories split before the start here.
     const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
+    // If this site was falsely confirmed off, the histories have split already, which excuses a loss.
     if (runsAtPeer && this.#falselyConfirmed.get(name) === cluster) sites.disks.diverged(name);
     cluster.judge.check("data.promotion-loses", name, content !== guest.newest && shown);
+    // A former primary that was falsely confirmed off keeps writing. That split follows, so it excuses no loss here.
     if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
   }
 }
