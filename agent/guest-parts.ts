@@ -395,7 +395,10 @@ function snapshotParts(
   const { host, storages } = context;
   const sets = new ConsistentSets(context, {
     storage: (name) => storages.of(name),
-    isNewBoot: () => replication.isNewBoot(),
+    isNewBoot: (uid) => {
+      const guest = context.caches.guests().find(({ metadata }) => metadata.uid === uid);
+      return (guest ? replication.source(guest) : replication).isNewBoot();
+    },
     snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
   });
   const restic = `${programOnHost(release)}/bin/restic`;

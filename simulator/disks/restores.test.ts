@@ -1,6 +1,7 @@
 /** Histories in which the objects or a clock misstate where the newest data are, or how old a copy is. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { Ledger } from "../../agent/ha/ledger/index.ts";
 import {
   BACKUPS,
   CLUSTERS,
@@ -330,4 +331,14 @@ if (LONG)
     assert.match(events.findLast(({ kind }) => kind === "data.unused").because, /restore of etcd/);
     assert.equal(world.recorder.violation, undefined);
     assert.equal(events.find(({ kind }) => kind === "final").running_on, "node1");
+  });
+
+if (LONG)
+  it("dates a running guest's snapshot as current, even in an unverified boot", async (t) => {
+    const world = await worldOf({ protection: true, steps: { 40: { op: "snapshot.take", service } }, until: 45 });
+    world.time.at(30_000, () => t.mock.method(Ledger.prototype, "isNewBoot", () => true));
+    await world.run();
+    const [{ snapshots }] = world.disks.pool("node1").volumes.values();
+    const { stamp, createdAt } = snapshots.find(({ name }) => name.includes("-user-"));
+    assert.ok(createdAt - Date.parse(stamp.dataTime) / 1000 <= 1);
   });
