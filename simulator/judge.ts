@@ -1,6 +1,7 @@
 /** Counts the results of invariant checks. A failure is a violation unless a documented limitation explains it. */
 import type { Health } from "./disks/health.ts";
-import { type Details, EXEMPTIONS } from "./exemptions.ts";
+import type { Details } from "./exemption-causes.ts";
+import { EXEMPTIONS } from "./exemptions.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";

@@ -25,7 +25,7 @@ import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";
 import type { Disks, Writer } from "./disks/disks.ts";
 import { eligibleNodes } from "./eligible-nodes.ts";
-import type { Details } from "./exemptions.ts";
+import type { Details } from "./exemption-causes.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Judge } from "./judge.ts";

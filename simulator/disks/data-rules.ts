@@ -33,7 +33,7 @@ import {
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
-import { KNOWN_MS } from "../exemptions.ts";
+import { KNOWN_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 import { UsableCopies } from "../storage-moves/move-rules.ts";

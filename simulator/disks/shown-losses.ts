@@ -1,7 +1,7 @@
 /** Checks that `HAResource.status.lastFailover` reports the data loss when a guest starts without its latest writes. */
 import { type Failover, HA_RESOURCES } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
-import { erasesStatus, KNOWN_MS } from "../exemptions.ts";
+import { erasesStatus, KNOWN_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 import type { Health } from "./health.ts";

@@ -1,7 +1,7 @@
 import { isRetainedId } from "../../agent/storage/drivers/index.ts";
 import { DISK_INVENTORIES, type DiskReport } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
-import type { Details } from "../exemptions.ts";
+import type { Details } from "../exemption-causes.ts";
 import type { Stage } from "../stage.ts";
 import type { Writer } from "./disks.ts";
 import type { Health } from "./health.ts";

@@ -1,0 +1,118 @@
+/** The predicates with which the table in exemptions.ts recognizes the cause of a violated invariant. */
+
+import {
+  ADOPT_ANNOTATION,
+  CLUSTER_NODES,
+  findCondition,
+  GUESTS,
+  HA_RESOURCES,
+  HOST_OFF_ANNOTATION,
+  nodeLeaseName,
+} from "../crds/index.ts";
+import { LEASES, leaseHolder } from "../lib/kube/index.ts";
+import { NAMESPACE } from "./cluster-objects.ts";
+import type { Health } from "./disks/health.ts";
+import type { Op } from "./scenario.ts";
+import type { Stage } from "./stage.ts";
+
+/** The details of a violated invariant. They become the fields of its event. */
+export type Details = Readonly<Record<string, unknown>>;
+
+export interface Case {
+  readonly subject: string;
+  readonly details: Details;
+  readonly world: Stage;
+  readonly health: Health;
+  /** The scenario operations injected so far, excluding faults whose trigger has not fired yet. */
+  readonly ops: readonly Op[];
+  /** The part of `ops` since the subject's last start. */
+  readonly opsSinceStart: readonly Op[];
+}
+
+/** How long a host must be healthy before the controllers are expected to know its state and its disks. */
+export const KNOWN_MS = 15_000;
+/** How long a guest waits for an earlier one in the start order, or for its synchronous target. */
+export const GRACE_MS = 120_000;
+
+export function erasesStatus(op: Op, guest: string): boolean {
+  const isOfGuest = deletes(op, "HAResource", guest) || deletes(op, "Guest", guest);
+  return isOfGuest || op.op === "store.restore" || op.op === "namespace.delete";
+}
+
+export function deletes(op: Op, kind: string, name = op.name): boolean {
+  return op.op === "objects.reapply" && (op.kind ?? kind) === kind && (op.name ?? name) === name;
+}
+
+export function awaitsAdoption({ subject: name, world, ops }: Case): boolean {
+  const { metadata, status } = world.api.peek(GUESTS, { namespace: NAMESPACE, name }) ?? {};
+  const needsIt = status?.nodeName === undefined || world.disks.writers.has(name);
+  return needsIt && ops.some((op) => deletes(op, "Guest", name)) && !metadata?.annotations?.[ADOPT_ANNOTATION];
+}
+
+/** Whether a fence device or a user can prove that the guest's host is off. */
+export function hasOtherProof({ details: { unfenced }, world: { api, fenceDevices } }: Case): boolean {
+  const { metadata, spec } = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: String(unfenced) }) ?? {};
+  const hasDevice = spec?.fencing.mode !== "Watchdog" && fenceDevices.working.has(String(unfenced));
+  return hasDevice || metadata?.annotations?.[HOST_OFF_ANNOTATION] !== undefined;
+}
+
+export function waitsInStartOrder({ subject, details, world: { recorder, time } }: Case): boolean {
+  const wait = recorder.events.findLast(
+    (event) => event.subject === subject && ["boot.waits", "data.start"].includes(event.kind),
+  );
+  if (wait?.kind !== "boot.waits") return false;
+  // The host finds out only in the guest's turn that it lacks the newest data.
+  const refusal = recorder.events
+    .slice(wait.i)
+    .find((event) => event.subject === subject && event.kind === "service.data.refused");
+  const isRefused = refusal !== undefined && time.now - refusal.t * 1000 < KNOWN_MS;
+  if (details.state !== "Started" && !isRefused) return false;
+  const passed = recorder.events.slice(wait.i).filter(({ kind, at }) => kind === "boot.passed-over" && at === wait.at);
+  return Number(details.lateMs) < (new Set(passed.map(({ t }) => t)).size + 1) * GRACE_MS;
+}
+
+/** Whether the guest's start was ordered on such a host before that could report it. */
+export function awaitsReset({ subject, world: { api, nodes } }: Case): boolean {
+  const { status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: subject }) ?? {};
+  const name = status?.nodeName ?? "";
+  const armed = findCondition(api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name }), "WatchdogArmed");
+  const isBroken = nodes.get(name)?.device.brokeInThisBoot === true && armed?.reason === "WatchdogDidNotFire";
+  return isBroken && Date.parse(status?.lastTransitionTime ?? "") <= Date.parse(armed.lastTransitionTime ?? "");
+}
+
+export function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {
+  const { volumes = [], newest } = disks.writers.get(name) ?? {};
+  const hasLastRun = (node: string) => {
+    const data = disks.at(node).startable(volumes);
+    return data !== undefined && data.name === undefined && data.content === newest && health.isKnown(node, KNOWN_MS);
+  };
+  const isUnbound = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName === undefined;
+  return volumes.length > 0 && isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !names.some(hasLastRun);
+}
+
+/**
+ * Whether the agent never confirmed that an armed watchdog covers the guest. The CRM then cannot assume that a watchdog
+ * reset has stopped the guest, and does not fail it over by timeout.
+ */
+export function isUnguarded({ subject, details, world, health }: Case): boolean {
+  if (details.hadAgent !== undefined) return details.hadAgent === false;
+  const statusOf = (name: string) => world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status;
+  const isUnconfirmed = (guest: string) => !health.guards.has(guest) && statusOf(guest)?.guarded !== true;
+  if (Array.isArray(details.guests)) return details.guests.every(isUnconfirmed);
+  const { nodeName = "", command, result } = statusOf(subject) ?? {};
+  const isAnswered = result !== undefined && result.uid === command?.uid;
+  return world.nodes.get(nodeName)?.power === false && !isAnswered && isUnconfirmed(subject);
+}
+
+export function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: readonly Op[]): boolean {
+  const host = nodes.get(node);
+  const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) });
+  if (!host?.device.brokeInThisBoot || (lease && leaseHolder(lease) === `${node}/${host.bootId}`)) return false;
+  let [isBroken, needsDevice] = [false, false];
+  return ops.some((op) => {
+    if (op.node === node && op.op === "watchdog.break") isBroken = true;
+    if (op.node === node && op.op === "fence.device") needsDevice = op.only === true;
+    else if (op.op === "store.restore" || deletes(op, "ClusterNode", node)) needsDevice = false;
+    return isBroken && !needsDevice;
+  });
+}
