@@ -62,8 +62,13 @@ function roleProblem(site: Site, record: GuestMirror): Explanation | undefined {
     ];
   if (phase === "Following" && peer?.phase === "Following")
     return ["NoPrimary", `both sites are standbys, as after a restore. At the site with the newer data: ${seize}`];
-  if (phase === "Following" && isErased(peer))
+  if ((phase === "Following" || phase === "Released") && isErased(peer))
     return ["NoPrimary", `the peer is a standby too: ${peer.obstacle}. It may have the newer data, so there: ${seize}`];
+  if (phase === "Released" && peer !== undefined && peer.role === undefined)
+    return [
+      phase,
+      `the guest is released, and the peer has no record of it. If this lasts with all hosts there up, make sure that it is stopped there, and run here: ${seize}`,
+    ];
   if (phase === undefined && !(MIRROR_ANNOTATION in (guest?.metadata.annotations ?? {})))
     return ["RoleUnknown", "neither its disks nor the peer have reported this site's role yet"];
   const needsClearance = phase === "Active" || (phase === "Promoting" && isErased(peer));
