@@ -8180,6 +8180,10 @@ export interface GuestMirrorStatus {
    */
   obstacle?: string;
   /**
+   * At a primary: its Guest is missing, so it asks the peer for the definition.
+   */
+  needsDefinition?: boolean;
+  /**
    * Identifies the handover that this site is making.
    */
   handover?: string;
@@ -8380,6 +8384,10 @@ export interface PeerStatement {
    * Why it cannot stop the guest. A standby sets it if an etcd restore erased its promotion.
    */
   obstacle?: string;
+  /**
+   * Its Guest is missing, so it asks for the definition.
+   */
+  needsDefinition?: boolean;
   /**
    * Its node that sends or receives.
    */

@@ -35,6 +35,7 @@ const statement = record({
   catchUp: optional(boolean),
   caughtUp: optional(text),
   obstacle: optional(text),
+  needsDefinition: optional(boolean),
   settings: optional(
     record({
       schedule: text,

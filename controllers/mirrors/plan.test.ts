@@ -12,6 +12,7 @@ import {
   type Promotion,
   type ReplicationJob,
 } from "../../crds/index.ts";
+import { findingsOf } from "./conditions.ts";
 import { accepted, describe as definitionOf, merged } from "./definition.ts";
 import { advance, begin } from "./promotions.ts";
 import { contactRequest, nextStatus } from "./record.ts";
@@ -129,11 +130,27 @@ it("a site that has lost its disks completes their release, but not while their 
 });
 
 it("a site returns the definition as its demotion begins, before its HAResource is disabled", () => {
-  const asking = { role: "Primary", phase: "Promoting", epoch: 2, obstacle: "its Guest is missing" };
+  const asking = { role: "Primary", phase: "Promoting", epoch: 2, needsDefinition: true };
   const one = record("web", {}, { role: "Primary", phase: "Promoting", guestUid: "u", peer: asking });
   const here = site({ guests: new Map([["web", guest()]]) });
   const { phase, definition } = nextStatus(here, one, nothingGiven());
   assert.deepEqual([phase, JSON.parse(definition).isStarted], ["Demoting", true]);
+});
+
+it("a site returns no definition for an obstacle alone, whatever its text", () => {
+  const blocked = { role: "Primary", phase: "Promoting", epoch: 2, obstacle: "any text" };
+  const one = record("web", {}, { role: "Primary", phase: "Promoting", guestUid: "u", peer: blocked });
+  assert.equal(nextStatus(site({ guests: new Map([["web", guest()]]) }), one, nothingGiven()).definition, undefined);
+});
+
+it("a released guest's condition names the remedy only if the peer has lost its promotion or its record", () => {
+  const messageFor = (statement) => {
+    const one = record("web", {}, { role: "Standby", phase: "Released", epoch: 2, peer: statement });
+    return findingsOf(site({}), one, one)[0].message;
+  };
+  assert.match(messageFor({ role: "Standby", epoch: 2, obstacle: "erased" }), /so there: .* web --unplanned$/);
+  assert.match(messageFor({ epoch: 0 }), /run here: .* web --unplanned$/);
+  assert.match(messageFor({ role: "Standby", phase: "Following", epoch: 1 }), /has yet to take it$/);
 });
 
 it("if both sites are standbys, the node on which the guest last ran comes before the copies", () => {

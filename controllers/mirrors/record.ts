@@ -54,9 +54,9 @@ export interface Given {
 /** The prefix of `settings.runNow` that triggers a mirror run before a planned promotion stops the guest. */
 const BEFORE_HANDOVER = "promotion-";
 
-/** The `obstacle` of a promoted site that has lost its Guest. The standby responds with the guest's definition. */
+/** The `obstacle` of a promoted site that has lost its Guest. */
 const NO_DEFINITION = "its Guest is missing at the primary; promote it there first";
-/** The `obstacle` of a promoted site whose disks may have writes that the peer lacks. The peer compares this text. */
+/** The `obstacle` of a promoted site whose disks may have writes that the peer lacks. */
 const MAY_HAVE_RUN = "it may have run at the primary, which has yet to activate it again; promote it there first";
 
 /** Whether the switch between primary and standby is waiting for the guest to stop on all nodes of this site. */
@@ -106,6 +106,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     catchUp: (roleOf(phase) === "Standby" && given.promotionRequest.isCatchingUp) || undefined,
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
     obstacle: obstacleOf(site, record, guest, standing),
+    needsDefinition: (phase === "Promoting" && lacksDefinition(record, guest)) || undefined,
     contactRequest: contactRequest(site, epoch, given.promotionRequest),
     clearance: clearanceOf(site, record, standing),
     ...scheduleOf(site, record, guest, standing),
@@ -123,8 +124,12 @@ function obstacleOf(site: Site, record: GuestMirror, guest: Guest | undefined, s
   if (state.phase === "Active" || state.phase === "Stopping")
     return whyNotSendable(site, record) ?? whyNotStoppable(site, guest);
   if (state.phase !== "Promoting") return undefined;
-  if ((guest ?? record.status?.peer?.definition ?? record.status?.promotedDataTime) === undefined) return NO_DEFINITION;
+  if (lacksDefinition(record, guest)) return NO_DEFINITION;
   return promotedDataTime(site, record, state) === undefined ? MAY_HAVE_RUN : undefined;
+}
+
+function lacksDefinition({ status }: GuestMirror, guest: Guest | undefined): boolean {
+  return (guest ?? status?.peer?.definition ?? status?.promotedDataTime) === undefined;
 }
 
 /**
@@ -375,8 +380,7 @@ function definitionOf(
     return undefined;
   // The peer needs a definition to promote the guest again, after an etcd restore has erased its Guest.
   // Record it as the demotion begins, before `forcedStop` disables the HAResource.
-  const lacksGuest = peer?.phase === "Promoting" && peer.obstacle !== undefined && peer.obstacle !== MAY_HAVE_RUN;
-  const isAsked = (phase === "Demoting" || phase === "Following") && lacksGuest;
+  const isAsked = (phase === "Demoting" || phase === "Following") && peer?.needsDefinition === true;
   if (isAsked || (phase === "Promoting" && isErased(peer))) return definition ?? returnedDefinition(site, record);
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
   // Do not read a just-promoted Guest into `status.definition`: it has yet to start, and would be recorded as stopped.

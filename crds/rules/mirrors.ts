@@ -96,6 +96,7 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
     ...(catchUp && { catchUp }),
     ...(caughtUp && { caughtUp }),
     ...(obstacle && { obstacle }),
+    ...(mirror.status?.needsDefinition && { needsDefinition: true }),
     ...(nodeName && { nodeName }),
     ...(refusal && { refusal }),
     ...(dataTime && { dataTime }),

@@ -190,6 +190,9 @@ spec:
                   type: string
                   maxLength: 1024
                   description: 'At a primary: why the guest cannot be stopped or sent for a planned promotion.'
+                needsDefinition:
+                  type: boolean
+                  description: 'At a primary: its Guest is missing, so it asks the peer for the definition.'
                 handover:
                   type: string
                   maxLength: 64
@@ -386,6 +389,9 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Why it cannot stop the guest. A standby sets it if an etcd restore erased its promotion.
+                    needsDefinition:
+                      type: boolean
+                      description: Its Guest is missing, so it asks for the definition.
                     nodeName:
                       type: string
                       maxLength: 63
