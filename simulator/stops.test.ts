@@ -97,6 +97,17 @@ for (const [what, more] of [
   });
 }
 
+it("the slow move of a guest without HA does not delay a reboot for which HA is paused", async () => {
+  const guest = { node: "n1", volumes: 1, jobs: { n2: {} } };
+  const ops = {
+    19: [{ op: "transfer.link", node: "n3", seconds: 300 }],
+    20: [{ ...RELOCATE, target: "n3" }],
+    22: [{ op: "node.reboot", node: "n1" }],
+  };
+  const times = await play(ops, 100, [], { [service]: { ...guest, run_strategy: "Always" }, vm102: guest });
+  assert.deepEqual([times("move.fail").length, times("stop.ok").length, times("start.ok").length], [1, 1, 1]);
+});
+
 it("a host's shutdown does not cut short the stop of a guest that is being moved", async () => {
   const times = await play({ 20: [RELOCATE], 25: [{ op: "node.shutdown", node: "n1" }] }, 135);
   assert.deepEqual(

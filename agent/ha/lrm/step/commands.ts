@@ -60,7 +60,7 @@ function planCommands(underHa: boolean, world: World): readonly Change[] {
  */
 export function giveUpMoves(world: World): readonly Change[] {
   const { view, state } = world;
-  const endsAll = world.policy.guestsEndWithHost && endsGuests(world);
+  const endsAll = endsGuests(world);
   const mustEnd = state.isolation !== undefined || endsAll;
   return Object.keys(view.work)
     .sort()
@@ -204,7 +204,7 @@ function moveUnlessItRuns(asked: Case, world: World): Change | undefined {
 function move({ id, guest, mayMove }: Case, world: World): Change | undefined {
   const { command, state, canMoveLive, running } = guest;
   const target = guest.target ?? command.target;
-  if (!mayMove || target === undefined || (world.policy.guestsEndWithHost && endsGuests(world))) return undefined;
+  if (!mayMove || target === undefined || endsGuests(world)) return undefined;
   const mode = state === "Migrate" && (canMoveLive || running === false) ? "live" : "restart";
   return {
     events: [lrmEvent("move.begin", id, { mode, target })],

@@ -55,7 +55,9 @@ export function hostGoesDown({ view }: World): boolean {
 /** Whether a host shutdown has reached the stage of stopping the guests, after which none is moved. */
 export function endsGuests(world: World): boolean {
   const { shutdownPlan, shutdownGivenUp } = world.state;
-  return hostGoesDown(world) && (shutdownPlan === "stop" || shutdownGivenUp === true || clusterGoesDown(world));
+  if (!world.policy.guestsEndWithHost || !hostGoesDown(world)) return false;
+  const isPaused = shutdownPlan === "freeze" && waitedFor(shutdownPlan, world) === 0;
+  return shutdownPlan === "stop" || isPaused || shutdownGivenUp === true || clusterGoesDown(world);
 }
 
 export function clusterGoesDown({ view }: World): boolean {
@@ -172,7 +174,7 @@ function stopGuests(world: World): readonly Change[] {
   const running = runningHere(view, hostGoesDown(world) ? Object.keys(view.guests) : undefined).filter(
     (id) => !state.shutdownStops.includes(id) && named(view.work, id) === undefined && !deferred.includes(id),
   );
-  const ids = [...running, ...(world.policy.guestsEndWithHost && endsGuests(world) ? stoppedByFailedMove(world) : [])];
+  const ids = [...running, ...(endsGuests(world) ? stoppedByFailedMove(world) : [])];
   if (ids.length === 0) return [];
   return [
     {
