@@ -104,8 +104,10 @@ it("the slow move of a guest without HA does not delay a reboot for which HA is 
     20: [{ ...RELOCATE, target: "n3" }],
     22: [{ op: "node.reboot", node: "n1" }],
   };
-  const times = await play(ops, 100, [], { [service]: { ...guest, run_strategy: "Always" }, vm102: guest });
-  assert.deepEqual([times("move.fail").length, times("stop.ok").length, times("start.ok").length], [1, 1, 1]);
+  for (const others of [{ vm102: guest }, {}]) {
+    const times = await play(ops, 50, [], { [service]: { ...guest, run_strategy: "Always" }, ...others });
+    assert.deepEqual([times("move.fail").length, times("stop.ok").length, times("start.ok").length], [1, 1, 1]);
+  }
 });
 
 it("a host's shutdown does not cut short the stop of a guest that is being moved", async () => {
