@@ -654,4 +654,17 @@ if (LONG) {
     const steps = { 63: [power("node1"), power("node2")], 66: power("node2", true) };
     assert.equal((await play(steps, 100, { guest: { max_data_age: 20, jobs } })).start[0], "node2");
   });
+
+  for (const [name, more, node] of [
+    ["keep the date of the snapshot that they replace", {}, "node3"],
+    ["keep that date if the receiver fails", { 83: power("node3"), 86: power("node3", true) }, "node3"],
+    ["need a second consent if no snapshot proves their date", { 30: { ...link(false), node: "node3" } }, "node1"],
+  ] as const)
+    test(`forwarded clones ${name}`, async () => {
+      const jobs = { node2: { schedule: "daily", synchronous: "Continue" }, node3: { interval: 5 } };
+      const repair = [power("node2", true), { ...link(true), node: "node3" }];
+      const consent = node === "node1" && { 90: { op: "service.consent", service } };
+      const steps = { 62: drain("node2"), 63: [power("node1"), power("node2")], 66: repair, ...more, ...consent };
+      assert.equal((await play(steps, 180, { guest: { max_data_age: 30, jobs } })).start[0], node);
+    });
 }

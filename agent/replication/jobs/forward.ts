@@ -1,4 +1,4 @@
-import { precedesSealed, rankOf } from "../../../crds/index.ts";
+import { isInFuture, precedesSealed, rankOf } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import {
@@ -9,6 +9,7 @@ import {
   type OtherNodes,
   ownerId,
   type Snapshot,
+  type Stamp,
   type StorageDriver,
   type VolumeRef,
   type VolumeState,
@@ -47,12 +48,13 @@ export function forward(
     throw new QuorateError("StorageMissing", `storage "${storage}" is not on this node`);
   };
   return parts.target.session(async () => {
-    const here = await inspectVolumes(volumes, driverOf);
+    let here = await inspectVolumes(volumes, driverOf);
     const name = newestCompleteSet(here)?.name;
     if (name === undefined || here.some(({ replicaOf }) => replicaOf === undefined)) return 0;
     if (isStandby && here.some(({ id, replicaOf }) => replicaOf !== job || jobOfSnapshot(id, name) !== job)) return 0;
     const there = await parts.target.describe(volumes);
     if (isStandby ? there.some((copy, i) => isStandbyAhead(copy, here[i])) : isAhead(there, here)) return 0;
+    if (!isStandby) here = await inheritDate(volumes, driverOf, here, newestStamp(there), clock.wallMs());
     const tidy: (() => Promise<unknown>)[] = [];
     let bytes = 0;
     for (const [i, ref] of volumes.entries()) {
@@ -96,13 +98,39 @@ export function forward(
   }, signal);
 }
 
+/**
+ * Stamps sealed data with the time of the target's snapshot, if they include it and that time is later. The snapshot
+ * may be the only proof of their date, and the transfer replaces it.
+ * @returns the state of the volumes afterwards
+ */
+async function inheritDate(
+  volumes: readonly VolumeRef[],
+  driverOf: (ref: VolumeRef) => StorageDriver,
+  here: VolumeState[],
+  theirs: Stamp | undefined,
+  wallMs: number,
+): Promise<VolumeState[]> {
+  if (!theirs || !precedesSealed(theirs, newestStamp(here)) || isInFuture(theirs.dataTime, wallMs)) return here;
+  const [{ dataTime }, name] = [theirs, newestCompleteSet(here)?.name];
+  for (const [i, ref] of volumes.entries()) {
+    const newest = here[i]?.versions.find((snapshot) => snapshot.name === name);
+    if (newest?.stamp && Date.parse(dataTime) > Date.parse(newest.stamp.dataTime))
+      await driverOf(ref).replication?.stamp(ref, { ...newest.stamp, dataTime }, newest);
+  }
+  return inspectVolumes(volumes, driverOf);
+}
+
+function newestStamp(volumes: readonly VolumeState[]): Stamp | undefined {
+  const name = newestCompleteSet(volumes)?.name;
+  return volumes[0]?.versions.find((snapshot) => snapshot.name === name)?.stamp;
+}
+
 /** Whether the guest would start from later data on the other node. A disk that it ran on has its whole run. */
 function isAhead(there: readonly VolumeState[], here: readonly VolumeState[]): boolean {
   const stampOf = (volumes: readonly VolumeState[]) => {
     const own = volumes.find(({ replicaOf, stamp }) => replicaOf === undefined && stamp)?.stamp;
     if (own !== undefined) return own.sequence === 0 ? { run: own.run, final: true } : own;
-    const name = newestCompleteSet(volumes)?.name;
-    return volumes[0]?.versions.find((snapshot) => snapshot.name === name)?.stamp;
+    return newestStamp(volumes);
   };
   const [theirs, ours] = [stampOf(there), stampOf(here)];
   if (precedesSealed(ours, theirs)) return true;
