@@ -88,3 +88,9 @@ test("an early step runs right after the failover on its episode's host, and adv
   assert.ok(started.t > 20 && on.t >= started.t && on.t < started.t + 5);
   assert.deepEqual([on.cmd.node, delay.t - on.t], ["n1", 3]);
 });
+
+test("only a host that wrote after it was lost excuses an understated loss", () => {
+  const { applies } = EXEMPTIONS["written-until-reset"];
+  const excuses = (cutOffMs: number) => applies({ details: { excessMs: 5000, cutOffMs }, world: { recoveryBound: 0 } });
+  assert.deepEqual([0, 4000, 5000].map(excuses), [false, false, true]);
+});

@@ -107,7 +107,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.(too-old|loss-not-shown)/,
     because: "the age of data is measured at the loss of the host, and the guest can write until the host is reset",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: ({ details, world }) => Number(details.excessMs) <= Math.max(20_000, world.recoveryBound),
+    applies: ({ details: { excessMs, cutOffMs }, world }) =>
+      Number(excessMs) <= Math.min(Number(cutOffMs), Math.max(20_000, world.recoveryBound)),
   },
   "no-usable-data": {
     rules: /^guest\.(not-running|in-error)/,

@@ -41,6 +41,7 @@ import { SyncRules } from "../sync/rules.ts";
 import type { DiskObserver, Writer } from "./disks.ts";
 import type { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
+import { LastRuns } from "./last-runs.ts";
 import type { Pool } from "./pool.ts";
 import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { ShownLosses } from "./shown-losses.ts";
@@ -76,6 +77,7 @@ export class DataRules implements DiskObserver {
   readonly #reports: TrueReports;
   readonly #copies: UsableCopies | undefined;
   readonly #sync: SyncRules;
+  readonly #runs: LastRuns;
   readonly #ends = new Map<Writer, End>();
   /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
   readonly #down = new Map<Writer, { readonly downSince: number; since: number; circumstances: string }>();
@@ -86,6 +88,7 @@ export class DataRules implements DiskObserver {
     this.#judge = judge;
     this.#sync = new SyncRules(world, judge);
     this.health = health;
+    this.#runs = new LastRuns(world, health);
     this.losses = new ShownLosses(world, health, judge);
     this.#reports = new TrueReports(world, this.health);
     if (world.scenario.cluster.movesVolumes) this.#copies = new UsableCopies(world);
@@ -122,6 +125,8 @@ export class DataRules implements DiskObserver {
     const { name, newest } = guest;
     const { content } = this.#world.disks.opened(name, node).startable(guest.volumes) ?? {};
     const lostMs = missingSpan(content, newest);
+    const cutOffMs = this.#runs.cutOffMs(guest);
+    this.#runs.begin(guest, node);
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.start", { subject: name, ...shown });
     const isLoss = content !== newest;
@@ -135,20 +140,23 @@ export class DataRules implements DiskObserver {
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
     const excessMs = resource?.guest === undefined ? lostMs - limitMs(resource) : undefined;
     const isTooOld = excessMs === undefined || (!isAccepted && excessMs > 0);
-    this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs, excessMs });
+    this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs, excessMs, cutOffMs });
     if (!isLoss) return;
     if (this.#pauses(guest) && !isAccepted) this.#sync.losesWithPause(guest, node, content);
     this.#sync.loses(guest, node, content);
     // Record the data loss that the HAResource's `status.lastFailover` must report. That field shows only the age of
     // the copy that the guest started from, so expect no more, even if older writes were lost too.
-    this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)));
+    this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)), cutOffMs);
   }
 
   wrote(guest: Writer, node: string): void {
     this.#sync.wrote(guest, node);
+    this.#runs.wrote(guest, node);
   }
 
-  resumes({ name, volumes, newest }: Writer, node: string): void {
+  resumes(guest: Writer, node: string): void {
+    const { name, volumes, newest } = guest;
+    this.#runs.begin(guest, node);
     const { content } = this.#world.disks.at(node).startable(volumes) ?? {};
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.resume", { subject: name, ...shown });
@@ -309,12 +317,14 @@ export class DataRules implements DiskObserver {
   #mayUse(guest: Writer, { node, content }: Holder): boolean {
     if (this.#world.nodes.get(node)?.isInMaintenance(this.#world.api)) return false;
     const limit = limitMs(this.#resource(guest));
-    if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;
+    const { lastNodeName = "" } = this.#guestStatus(guest) ?? {};
+    if (content === guest.newest && node === lastNodeName) return true;
     if (this.#pauses(guest)) return false;
     const at = content?.at ?? 0;
-    // With `maxDataAgeSeconds` set, a failover may use only data younger than that. The 2 s are a safety margin.
-    if (limit < Infinity) return this.#world.time.now - at + 2000 < limit;
-    return !this.#world.isFarBehindPeer(guest.name, at);
+    if (limit === Infinity) return !this.#world.isFarBehindPeer(guest.name, at);
+    const ageMs = Math.min(this.#world.time.now - at, this.#runs.ageAtLoss(guest, lastNodeName, node, content));
+    // The margin covers the rounding of snapshot times to seconds.
+    return ageMs + 2000 < limit;
   }
 
   #pauses(guest: Writer): boolean {

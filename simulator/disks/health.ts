@@ -8,6 +8,8 @@ import type { Stage } from "../stage.ts";
 const REPORTED_MS = 30_000;
 /** The longest time since the previous sample. */
 const SAMPLED_MS = 1_000;
+/** For how long after corosync has dropped a host the last renewal of a Lease may still show it as a member. */
+const NOTICED_MS = 8_000;
 
 /** For how long hosts and controllers have been without a fault. */
 export class Health {
@@ -83,10 +85,24 @@ export class Health {
         !disks.transfers.reaches(name, other);
       note(`cable ${name}`, !disks.transfers.cut.has(name) && !this.#world.names.some(isApart));
       note(`off ${name}`, !host.power);
+      note(`dropped ${name}`, !host.power && !this.#world.isMember(name));
     }
     const decides = this.controls(0) && !this.isRestoreUnsettled && isAdopted(this.#world.api);
     this.guards.check((node) => decides && this.isOnline(node, 0));
     if (decides) this.#noteWitnesses();
+    note("membership", decides && this.#isMembershipReported);
+  }
+
+  get #isMembershipReported(): boolean {
+    const declared = this.#world.api.all(CLUSTER_NODES).map(({ metadata }) => metadata.name);
+    return this.#joined.every((node) => declared.includes(node)) && declared.some((node) => this.isOnline(node, 0));
+  }
+
+  /** The latest time that the controllers may take for the loss of a host. Any gap in their view postpones it. */
+  seenOffAt(node: string): number {
+    const { now } = this.#world.time;
+    const doubts = [`dropped ${node}`, "membership", "view"].map((part) => this.#faultAt.get(part) ?? now);
+    return Math.min(now, Math.max(...doubts) + NOTICED_MS);
   }
 
   #noteWitnesses(): void {

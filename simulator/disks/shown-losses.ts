@@ -9,6 +9,8 @@ import type { Health } from "./health.ts";
 interface Loss {
   readonly node: string;
   readonly lostMs: number;
+  /** For how long the guest kept writing after its host was lost. */
+  readonly cutOffMs: number;
   /** When the guest started from older data, in virtual milliseconds. */
   readonly at: number;
   /** How many scenario operations had been injected when the guest started from older data. */
@@ -34,11 +36,11 @@ export class ShownLosses {
     return this.#open.size === 0;
   }
 
-  add(guest: string, node: string, lostMs: number): void {
+  add(guest: string, node: string, lostMs: number, cutOffMs: number): void {
     const previous = this.#open.get(guest);
     if (previous !== undefined) this.#close(guest, previous, true);
     const earlier = this.#failover(guest)?.startTime;
-    this.#open.set(guest, { node, lostMs, at: this.#world.time.now, ops: this.#judge.ops.length, earlier });
+    this.#open.set(guest, { node, lostMs, cutOffMs, at: this.#world.time.now, ops: this.#judge.ops.length, earlier });
   }
 
   /** Compares actual data losses with those that HAResources report. Call it every simulated second. */
@@ -53,14 +55,18 @@ export class ShownLosses {
     }
   }
 
-  #close(guest: string, { node, lostMs }: Loss, isReplaced: boolean): void {
+  #close(guest: string, { node, lostMs, cutOffMs }: Loss, isReplaced: boolean): void {
     this.#open.delete(guest);
     const failover = this.#failover(guest);
     const shown = failover?.targetNodeName === node ? failover.ageOfDataSeconds : undefined;
     // The status counts whole seconds.
     const excessMs = failover && lostMs - (shown ?? 0) * 1000;
     const isHidden = excessMs === undefined || excessMs > 1000;
-    this.#judge.check("data.loss-not-shown", guest, isHidden && { node, lostMs, shown, excessMs, isReplaced });
+    this.#judge.check(
+      "data.loss-not-shown",
+      guest,
+      isHidden && { node, lostMs, shown, excessMs, cutOffMs, isReplaced },
+    );
   }
 
   #failover(name: string): Failover | undefined {

@@ -1,0 +1,58 @@
+import { KNOWN_MS } from "../exemption-causes.ts";
+import type { Stage } from "../stage.ts";
+import type { Writer } from "./disks.ts";
+import type { Health } from "./health.ts";
+import { type Content, type DataRecord, includes } from "./records.ts";
+
+interface Run {
+  readonly node: string;
+  readonly startedAt: number;
+  /** When the guest last ran on a host that the controllers could see as online. */
+  onlineAt: number;
+  /** By node: the last write of this run that it received in a snapshot while the guest ran. */
+  readonly copies: Map<string, DataRecord>;
+}
+
+/** What can be known about the age of data after a guest's last run. Times are virtual milliseconds. */
+export class LastRuns {
+  readonly #world: Stage;
+  readonly #health: Health;
+  readonly #runs = new Map<Writer, Run>();
+
+  constructor(world: Stage, health: Health) {
+    this.#world = world;
+    this.#health = health;
+  }
+
+  begin(guest: Writer, node: string): void {
+    const { now } = this.#world.time;
+    this.#runs.set(guest, { node, startedAt: now, onlineAt: now, copies: new Map() });
+  }
+
+  /** Call it after each write of the guest. */
+  wrote(guest: Writer, node: string): void {
+    const { disks, names, time } = this.#world;
+    const run = this.#runs.get(guest);
+    if (run?.node !== node) return;
+    // The controllers can miss a short return of the host.
+    if (this.#health.isOnline(node, Math.min(KNOWN_MS, time.now - run.onlineAt))) run.onlineAt = time.now;
+    for (const other of names.filter((name) => name !== node)) {
+      const content = disks.at(other).startable(guest.volumes)?.content;
+      if (content !== undefined && content.at > run.startedAt) run.copies.set(other, content);
+    }
+  }
+
+  /** For how long the guest kept writing after its host was lost. Zero after a power cut. */
+  cutOffMs(guest: Writer): number {
+    return Math.max(0, (guest.newest?.at ?? 0) - (this.#runs.get(guest)?.onlineAt ?? 0));
+  }
+
+  /**
+   * The highest age that a failover may assume for a node's data. Only a snapshot proves a date, so later synchronous
+   * writes do not count.
+   */
+  ageAtLoss(guest: Writer, lostNode: string, node: string, content: Content): number {
+    const copied = this.#runs.get(guest)?.copies.get(node);
+    return copied && includes(content, copied) ? this.#health.seenOffAt(lostNode) - copied.at : Infinity;
+  }
+}
