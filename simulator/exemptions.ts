@@ -154,6 +154,16 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     isHarmful: true,
     applies: ({ details }) => details.isFalselyConfirmed === true,
   },
+  "demotion-fails": {
+    rules: /^guest\.not-running/,
+    because: "it runs at its primary, and also at the former one, where its process cannot be ended",
+    see: "how-to/second-site.md#when-a-site-returns",
+    isHarmful: true,
+    applies: ({ subject, details: { node }, world: { guests, nodes } }) => {
+      const here = guests.nodesOf(subject).filter((name) => nodes.has(name));
+      return guests.hasFailedToStop(subject) && here.length === 1 && here[0] === node;
+    },
+  },
   "two-histories": {
     rules: /^(data\.(?!last-holder-removed|wrong-disks)|sync\.|status\.|loss\.|progress\.)/,
     because: "the guest has two histories, so none is the newest; both must still be kept",

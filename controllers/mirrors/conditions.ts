@@ -11,6 +11,7 @@ import {
 } from "../../crds/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { lateFrom } from "../replication/index.ts";
+import { whyNotDemoted } from "./preflight.ts";
 import { isUnselected } from "./record.ts";
 import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
@@ -93,6 +94,8 @@ function changeOfRoles(site: Site, record: GuestMirror): Explanation | undefined
       "NotStopped",
       `the guest must stop, and HA does not touch it while it is Ignored or in Error; set HAResource "${metadata.name}" to Disabled`,
     ];
+  const stuck = whyNotDemoted(site, record);
+  if (stuck !== undefined) return [stuck.reason, stuck.message];
   const { obstacle, peer } = record.status ?? {};
   if (obstacle !== undefined && peer?.request !== undefined)
     return ["NotStopped", `the peer asks for the guest, and ${obstacle}`];

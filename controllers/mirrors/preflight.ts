@@ -13,7 +13,7 @@ import {
 import { named } from "../../lib/named.ts";
 import { onRecord, place, worldOf } from "../ha/index.ts";
 import { mirroredDisks, unrecordedPrimary } from "./disks.ts";
-import { isConnected, isDisarmed, type Obstacle, peerOf, type Site } from "./site.ts";
+import { guestOf, hasFailedStop, isConnected, isDisarmed, type Obstacle, peerOf, type Site } from "./site.ts";
 import { holders } from "./standby.ts";
 import { definitionOrWhy, haSpecHere, newGuest } from "./take-over.ts";
 
@@ -24,6 +24,8 @@ const ANY_AGE_SECONDS = 315_360_000;
 export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): Obstacle | undefined {
   const { role, phase, dataTime, peer } = record.status ?? {};
   if (phase === "Active") return undefined;
+  const stuck = isPlanned ? whyNotDemoted(site, record) : undefined;
+  if (stuck !== undefined) return stuck;
   const definition = definitionOrWhy(site, record, isPlanned);
   if ("reason" in definition)
     return definition.reason === "DataMissing" ? { ...definition, reason: "NoCopy" } : definition;
@@ -41,6 +43,14 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   // Simulate the placement without other guests, for speed: they affect where this guest starts, but not whether.
   const start = node && startFrom({ ...site, guests: new Map() }, record, definition, node);
   return typeof start === "object" ? start : undefined;
+}
+
+/** Why a former primary cannot become the standby, and so can receive no data from the peer. */
+export function whyNotDemoted(site: Site, record: GuestMirror): Obstacle | undefined {
+  const guest = guestOf(site, record);
+  if (record.status?.phase !== "Demoting" || !hasFailedStop(site, guest)) return undefined;
+  const message = `the peer was promoted, but the guest does not stop here, so it may run twice; reboot ${guest?.status?.nodeName}`;
+  return { reason: "NotStopped", message };
 }
 
 function peerNotReady({ metadata, status: { peer } = {} }: GuestMirror): Obstacle {

@@ -14,7 +14,7 @@ import {
 import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
-import { awaitsNewerDisks, preflight, whyNoHandover } from "./preflight.ts";
+import { awaitsNewerDisks, preflight, whyNoHandover, whyNotDemoted } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
 import { jobWrites } from "./protection.ts";
 import { isFresh } from "./record.ts";
@@ -138,7 +138,8 @@ function request({ site, promotion, record, entry, turn }: Case): Progress {
     (turn.stopsAfter === undefined || peer?.obstacle !== undefined) &&
     phase === "Following" &&
     peer?.role === "Primary";
-  const obstacle = found && "reason" in found ? found : isDue ? preflight(site, record, true) : undefined;
+  const obstacle =
+    found && "reason" in found ? found : isDue ? preflight(site, record, true) : whyNotDemoted(site, record);
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };
   const impasse = isConnected(site, peerOf(site, record)) && isFresh(site, record, {}) && whyNoHandover(record);
   if (impasse) return { entry: failed(entry, impasse.reason, impasse.message) };

@@ -18,7 +18,16 @@ import { dueAfter } from "../../lib/schedule/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
-import { guestOf, heldOf, isDisarmed, isRestored, isStoppedEverywhere, mirrorOf, type Site } from "./site.ts";
+import {
+  guestOf,
+  hasFailedStop,
+  heldOf,
+  isDisarmed,
+  isRestored,
+  isStoppedEverywhere,
+  mirrorOf,
+  type Site,
+} from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { type Facts, isTie, type RoleState, roleOf, step } from "./step.ts";
 import { copiedDefinition, isUntouched, returnedDefinition } from "./take-over.ts";
@@ -251,9 +260,7 @@ function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefin
   if (guest?.status?.state !== "Running" && guest?.status?.state !== "Stopping") return undefined;
   const resource = site.resources.get(guest.metadata.name);
   if (resource === undefined)
-    return guest.status.commandResult?.message?.startsWith("StopFailed")
-      ? "its last stop at the primary failed; stop it there first"
-      : undefined;
+    return hasFailedStop(site, guest) ? "its last stop at the primary failed; stop it there first" : undefined;
   if (isDisarmed(site)) return "HA is disarmed at its primary; run kubectl quorate arm there";
   return isUntouched(resource)
     ? "its HAResource at the primary is Ignored or in Error; change its state there"

@@ -96,6 +96,14 @@ export function guestOf({ guests }: Site, record: GuestMirror): Guest | undefine
   return guest !== undefined && isGuestOf(record, guest) ? guest : undefined;
 }
 
+/** Whether the guest still runs at this site after a stop that failed. */
+export function hasFailedStop({ resources }: Site, guest: Guest | undefined): boolean {
+  if (guest?.status?.state !== "Running" && guest?.status?.state !== "Stopping") return false;
+  const resource = resources.get(guest.metadata.name);
+  const result = resource === undefined ? guest.status.commandResult : findCondition(resource, "Ready");
+  return result?.message?.startsWith("StopFailed") === true;
+}
+
 export function peerOf({ peers }: Site, { spec }: GuestMirror | Mirror): ClusterPeer | undefined {
   return peers.find(({ metadata }) => metadata.name === spec.peerName);
 }

@@ -1,7 +1,7 @@
 /** Planned promotions that are abandoned, or lose a host permanently. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { GUESTS, HA_RESOURCES, MIRRORS, PROMOTIONS } from "../../crds/index.ts";
+import { findCondition, GUESTS, HA_RESOURCES, MIRRORS, PROMOTIONS } from "../../crds/index.ts";
 import { edit, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
@@ -74,6 +74,22 @@ for (const run_strategy of [undefined, "Always", "Manual"])
     const { dataTime } = sites.b.record(GUEST).status;
     await sites.until("the next run", () => sites.b.record(GUEST).status.dataTime > dataTime);
     assert.deepEqual([sites.runsAt, sites.violations], ["a", []]);
+  });
+
+for (const run_strategy of [undefined, "Always", "Manual"])
+  it(`a former primary that cannot stop its guest refuses a failback until a reboot (${run_strategy ?? "HA"})`, async () => {
+    const failure_model = { start_failures: 0, move_failures: 0, cannot_stop: true };
+    using sites = await TwoSites.mirrored({ service: { failure_model, ...(run_strategy && { run_strategy }) } });
+    sites.link.isUp = false;
+    assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned")), "Completed");
+    sites.link.isUp = true;
+    await sites.until("the demotion", () => sites.a.record(GUEST).status.phase === "Demoting");
+    assert.equal(await outcomeOf(sites, sites.promote(sites.a)), "NotStopped");
+    assert.match(findCondition(sites.a.record(GUEST), "Ready").message, /may run twice; reboot a1/);
+    sites.a.powerOff();
+    sites.a.powerOn();
+    await sites.until("the standby", () => sites.a.record(GUEST).status.phase === "Following");
+    assert.equal(sites.runsAt, "b");
   });
 
 it("a guest that left this site in Error starts when it is promoted back", async () => {
