@@ -110,6 +110,13 @@ it("the slow move of a guest without HA does not delay a reboot for which HA is 
   }
 });
 
+it("a disabled guest that cannot stop does not hold up its host's shutdown", async () => {
+  const guest = { node: "n1", failure_model: { cannot_stop: true, stops_after: 5 } };
+  const ops = { 5: [want("stopped")], 20: [want("disabled")], 30: [{ op: "node.shutdown", node: "n1" }] };
+  const times = await play(ops, 90, [], { [service]: guest });
+  assert.ok(times("stop.begin").length > 0 && times("stop.begin").every((t) => t < 45), `${times("stop.begin")}`);
+});
+
 it("a host's shutdown does not cut short the stop of a guest that is being moved", async () => {
   const times = await play({ 20: [RELOCATE], 25: [{ op: "node.shutdown", node: "n1" }] }, 135);
   assert.deepEqual(

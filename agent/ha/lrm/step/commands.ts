@@ -113,6 +113,8 @@ function planCommand(asked: Case, world: World): Change | undefined {
   const { withoutHa } = guest;
   const isAtRest = state === "Started" || state === "Stopped";
   if (isAtRest && running === false && startsWithHost(id, world)) return start(asked);
+  // A host's shutdown stops each guest once. Repeated stops that fail would never let it end.
+  if (state === "Stopped" && endsGuests(world)) return undefined;
   if (state === "Stopped") return running === true && (withoutHa ?? "Halted") === "Halted" ? stop(asked) : undefined;
   const isKeptRunning = (withoutHa ?? "Always") === "Always";
   if (guest.isSettled && !(isKeptRunning && state === "Started")) return undefined;

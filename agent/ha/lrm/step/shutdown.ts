@@ -117,7 +117,7 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   const { waiting = [], isOverdue = false } = view.shutdown?.cluster ?? {};
   const forced: readonly Change[] = isOverdue ? [{ effects: forceStops(Object.keys(view.work), world) }] : [];
   // A guest whose move or start has just ended is stopped in the next step.
-  const pending = [...waiting, ...Object.keys(view.work).filter((id) => !state.shutdownStops.includes(id))];
+  const pending = [...waiting, ...Object.keys(view.work).filter((id) => named(view.work, id)?.action !== "stop")];
   const isStopping = stopping.length > 0 || workRuns(world) || runningHere(view, pending).length > 0;
   const keepsLease = clusterGoesDown(world) || (plan === "freeze" && (state.shutdownGivenUp === true || waitsFor > 0));
   return [
