@@ -159,9 +159,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "it runs at its primary, and also at the former one, where its process cannot be ended",
     see: "how-to/second-site.md#when-a-site-returns",
     isHarmful: true,
-    applies: ({ subject, details: { node }, world: { guests, nodes } }) => {
-      const here = guests.nodesOf(subject).filter((name) => nodes.has(name));
-      return guests.hasFailedToStop(subject) && here.length === 1 && here[0] === node;
+    applies: ({ subject, details: { node, state }, world: { guests, nodes } }) => {
+      const [former = "", ...more] = guests.nodesOf(subject).filter((name) => name !== node);
+      const isUp = state === "Started" && guests.runsOn(subject, String(node));
+      return isUp && more.length === 0 && !nodes.has(former) && guests.hasFailedToStop(subject, former);
     },
   },
   "two-histories": {

@@ -326,7 +326,7 @@ export class LateFence {
     const host = nodes.get(node);
     const { config } = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.status ?? {};
     const due = since + bound + UNSTOPPABLE_MS + (config?.watchdogTimeoutSeconds ?? 0) * 1000;
-    const isStuck = [...guests.runningOn(node)].some((guest) => guests.hasFailedToStop(guest));
+    const isStuck = [...guests.runningOn(node)].some((guest) => guests.hasFailedToStop(guest, node));
     return isStuck && host !== undefined && this.#speaks(host) && time.now < due;
   }
 

@@ -17,6 +17,7 @@ import {
   parseBeat,
   parseRunningGuests,
   STORE_WENT_BACK,
+  stopTimeoutOf,
 } from "../../crds/index.ts";
 import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
 import { hasOffConfirmation } from "../off-confirmation.ts";
@@ -96,12 +97,18 @@ export function guestOf({ guests }: Site, record: GuestMirror): Guest | undefine
   return guest !== undefined && isGuestOf(record, guest) ? guest : undefined;
 }
 
+/** The time to kill a guest after its stop timeout, and to report it. */
+const KILL_MS = 30_000;
+
 /** Whether the guest still runs at this site after a stop that failed. */
-export function hasFailedStop({ resources }: Site, guest: Guest | undefined): boolean {
+export function hasFailedStop({ resources, alive, wallMs }: Site, guest: Guest | undefined): boolean {
   if (guest?.status?.state !== "Running" && guest?.status?.state !== "Stopping") return false;
   const resource = resources.get(guest.metadata.name);
-  const result = resource === undefined ? guest.status.commandResult : findCondition(resource, "Ready");
-  return result?.message?.startsWith("StopFailed") === true;
+  if (resource === undefined) return guest.status.commandResult?.message?.startsWith("StopFailed") === true;
+  // In the state Stopped, the agent repeats the stop and reports no result.
+  const { state, nodeName = "", lastTransitionTime = "" } = resource.status ?? {};
+  const dueMs = Date.parse(lastTransitionTime) + stopTimeoutOf(guest, resource) * 1000 + KILL_MS;
+  return state === "Stopped" && alive.includes(nodeName) && wallMs > dueMs;
 }
 
 export function peerOf({ peers }: Site, { spec }: GuestMirror | Mirror): ClusterPeer | undefined {
