@@ -210,8 +210,8 @@ describe("faults in a live migration", { skip: whyNoLab() ?? false }, () => {
       if (share(PHASES, { row: name, always: fault.lost ? HANDOVER : [] }).includes(phase))
         it(`${name} at ${phase}`, (t) => withFault(t, fault, phase));
 
-  for (const phase of HANDOVER)
-    for (const [name, fault] of Object.entries(WITHOUT_API))
+  for (const [name, fault] of Object.entries(WITHOUT_API))
+    for (const phase of share(HANDOVER, { row: name }))
       it(`${name} without the API server at ${phase}`, (t) => withFault(t, fault, phase));
 
   it("never had two processes that could run, and has a witness that still claims its disk", async () => {

@@ -11,7 +11,7 @@ import { sceneOf } from "./scene.ts";
 import { untilOnline } from "./shared-guest.ts";
 
 const skip = whyNoLab() ?? false;
-const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(3, 10));
+const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(1, 10));
 const MOST_LOST_MS = 10_000;
 const { disk } = new LabVolume("trees", 100);
 

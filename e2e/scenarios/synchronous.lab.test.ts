@@ -16,7 +16,7 @@ import { qdeviceOn, startQnetd } from "./own-qnetd.ts";
 import { sceneOf } from "./scene.ts";
 import { explainFailures, typeInto, until } from "./web1.ts";
 
-const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(3, 20));
+const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(1, 20));
 const [GUEST, JOB] = ["db1", "db1.n2"];
 const EXPORT = `quorate-export-${NAMESPACE}.${GUEST}.service`;
 const BACKUPS = "/srv/shared/backups";

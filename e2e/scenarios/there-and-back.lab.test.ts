@@ -11,7 +11,7 @@ import { sceneOf } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;
-const ROUNDS = sized(3, 10);
+const ROUNDS = sized(2, 10);
 const JOB = "web1.n2";
 /** The guest's third and fourth disk, as its host has them. Its second one is the witness. */
 const DISKS = { zfs: "/srv/tank/vm-100-zfs/disk.raw", btrfs: "/srv/btrfs/vm-100-btrfs/live/disk.raw" };

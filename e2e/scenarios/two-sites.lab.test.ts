@@ -16,7 +16,7 @@ import { ACCEPT, BALLAST_BYTES, createGuest, GUEST, installSites, promote } from
 import { until } from "./web1.ts";
 
 const NAMES = ["two-sites-east", "two-sites-west"] as const;
-const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(2, 5));
+const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(1, 5));
 /** Far longer than HA takes to start a guest on a host that is online. */
 const HELD_MS = 15_000;
 

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { share } from "../../lib/testing/long.ts";
 import { DATA_DEFECTS } from "../disks/data-defects.ts";
 import { LEDGER_DEFECTS } from "../ledger-defects.ts";
 import { play } from "./play.ts";
@@ -30,7 +31,7 @@ const PLANTED = [
   ["copy-counts-as-run", /^data\.(not-newest|too-old|loss-not-shown)/],
 ] as const;
 
-for (const [defect, kind] of PLANTED) {
+for (const [defect, kind] of share(PLANTED, {})) {
   test(`the search finds ${defect} by ${kind.source}`, async (t) => {
     const before = process.cpuUsage();
     for (let index = 0; index < MOST_WORLDS; index += 1) {

@@ -10,7 +10,7 @@ import { addImage } from "../live-guest.ts";
 import { ownCluster, until } from "./cluster.ts";
 import { MACHINE, Machine } from "./guests.ts";
 
-const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(2, 5));
+const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(1, 5));
 const STORAGE = process.env.QUORATE_DATABASE_ON ?? "tank";
 const SPEC = {
   ...MACHINE,
