@@ -156,7 +156,7 @@ async function createMachine(installed: Installed, key: string): Promise<void> {
   await step("create a machine under HA, with a copy on another host", () =>
     plugin(installed, "create", "guest", "web1", ...flags, "--ssh-key", `${key}.pub`),
   );
-  await step(`it boots, and cloud-init sets up a web server: until ${NOTES} answers`, () =>
+  await step(`it boots, and cloud-init sets up a web server: until ${NOTES} answers (usually 1 to 3 minutes)`, () =>
     installed.untilAnswer(NOTES, PATIENCE_MS),
   );
 }
@@ -196,11 +196,14 @@ async function failOver(installed: Installed, from: LabHost): Promise<string> {
   const reset = from.watchdogEvents().find(({ event }) => event === "expired");
   if (reset === undefined || from.isOn()) throw new Error(`web1 was started on ${to} before ${from.name} was reset`);
   progress(`${reset.by ?? "its watchdog"} had reset ${from.name} at ${reset.time}`);
-  await step(`it boots on ${to}: until the client reads the note at the same address`, async () => {
-    const found = await installed.untilAnswer(NOTES, PATIENCE_MS);
-    if (found !== note) throw new Error(`the note is "${found}", not "${note}"`);
-    progress(found);
-  });
+  await step(
+    `it boots on ${to}: until the client reads the note at the same address (usually 1 to 2 minutes)`,
+    async () => {
+      const found = await installed.untilAnswer(NOTES, PATIENCE_MS);
+      if (found !== note) throw new Error(`the note is "${found}", not "${note}"`);
+      progress(found);
+    },
+  );
   return `Failover: ${started} s from the cut to the start on ${to}, ${sinceCut()} s to the first answer, with the note.`;
 }
 

@@ -60,7 +60,7 @@ export async function ensureDebianGuest(progress: Progress): Promise<DebianGuest
   await withLock(`${cacheFolder("lab-guests")}/debian.lock`, onWait, async () => {
     if (existsSync(folder)) return;
     await ensureHostPackages(progress, ["fdisk"]);
-    progress(`building a disk image of Debian 13 (${SUITE}) for guests, once`);
+    progress(`building a disk image of Debian 13 (${SUITE}) for guests, once; it usually takes two minutes`);
     const work = mkdtempSync(`${folder}.building-`);
     try {
       await build(work, progress);

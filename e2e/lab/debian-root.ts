@@ -80,7 +80,7 @@ export async function ensureDebianRoot(
   await withLock(`${cacheFolder("lab-roots")}/build.lock`, onWait, async () => {
     if (existsSync(root)) return;
     progress(
-      `building the hosts' Debian (${recipe.suite}, ${recipe.packages.length} packages and what they need), once`,
+      `building the hosts' Debian (${recipe.suite}, ${recipe.packages.length} packages and what they need), once; it usually takes two minutes`,
     );
     const unfinished = `${root}.building`;
     rmSync(unfinished, { recursive: true, force: true });

@@ -99,7 +99,7 @@ async function baseLayer(progress: Progress): Promise<Layer> {
     ...packages.map(({ sha256 }) => sha256),
   );
   return cachedLayer(`base-${key}`, async (root) => {
-    progress("making the base layer: Debian packages and Node, once");
+    progress("making the base layer: Debian packages and Node, once; it usually takes less than a minute");
     await makeBaseLayer(root, packages);
   });
 }

@@ -16,7 +16,7 @@ const PACKAGES = [KERNEL, "linux-headers-amd64", "zfs-dkms"];
 export async function ensureZfsKernel(progress: Progress): Promise<string> {
   const folder = join(cacheFolder("machines"), `kernel-${SUITE}`);
   if (existsSync(folder)) return folder;
-  progress(`building ZFS for the kernel of Debian ${SUITE}, once`);
+  progress(`building ZFS for the kernel of Debian ${SUITE}, once; it takes about 20 minutes on two cores`);
   const work = mkdtempSync(`${folder}.building-`);
   try {
     const [root, out] = [join(work, "root"), join(work, "out")];
