@@ -310,6 +310,7 @@ function circles(graph: ReadonlyMap<string, readonly string[]>): string[] {
   return found;
 }
 
+/** Parses a file with oxc-parser, which also reports type imports. */
 function readSource(file: string): Source {
   const text = readFileSync(join(root, file), "utf8");
   const { program, module } = parseSync(file, text);

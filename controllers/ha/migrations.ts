@@ -250,7 +250,7 @@ function requestOf(migration: Migration): GuestRequest {
   return { id: uidOf(migration), op: "move", guest, target, mode: mode === "Relocate" ? "restart" : "live" };
 }
 
-/** Cancels the queued or running moves whose Migration was deleted. */
+/** Cancels the queued or running moves whose Migration was deleted. No finalizer: the guest always has an owner. */
 function cancelRequests({ migrations }: ClusterObjects, { guests }: CrmState): GuestRequest[] {
   const uids = new Set(migrations.map(uidOf));
   return Object.entries(guests).flatMap(([guest, { queued, command }]) => {

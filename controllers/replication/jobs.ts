@@ -106,7 +106,10 @@ function originalOf(job: ReplicationJob, jobs: readonly ReplicationJob[]): Repli
   return (lacksId(twin) - lacksId(job) || byAge(twin, job)) < 0 ? twin : undefined;
 }
 
-/** The status of a second job for the same guest and target. It gets no ID or source node, so agents ignore it. */
+/**
+ * The status of a second job for the same guest and target. It gets no ID or source node, so agents ignore it.
+ * Both jobs would otherwise have the same ID, which names their snapshots.
+ */
 function decideDuplicate(
   { metadata, spec, status }: ReplicationJob,
   original: ReplicationJob,

@@ -7,7 +7,10 @@ const ORDER = new StateFile<BootOrder>(record({ turns: list(list(text)), since: 
   use: NOBODY_LEFT,
 });
 
-/** Stores which guests are still to start in this boot. The file survives an agent restart, but not a reboot. */
+/**
+ * Stores which guests are still to start in this boot. The file is in /run, so a restarted agent does not start a guest
+ * that a person has shut down. The order is per host and boot, so it neither awaits a dead host nor slows failover.
+ */
 export class BootFile {
   readonly #host: Host;
   #kept: BootOrder["turns"] | undefined;

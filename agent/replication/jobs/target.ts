@@ -29,7 +29,10 @@ export interface VolumeStream {
   readonly signal?: AbortSignal;
 }
 
-/** The operations that a replication source can request of the receiving node, which may refuse any of them. */
+/**
+ * The operations that a replication source can request of the receiving node, which may refuse any of them.
+ * Backup stores do not implement this interface, because it cannot read data back.
+ */
 export interface ReplicationTarget {
   /** Runs `work`, whose requests to the target share one connection. @param signal aborts those requests */
   session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;

@@ -4,7 +4,7 @@ import { replicate } from "./run.ts";
 import { root, ToyNodes } from "./testing/toy-nodes.ts";
 
 /**
- * The test of docs/internals/architecture.md, "Where something new goes": a storage driver that nobody outside of its
+ * The test of docs/internals/architecture.md, "Extending Quorate": a storage driver that nobody outside of its
  * folder knows of.
  */
 test("a storage driver that is one folder and one line in the registry is replicated, taken over from and replicated back", async () => {

@@ -8,6 +8,7 @@ import type { DroppedRule, Group, Rule } from "./types.ts";
 
 type NodeRule = Extract<Rule, { kind: "prefer-nodes" }>;
 type ResourceRule = Extract<Rule, { kind: "keep-together" | "keep-apart" }>;
+/** Only a preference: a strict rule per rack would keep guests down while nodes are free. */
 export type SpreadRule = Extract<Rule, { kind: "spread" }>;
 
 /** The nodes that a guest may use, with priorities. `strict: false`: all other nodes too, with priority -1. */

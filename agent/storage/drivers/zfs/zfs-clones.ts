@@ -11,8 +11,8 @@ import { stateOf } from "./zfs-state.ts";
 
 /**
  * Manages the ZFS clones that receive synchronous writes, one for each replicated dataset.
- * A failover copies the clone's changes back to the dataset (`stage`). It cannot use the clone in place of the dataset,
- * because the clone lacks the snapshots that were replicated after it was created.
+ * A failover copies the clone's changes back to the dataset (`stage`). `zfs promote` would be faster,
+ * but the clone lacks the snapshots that were replicated after it was created.
  */
 export class ZfsClones implements SyncClones {
   readonly #parts: ZfsParts;
