@@ -1162,7 +1162,7 @@ export interface ClusterNodeSpec {
   /**
    * What happens when this object is deleted. The node gets no more guests, and those under HA move away. Drain: it
    * waits until no guest is bound to the node (guests that are not under HA are yours to delete), then removes the jobs
-   * to it, with their copies. Force: it waits for no guest, and the jobs to it are removed at once. In both cases the
+   * to it, with their copies. Force: it waits for no guest, and removes the jobs that no guest needs. In both cases the
    * node leaves the cluster only when its corosync is off, it is proven off, or it is detached; the condition Removable
    * shows what is missing. Default Drain.
    */
