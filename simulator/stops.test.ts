@@ -10,10 +10,11 @@ const force = (action: string) => ({ op: "guest.request", service, action, force
 const RELOCATE = { op: "service.move", service, target: "n2", mode: "restart" };
 
 /** Plays operations, by second, on guests that need 90 s to shut down. @returns a query for the times of events */
-async function play(ops: Record<number, Op[]>, end_time: number, names = [service], others = {}) {
+async function play(ops: Record<number, Op[]>, end_time: number, names = [service], others = {}, on_shutdown?: string) {
   const host = { power: true, network: true };
   const slow = { node: "n1", volumes: 1, jobs: { n2: {} }, failure_model: { stops_after: 90 } };
   const setup = {
+    ...(on_shutdown && { policy: { on_shutdown } }),
     nodes: { n1: host, n2: host, n3: host },
     services: { ...Object.fromEntries(names.map((name) => [name, slow])), ...others },
   };
@@ -110,12 +111,15 @@ it("the slow move of a guest without HA does not delay a reboot for which HA is 
   }
 });
 
-it("a disabled guest that cannot stop does not hold up its host's shutdown", async () => {
-  const guest = { node: "n1", failure_model: { cannot_stop: true, stops_after: 5 } };
-  const ops = { 5: [want("stopped")], 20: [want("disabled")], 30: [{ op: "node.shutdown", node: "n1" }] };
-  const times = await play(ops, 90, [], { [service]: guest });
-  assert.ok(times("stop.begin").length > 0 && times("stop.begin").every((t) => t < 45), `${times("stop.begin")}`);
-});
+for (const policy of ["failover", "freeze", "migrate"]) {
+  it(`disabled guests that cannot stop do not hold up their host's shutdown under the policy ${policy}`, async () => {
+    const guest = (stops_after: number) => ({ node: "n1", failure_model: { cannot_stop: true, stops_after } });
+    const both = (state: string) => [want(state), want(state, "vm102")];
+    const ops = { 5: both("stopped"), 20: both("disabled"), 30: [{ op: "node.shutdown", node: "n1" }] };
+    const times = await play(ops, 90, [], { [service]: guest(5), vm102: guest(7) }, policy);
+    assert.ok(times("stop.begin").length > 0 && times("stop.begin").every((t) => t < 45), `${times("stop.begin")}`);
+  });
+}
 
 it("a host's shutdown does not cut short the stop of a guest that is being moved", async () => {
   const times = await play({ 20: [RELOCATE], 25: [{ op: "node.shutdown", node: "n1" }] }, 135);

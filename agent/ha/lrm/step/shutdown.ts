@@ -54,10 +54,9 @@ export function hostGoesDown({ view }: World): boolean {
 
 /** Whether a host shutdown has reached the stage of stopping the guests, after which none is moved. */
 export function endsGuests(world: World): boolean {
-  const { shutdownPlan, shutdownGivenUp } = world.state;
+  const { shutdownPlan: plan } = world.state;
   if (!world.policy.guestsEndWithHost || !hostGoesDown(world)) return false;
-  const isPaused = shutdownPlan === "freeze" && waitedFor(shutdownPlan, world) === 0;
-  return shutdownPlan === "stop" || isPaused || shutdownGivenUp === true || clusterGoesDown(world);
+  return clusterGoesDown(world) || (plan !== undefined && waitedFor(plan, world) === 0);
 }
 
 export function clusterGoesDown({ view }: World): boolean {
