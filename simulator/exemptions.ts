@@ -301,6 +301,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "internals/fencing-protocol.md#the-ledger",
     applies: ({ details, world, health }) => details.hasOtherStorage === true && health.restoredAt === world.time.now,
   },
+  "blank-volume-replaced": {
+    rules: /^data\.copy-unusable/,
+    because: "the former host's disk of a new volume was never written or replicated, and a first copy replaces it",
+    see: "reference/storage.md#volumes",
+    applies: ({ details }) => details.lacksOnlyBlank === true,
+  },
   "mirror-erased": {
     rules: /^(data\.unused|progress\.host-without-agent)/,
     because: "a restore of etcd erased the guest's mirror, so it may run at the other site",

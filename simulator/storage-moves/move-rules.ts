@@ -23,18 +23,33 @@ export interface Leak {
 /** Reasons that block a storage move until an administrator acts. */
 const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSupported"];
 
+interface Usable {
+  readonly volumes: string;
+  readonly storages: string;
+  /** The volumes whose disk on this node has neither a write nor a snapshot. */
+  readonly blank: readonly string[];
+  readonly isDeferred?: true;
+}
+
+interface Lost {
+  readonly guest: string;
+  readonly node: string;
+  readonly hasOtherStorage: boolean;
+  readonly lacksOnlyBlank: boolean;
+}
+
 /** Detects a ReplicationJob's copy that was usable for a failover before a storage move, but is not afterwards. */
 export class UsableCopies {
   readonly #world: Stage;
   /** By ReplicationJob and target node: the guest's volumes, if its copy there was usable at the last check. */
-  #usable = new Map<string, { readonly volumes: string; readonly storages: string; readonly isDeferred?: true }>();
+  #usable = new Map<string, Usable>();
 
   constructor(world: Stage) {
     this.#world = world;
   }
 
   /** A copy that is lost during a restore of etcd is checked again once the restore has settled. */
-  lost(isRestoreUnsettled: boolean): { guest: string; node: string; hasOtherStorage: boolean }[] {
+  lost(isRestoreUnsettled: boolean): Lost[] {
     const { api, disks } = this.#world;
     const before = this.#usable;
     this.#usable = new Map();
@@ -47,13 +62,20 @@ export class UsableCopies {
       const volumes = writer.volumes.map(({ volume }) => volume).join();
       const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
       if (disks.at(node).startable(writer.volumes) !== undefined) {
-        this.#usable.set(key, { volumes, storages });
+        const blank = writer.volumes
+          .flatMap((id) => disks.at(node).find(id) ?? [])
+          .flatMap(({ id, content, snapshots }) =>
+            numberOf(content) === 0 && snapshots.length === 0 ? id.volume : [],
+          );
+        this.#usable.set(key, { volumes, storages, blank });
         return [];
       }
       if (known?.volumes !== volumes) return [];
       if (isRestoreUnsettled) this.#usable.set(key, { ...known, isDeferred: true });
       if (isRestoreUnsettled && known.isDeferred) return [];
-      return { guest, node, hasOtherStorage: known.storages !== storages };
+      const written = writer.volumes.filter(({ volume }) => !known.blank.includes(volume));
+      const lacksOnlyBlank = disks.at(node).startable(written) !== undefined;
+      return { guest, node, hasOtherStorage: known.storages !== storages, lacksOnlyBlank };
     });
   }
 }
