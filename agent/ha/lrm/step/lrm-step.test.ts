@@ -497,6 +497,15 @@ test("with policy migrate the guests leave first; what can't leave within nine m
   assert.equal(stays.seen.find(({ effects }) => effects.includes("stop"))?.second, 540);
 });
 
+test("with policy migrate, a host waits for the requested move of a guest without HA or a run strategy", () => {
+  const web = guest({ running: true, state: "Relocate", target: "n2", withoutHa: "Unset" });
+  const { all, seen } = goDown((second) =>
+    view({ ...goesDown("reboot", "migrate"), guests: second < 7 ? { web } : {} }),
+  );
+  assert.ok(all.includes("move") && !all.includes("stop"), `${all}`);
+  assert.equal(seen.find(({ effects }) => effects.includes("exit"))?.second, 7);
+});
+
 test("a guest that does not end keeps watchdog and lease: the host resets when its corosync stops", () => {
   const { all, state } = goDown(() => view({ ...goesDown("power-off"), guests: { web: guest({ running: true }) } }));
   assert.deepEqual(ordered(all), ["stop", "exit"]);

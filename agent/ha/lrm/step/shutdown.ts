@@ -138,12 +138,9 @@ function waitedFor(plan: ShutdownPlan, world: World): number {
 
 /** How many guests without HA the CRM has yet to move off this node before its host shuts down. */
 function leavingWithoutHa({ view }: World): number {
-  return Object.values(view.guests).filter(({ node, state, withoutHa = "Unset" }) => {
-    return (
-      node === view.node &&
-      withoutHa !== "Unset" &&
-      (state === "Started" || state === "Migrate" || state === "Relocate")
-    );
+  return Object.values(view.guests).filter(({ node, state, withoutHa }) => {
+    const leaves = state === "Migrate" || state === "Relocate" || (state === "Started" && withoutHa !== "Unset");
+    return node === view.node && withoutHa !== undefined && leaves;
   }).length;
 }
 
