@@ -304,8 +304,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "blank-volume-replaced": {
     rules: /^data\.copy-unusable/,
     because: "the former host's disk of a new volume was never written or replicated, and a first copy replaces it",
-    see: "reference/storage.md#volumes",
-    applies: ({ details }) => details.lacksOnlyBlank === true,
+    see: "internals/volumes.md#adding-a-volume-to-a-running-machine",
+    applies: ({ details }) => details.lacksOnlyBlank === true && details.hasOtherStorage === false,
   },
   "mirror-erased": {
     rules: /^(data\.unused|progress\.host-without-agent)/,

@@ -75,6 +75,7 @@ export class UsableCopies {
       if (isRestoreUnsettled && known.isDeferred) return [];
       const written = writer.volumes.filter(({ volume }) => !known.blank.includes(volume));
       const lacksOnlyBlank = disks.at(node).startable(written) !== undefined;
+      if (lacksOnlyBlank && !isRestoreUnsettled) this.#usable.set(key, known);
       return { guest, node, hasOtherStorage: known.storages !== storages, lacksOnlyBlank };
     });
   }
