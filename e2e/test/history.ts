@@ -12,7 +12,7 @@ export interface Run {
   /** Empty if the file ran with its whole matrices. */
   readonly seed: string;
   readonly seconds: number;
-  readonly result: "passed" | "FAILED" | "INCOMPLETE";
+  readonly result: "passed" | "not applicable" | "FAILED" | "INCOMPLETE";
 }
 
 export const HISTORY = "build/tests/long.jsonl";
@@ -46,6 +46,7 @@ export function recordRun(run: Run): void {
 /** A file with a skipped test is incomplete, unless that test does not apply. */
 export function resultOf(rows: readonly Row[]): Run["result"] {
   if (rows.length === 0 || rows.some(({ outcome }) => outcome === "failed")) return "FAILED";
-  const isComplete = rows.every(({ outcome, reason }) => outcome === "passed" || reason?.startsWith(NOT_APPLICABLE));
-  return isComplete ? "passed" : "INCOMPLETE";
+  const applicable = rows.filter(({ reason }) => !reason?.startsWith(NOT_APPLICABLE));
+  if (applicable.length === 0) return "not applicable";
+  return applicable.every(({ outcome }) => outcome === "passed") ? "passed" : "INCOMPLETE";
 }

@@ -14,7 +14,8 @@ const run = (id, more = {}) => ({ id, revision: "a", seed: "1", seconds: 90, res
 test("a file has passed only if each test that applies has passed", () => {
   const [passed, failed, skipped] = ["passed", "failed", "skipped"].map((outcome) => ({ outcome }));
   const notApplicable = { ...skipped, reason: "not applicable: only ZFS can show this" };
-  for (const rows of [[passed], [passed, notApplicable], [notApplicable]]) assert.equal(resultOf(rows), "passed");
+  for (const rows of [[passed], [passed, notApplicable]]) assert.equal(resultOf(rows), "passed");
+  assert.equal(resultOf([notApplicable]), "not applicable");
   for (const rows of [[], [passed, skipped, failed]]) assert.equal(resultOf(rows), "FAILED");
   for (const reason of [undefined, "needs root"])
     assert.equal(resultOf([passed, { ...skipped, reason }]), "INCOMPLETE");

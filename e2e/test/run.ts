@@ -78,7 +78,7 @@ async function runLong(words: readonly string[]): Promise<boolean> {
   const files = due.map(({ file }) => file);
   const table = () => [tableOf(jobs, runs), `with ${depth}`];
   report(await withEquipment(files, () => runJobs(due, checkout), table), table());
-  return jobs.every(({ id }) => runs.get(id)?.result === "passed");
+  return jobs.every(({ id }) => ["passed", "not applicable"].includes(runs.get(id)?.result ?? ""));
 }
 
 async function runTiers(words: readonly string[]): Promise<boolean> {
