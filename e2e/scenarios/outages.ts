@@ -118,7 +118,6 @@ export function outageScenarios(scene: () => Scene): void {
     });
   });
 
-  // A kubelet waits longer before each restart. That means minutes of waiting, and the scenario above checks the same.
   it(`agent killed repeatedly for ${AGENT_OUTAGE_MS / 1000} s: AgentReady reports it, no guest moves, and the node recovers`, async () => {
     await agentOutage(async (host, until) => {
       let seen = false;

@@ -32,6 +32,7 @@ const BTRFS = { QUORATE_STORAGE: "btrfs" };
 const ZFS = { QUORATE_STORAGE: "zfs" };
 const ZVOL = { QUORATE_STORAGE: "zvol" };
 
+/** A file that serves several suites runs once in a run that includes them all. */
 export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> = {
   install: {
     packages: {
@@ -42,6 +43,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
       ],
     },
     "oldest-versions": { only: ["charts/quorate/oldest-versions.api.test.ts"] },
+    "newest-versions": { also: [STORY], env: { QUORATE_TOOLS: "source" }, runs: "BySeed" },
     "first-cluster": { only: labs("first-cluster") },
     "systemd-host": { only: labs("systemd-host") },
     "debian-12": { also: [STORY], env: { QUORATE_LAB_DEBIAN: "12" }, runs: "BySeed" },
@@ -164,13 +166,18 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
   },
   replicate: {
     replication: { only: MANY_RUNS, also: FEW_RUNS },
-    btrfs: { only: MANY_RUNS, also: [...FEW_RUNS, "agent/storage/drivers/btrfs/btrfs.host.test.ts"], env: BTRFS },
-    "zvol-runs": { also: FEW_RUNS, env: ZVOL },
+    btrfs: {
+      only: MANY_RUNS,
+      also: [...replication("run"), "agent/storage/drivers/btrfs/btrfs.host.test.ts"],
+      env: BTRFS,
+    },
+    "zvol-runs": { also: replication("run", "removal"), env: ZVOL },
     "zfs-runs": { also: FEW_RUNS, env: ZFS, runs: "BySeed" },
     "zfs-cases": { only: replication("cases", "handover-disks"), env: ZFS, runs: "BySeed" },
     "zvol-cases": { only: replication("cases", "handover-disks"), env: ZVOL, runs: "BySeed" },
     "zvol-copies": { only: replication("copies"), env: ZVOL, runs: "BySeed" },
     "zvol-killed": { only: replication("killed"), env: ZVOL, runs: "BySeed" },
+    "own-replication": { only: labs("own-kernel/faults") },
     "newest-data": { only: labs("newest-data") },
     "there-and-back": { only: labs("there-and-back") },
     "seconds-of-loss": { only: labs("seconds-of-loss") },
@@ -205,6 +212,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
     snapshots: { only: [...labs("snapshots"), "agent/protection/snapshots/sets.host.test.ts"] },
     "snapshots-btrfs": { also: ["agent/protection/snapshots/sets.host.test.ts"], env: BTRFS },
     backups: { only: labs("backups") },
+    "own-backups": { only: labs("own-kernel/machines") },
     "backup-stores": {
       only: ["agent/protection/backups/histories.host.test.ts", "agent/protection/backups/stores.host.test.ts"],
       also: ["agent/protection/backups/backups.host.test.ts", "e2e/scenarios/backups.api.test.ts"],
