@@ -178,7 +178,7 @@ describe("a container", { skip: whyNoLab() ?? false }, () => {
     const spec = { runStrategy: "Always", volumes, container: { image: "debian-13-root", privileged: true } };
     await installed.apply({ kind: "Guest", metadata: { name: "trusted" }, spec });
     const why = async () => findCondition(await installed.guest("trusted"), "Ready")?.message ?? "";
-    await until("the refusal", async () => /is not started.*is a privileged container/.test(await why()));
+    await until("the refusal", async () => /could not start.*is a privileged container/.test(await why()));
     assert.equal((await installed.guest("trusted")).status?.state, "Stopped");
   });
 
