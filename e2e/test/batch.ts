@@ -1,9 +1,9 @@
-/** Runs test files with node:test, and reports their results and CPU time. */
-import { type ChildProcess, spawn } from "node:child_process";
+/** Runs test files with node:test, and reports their results. */
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { setPriority } from "node:os";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { ROOT } from "./files.ts";
 import { RUN_MARK, unlessInterrupted } from "./interrupt.ts";
 import { groupOf } from "./tiers.ts";
@@ -27,13 +27,6 @@ export interface Row {
 
 export interface BatchResult {
   readonly rows: readonly Row[];
-  readonly summary: readonly string[];
-  readonly seconds: number;
-}
-
-interface Cost {
-  readonly file: string;
-  readonly cpuSeconds: number;
   readonly seconds: number;
 }
 
@@ -48,9 +41,10 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
   const { name, files, concurrency, env, isQuiet = false, isBackground = false } = batch;
   await unlessInterrupted();
   const started = Date.now();
-  const [text, out, costs] = [emptyFile(`${name}.txt`), emptyFile(`${name}.jsonl`), emptyFile(`${name}.costs.jsonl`)];
-  if (files.length === 0)
-    return { rows: [{ name, outcome: "failed", reason: "it has no test" }], summary: [], seconds: 0 };
+  if (files.length === 0) return { rows: [{ name, outcome: "failed", reason: "it has no test" }], seconds: 0 };
+  const [text, out] = [join(RESULTS, `${name}.txt`), join(RESULTS, `${name}.jsonl`)];
+  mkdirSync(RESULTS, { recursive: true });
+  rmSync(out, { force: true });
   if (!isQuiet) console.log(`\n=== ${name} tests`);
   const log = isQuiet ? openSync(text, "w") : "inherit";
   const child = spawn(
@@ -58,7 +52,6 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
     [
       "--test",
       "--disable-warning=ExperimentalWarning",
-      `--import=${join(import.meta.dirname, "cpu-meter.ts")}`,
       ...(files.some((file) => file.startsWith("simulator/") && groupOf(file) === "pure") ? FOR_SIMULATIONS : []),
       `--test-concurrency=${concurrency}`,
       `--test-timeout=${FILE_TIMEOUT_MS}`,
@@ -73,16 +66,10 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
       stdio: ["ignore", log, log],
       detached: isBackground,
       // Hundreds of processes load the same sources.
-      env: {
-        ...process.env,
-        ...env,
-        ...RUN_MARK,
-        QUORATE_COSTS: costs,
-        NODE_COMPILE_CACHE: join(ROOT, "build/compiled"),
-      },
+      env: { ...process.env, ...env, ...RUN_MARK, NODE_COMPILE_CACHE: join(ROOT, "build/compiled") },
     },
   );
-  if (isBackground) yieldProcessors(child);
+  if (isBackground && child.pid !== undefined) lowerPriority(child.pid);
   const [status] = (await once(child, "exit")) as [number | null];
   await unlessInterrupted();
   if (typeof log === "number") {
@@ -92,8 +79,7 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
   const rows = readLines<Row>(out);
   if ((status !== 0 || rows.length === 0) && !rows.some(({ outcome }) => outcome === "failed"))
     rows.push({ name, outcome: "failed", reason: `node --test ended with ${status} after ${rows.length} tests` });
-  const seconds = (Date.now() - started) / 1000;
-  return { rows, summary: summaryOf(name, rows, readLines<Cost>(costs), seconds), seconds };
+  return { rows, seconds: (Date.now() - started) / 1000 };
 }
 
 export function countsOf(rows: readonly Row[]): string {
@@ -102,46 +88,11 @@ export function countsOf(rows: readonly Row[]): string {
     .join(", ");
 }
 
-/** A batch's totals, and its slowest and most CPU-intensive files. */
-function summaryOf(name: string, rows: readonly Row[], costs: readonly Cost[], seconds: number): string[] {
-  const cpu = costs.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
-  const top = (key: "cpuSeconds" | "seconds") =>
-    costs
-      .filter((cost) => cost[key] >= 5)
-      .sort((a, b) => b[key] - a[key])
-      .slice(0, 5);
-  const column = (value: number) => value.toFixed(0).padStart(5);
-  return [
-    `${name.padEnd(5)} ${countsOf(rows)} in ${seconds.toFixed(0)} s, ${cpu.toFixed(0)} s of CPU`,
-    ...[...new Set([...top("cpuSeconds"), ...top("seconds")])].map(
-      (cost) => `  ${column(cost.seconds)} s ${column(cost.cpuSeconds)} s of CPU  ${relative(ROOT, cost.file)}`,
-    ),
-  ];
-}
-
-/**
- * Lowers the priority of a detached child and of its autogroup, since the kernel divides CPU time among sessions first.
- * Also terminates the child's process group when this process exits.
- */
-function yieldProcessors({ pid }: ChildProcess): void {
-  if (pid === undefined) return;
+/** The kernel divides CPU time among sessions first, so the session's autogroup needs the nice value too. */
+function lowerPriority(pid: number): void {
   setPriority(pid, BACKGROUND_NICE);
   const session = `/proc/${pid}/autogroup`;
   if (existsSync(session)) writeFileSync(session, `${BACKGROUND_NICE}`);
-  process.once("exit", () => {
-    try {
-      process.kill(-pid);
-    } catch {
-      // The process group has exited.
-    }
-  });
-}
-
-function emptyFile(name: string): string {
-  mkdirSync(RESULTS, { recursive: true });
-  const file = join(RESULTS, name);
-  rmSync(file, { force: true });
-  return file;
 }
 
 export function readLines<T>(file: string): T[] {

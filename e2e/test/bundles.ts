@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./files.ts";
+import { tierOf } from "./tiers.ts";
 
 /** The simulator's tests take longest, so they form several bundles that can use both cores. */
 const FOLDERS = ["agent", "controllers", "simulator/sites", "simulator/sync", "simulator/disks", "simulator"];
@@ -10,12 +11,13 @@ const BUNDLES = "build/tests/bundles";
 /** Hooks outside a suite would apply to every file of a bundle. The rest is state of the process. */
 const NEEDS_OWN_PROCESS = /^(before|after)(Each)?\(|^await |\bmock\.|\bprocess\.(env|on|chdir|exit)|\bregistry\b/m;
 
-/** @returns the files to run in place of these unit files */
+/** @returns the files to run in place of these */
 export function bundled(files: readonly string[]): string[] {
   const folderOf = (file: string) =>
     FOLDERS.find(
       (folder) =>
         file.startsWith(`${folder}/`) &&
+        tierOf(file) === "unit" &&
         !SEPARATE_PROGRAMS.test(file) &&
         !NEEDS_OWN_PROCESS.test(readFileSync(join(ROOT, file), "utf8")),
     );

@@ -48,5 +48,6 @@ export function planOf(words: readonly string[], seed: string): Job[] {
       });
     }),
   );
-  return jobs.filter((job) => job === jobs.find(({ id }) => id === job.id));
+  const preferred = [...jobs.filter(({ topic }) => named.includes(topic)), ...jobs];
+  return jobs.filter((job) => job === preferred.find(({ id }) => id === job.id));
 }

@@ -10,7 +10,7 @@ import { crc32 } from "node:zlib";
 import { openPool } from "../../lib/kube/testing/control-plane/index.ts";
 import { FULL } from "../../lib/testing/long.ts";
 import { ensureHostPackages } from "../lab/index.ts";
-import { type Batch, type BatchResult, countsOf, runBatch } from "./batch.ts";
+import { type BatchResult, countsOf, runBatch } from "./batch.ts";
 import { bundled } from "./bundles.ts";
 import { TEST_FILES } from "./files.ts";
 import { HISTORY, readHistory, recordRun, testedRevision } from "./history.ts";
@@ -21,33 +21,26 @@ import { type Group, groupOf, isInMakeTest, TIERS, tierOf } from "./tiers.ts";
 import { SUITES } from "./topics.ts";
 
 const CONCURRENCY: Readonly<Record<Group, number>> = { pure: 2, unit: 1, api: 3, model: 1, host: 2, lab: 1 };
-/** Stages with real-time deadlines. The lab has real watchdogs, so nothing of equal priority runs beside it. */
-const WAITING: readonly (readonly Group[])[] = [["lab"], ["host", "api", "unit"]];
-/** CPU-bound stages. They run at low priority, and may be starved for many seconds. */
-const COMPUTING: readonly (readonly Group[])[] = [["pure", "model"]];
 
-/** Lanes run side by side. The stages of a lane run one after the other, and the batches of a stage side by side. */
-type Lane = readonly (readonly Batch[])[];
-
-function lanesOfTiers(asked: readonly string[]): Lane[] {
+async function runTiers(asked: readonly string[]): Promise<boolean> {
   const unknown = asked.filter((name) => !TIERS.some((tier) => tier === name));
   if (unknown.length > 0) refuse(`no tier "${unknown.join(", ")}"; there are ${TIERS.join(", ")}`);
-  const isAsked = (group: Group) => asked.length === 0 || asked.includes(group === "pure" ? "unit" : group);
-  const filesIn = (group: Group) => {
-    const files = TEST_FILES.filter((file) => isInMakeTest(file) && groupOf(file) === group);
-    return group === "pure" || group === "unit" ? bundled(files) : files;
+  const files = TEST_FILES.filter((file) => isInMakeTest(file) && (asked.length === 0 || asked.includes(tierOf(file))));
+  const groups = Map.groupBy(files, groupOf);
+  const ended = new Map<Group, BatchResult>();
+  const together = (names: readonly Group[], isBackground = false) => {
+    const run = async (name: Group, index: number) => {
+      const batch = { name, concurrency: CONCURRENCY[name], isBackground, isQuiet: isBackground || index > 0 };
+      ended.set(name, await runBatch({ ...batch, files: bundled(groups.get(name) ?? []) }));
+    };
+    return Promise.all(names.filter((name) => asked.length === 0 || groups.has(name)).map(run));
   };
-  const laneOf = (stages: typeof WAITING, isBackground: boolean): Lane =>
-    stages.map((stage) =>
-      stage.filter(isAsked).map((group, index) => ({
-        name: group,
-        files: filesIn(group),
-        concurrency: CONCURRENCY[group],
-        isBackground,
-        isQuiet: isBackground || index > 0,
-      })),
-    );
-  return [laneOf(COMPUTING, WAITING.flat().some(isAsked)), laneOf(WAITING, false)];
+  // The lab has real watchdogs, so only CPU-bound tests run beside it, at a low priority.
+  const timed = () => together(["lab"]).then(() => together(["host", "api", "unit"]));
+  await withEquipment(files, () => Promise.all([together(["pure", "model"], groups.size > 1), timed()]));
+  const lines = [...ended].map(([name, { rows, seconds }]) => `${name}: ${countsOf(rows)} in ${seconds.toFixed()} s`);
+  report([...ended.values()], lines);
+  return ended.size > 0 && ended.values().every(({ rows }) => rows.every(({ outcome }) => outcome !== "failed"));
 }
 
 async function runLong(words: readonly string[]): Promise<boolean> {
@@ -81,14 +74,6 @@ async function runLong(words: readonly string[]): Promise<boolean> {
   return jobs.every(({ id }) => ["passed", "not applicable"].includes(runs.get(id)?.result ?? ""));
 }
 
-async function runTiers(words: readonly string[]): Promise<boolean> {
-  const lanes = lanesOfTiers(words);
-  const files = lanes.flat(2).flatMap((batch) => batch.files);
-  const ended = await withEquipment(files, async () => (await Promise.all(lanes.map(runLane))).flat());
-  report(ended);
-  return ended.every(({ rows }) => rows.every(({ outcome }) => outcome !== "failed"));
-}
-
 /** Provides the packages and API servers that these files need. @param progress is printed after an interrupt */
 async function withEquipment<T>(
   files: readonly string[],
@@ -104,7 +89,7 @@ async function withEquipment<T>(
   return work().finally(closePool);
 }
 
-function report(ended: readonly BatchResult[], overview = ended.flatMap(({ summary }) => summary)): void {
+function report(ended: readonly BatchResult[], overview: readonly string[]): void {
   const rows = ended.flatMap((result) => result.rows);
   const problems = rows
     .filter((row) => row.outcome !== "passed")
@@ -120,12 +105,6 @@ function listOfSuites(): string {
 function refuse(message: string): never {
   console.error(`run.ts: ${message}`);
   process.exit(64);
-}
-
-async function runLane(lane: Lane): Promise<BatchResult[]> {
-  const ended: BatchResult[] = [];
-  for (const stage of lane) ended.push(...(await Promise.all(stage.map(runBatch))));
-  return ended;
 }
 
 const words = process.argv.slice(2);

@@ -61,6 +61,12 @@ test("a suite is sampled, and a named topic runs whole", () => {
   assert.deepEqual(["migrate", "live-faults", "soak", "zvol"].map(seeds), [["7"], [""], [""], [""]]);
 });
 
+test("a file of two topics runs in the one that is named", () => {
+  const [file] = filesOf(TOPICS["own-backups"]);
+  const topics = planOf(["all", "own-backups"], "7").flatMap((job) => (job.file === file ? job.topic : []));
+  assert.deepEqual(topics, ["own-backups"]);
+});
+
 test("property tests have a seed: that of lib/testing/properties.ts, or their own", () => {
   const seeded = testFilesWith(/\bseed\b/);
   assert.deepEqual(
