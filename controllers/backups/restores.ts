@@ -65,7 +65,7 @@ export function planRestore(world: World, restore: Restore): Work[] {
       : to("Failed", "Aborted", refusal);
   }
   if (guest !== undefined)
-    return to("Failed", "NameTaken", `Guest "${guestName}" exists; restore in place, or choose another name`);
+    return to("Failed", "NameTaken", `Guest "${guestName}" exists; restore --in-place, or --as another name`);
   if (isLate)
     return to(
       "Failed",

@@ -16,6 +16,7 @@ import { type AttachFlags, addAttachFlags, attachBackup } from "../attach/index.
 import { ageOf, bytes, progressText } from "../shared/age.ts";
 import { clock, type Format, formatOption, print, printProblem, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
+import { datedName } from "../shared/dated-name.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import { examples } from "../shared/help.ts";
 import { table } from "../shared/table.ts";
@@ -200,7 +201,7 @@ async function createBackup(at: Connection, guestName: string, flags: WaitFlags 
     throw new QuorateError(
       "Usage",
       names.length === 0
-        ? `${at.namespace} has no BackupStore; create one`
+        ? `${at.namespace} has no BackupStore; create one first (docs/how-to/backups.md)`
         : `choose a store with --store: ${names.join(", ")}`,
     );
   await follow(at, BACKUPS, await startBackup(at, guestName, storeName), flags);
@@ -208,7 +209,7 @@ async function createBackup(at: Connection, guestName: string, flags: WaitFlags 
 
 /** Creates a Backup of the guest, and returns its name without waiting for it. */
 export async function startBackup(at: Connection, guestName: string, storeName: string): Promise<string> {
-  const metadata = { namespace: at.namespace, name: `${guestName}-${stamp()}` };
+  const metadata = { namespace: at.namespace, name: await datedName(at, BACKUPS, `${guestName}-`, clock.wallMs()) };
   await at.client.create(BACKUPS, { metadata, spec: { guestName, storeName, state: "Kept" } }, AS_PLUGIN);
   return metadata.name;
 }
@@ -224,7 +225,7 @@ async function restore(at: Connection, backupName: string, flags: RestoreFlags):
     ...(flags.node !== undefined && { nodeName: flags.node }),
     ...(flags.storage !== undefined && { storageName: flags.storage }),
   };
-  const metadata = { namespace: at.namespace, name: `${guestName}-${stamp()}` };
+  const metadata = { namespace: at.namespace, name: await datedName(at, RESTORES, `${guestName}-`, clock.wallMs()) };
   await at.client.create(RESTORES, { metadata, spec }, AS_PLUGIN);
   await follow(at, RESTORES, metadata.name, flags);
 }
@@ -246,7 +247,7 @@ async function follow<T extends Backup | Restore>(
     const line = `${name}: ${stateOf(object)}`;
     if (object.status?.phase === "Failed") throw new QuorateError("RunFailed", line);
     if (hasEnded(object)) return line;
-    report(line);
+    report(`${type.kind} ${line}`);
     return undefined;
   });
   print(`${result}\n`);
@@ -257,8 +258,4 @@ function stateOf(object: Backup | Restore): string {
   const detail =
     phase === "Running" && progress !== undefined ? progressText(progress) : findCondition(object, "Ready")?.message;
   return detail === undefined ? phase : `${phase}: ${detail}`;
-}
-
-function stamp(): string {
-  return new Date(clock.wallMs()).toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
 }

@@ -15,11 +15,12 @@ import {
   type ResourceType,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { type KubeObject, rfc3339 } from "../../lib/kube/index.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 import { type AttachFlags, attachSnapshot } from "../attach/index.ts";
 import { duration } from "../shared/age.ts";
 import { clock } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
+import { datedName } from "../shared/dated-name.ts";
 import { notFound, usageError } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import { requireAgent, type Waiter, type WaitFlags, waiterOf, waitFor, waitForObject } from "../shared/waiting.ts";
@@ -50,8 +51,10 @@ export async function createSnapshot(
 ): Promise<string> {
   const { client, namespace } = at;
   const guest = await read(at, GUESTS, guestName);
-  const stamp = rfc3339(clock.wallMs()).slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
-  const name = given === undefined ? `${guestName}.${stamp}` : await nameForNew(at, guestName, given);
+  const name =
+    given === undefined
+      ? await datedName(at, GUEST_SNAPSHOTS, `${guestName}.`, clock.wallMs())
+      : await nameForNew(at, guestName, given);
   const spec = { guestName, ...(description !== undefined && { description }) };
   await client.create(GUEST_SNAPSHOTS, { metadata: { namespace, name }, spec }, AS_PLUGIN);
   if (!flags.wait) return `${name}: created`;
