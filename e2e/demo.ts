@@ -225,15 +225,15 @@ async function demo(): Promise<void> {
   say(`\n$ kubectl get quorate -n lab\n${await installed.kubectl(["get", "quorate"])}`);
 
   saySeconds();
-  say(`\n${failover}\nThe machine's processor is emulated, so it boots far slower than on a real host.`);
+  say(`\n${failover}\nThe machine's CPU is emulated, so it boots slowly, and nodes report Accelerated=False.`);
   say(`The lab is up. Look at it and break it:
   export KUBECONFIG=${lab.kubeconfig} PATH=${lab.path.join(":")}:$PATH
   kubectl quorate status -n lab
   kubectl quorate ui -n lab
   kubectl quorate logs web1 -n lab
-  quorate lab --name ${name} exec client curl ${NOTES}
+  quorate lab --name ${name} exec client curl -w '\\n' ${NOTES}
   quorate lab --name ${name} exec client ssh -i ${key} -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=${key}.hosts demo@${ADDRESS}
-  quorate lab --help              # every fault
+  quorate lab --help              # every fault; add --name ${name}
   quorate lab down --name ${name}    # end it`);
 }
 
