@@ -203,6 +203,17 @@ describe("agents", () => {
     const said = found(planMembership({ ...settled(), agents }), "AgentReady", "n3") ?? "";
     assert.match(said, /^False AgentLost: .* whether its guests run is not known/);
   });
+  test("the status reports a fence until the agent returns, and never a silence of 0 s", () => {
+    const said = (lastSeenTime: string) => {
+      const start = settled();
+      const status = { agent: { lastSeenTime }, fence: { lastFence: { fenceTime: "2026-11-21T00:30:00Z" } } };
+      const nodes = start.nodes.with(2, node(3, {}, status));
+      const agents = new Map(start.agents).set("n3", { liveness: { state: "Silent", forSeconds: 0 }, fenced: false });
+      return found(planMembership({ ...start, nodes, agents }), "AgentReady", "n3") ?? "";
+    };
+    assert.match(said("2026-11-21T00:29:00Z"), /^False AgentLost: n3 was fenced/);
+    assert.match(said("2026-11-21T00:31:00Z"), /^False AgentLost: the agent has not renewed its lease; /);
+  });
   test("one whose lease was taken is Fenced", () =>
     assert.match(found(silent({ state: "Fenced" }, true), "AgentReady", "n3") ?? "", /^False Fenced/));
   test("one that reports an unassigned host does not count as missing", () => {

@@ -132,6 +132,6 @@ function offProblem(
 }
 
 /** The node was fenced, and its agent has not come back since. */
-function wasFencedSince(fencedAt: string | undefined, lastSeenTime: string | undefined): boolean {
+export function wasFencedSince(fencedAt: string | undefined, lastSeenTime: string | undefined): boolean {
   return fencedAt !== undefined && Date.parse(fencedAt) > Date.parse(lastSeenTime ?? "1970-01-01T00:00:00Z");
 }
