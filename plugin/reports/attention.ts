@@ -1,4 +1,4 @@
-import { findCondition, findProblems, type Problem } from "../../crds/index.ts";
+import { findCondition, findProblems, mayBeRunning, type Problem, parseShutdownRequest } from "../../crds/index.ts";
 import { duration } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "../shared/cluster-view.ts";
 
@@ -11,6 +11,26 @@ const UNNOTICED_MS = 30_000;
 export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]): Problem[] {
   const { cluster, nodes, guests, resources, groups, rules, jobs, nowMs } = view;
   return findProblems([cluster, ...nodes, ...guests, ...resources, ...groups, ...rules, ...jobs, ...safeguards], nowMs);
+}
+
+/** Describes the progress of `kubectl quorate shutdown`, until the first host returns. */
+export function shutdownProgress(view: ClusterView): string | undefined {
+  const request = parseShutdownRequest(view.cluster);
+  const hosts = view.nodes.filter(({ status }) => request?.bootIds.includes(status?.agent?.bootId ?? ""));
+  if (request === undefined || hosts.length < request.bootIds.length) return undefined;
+  // The request stays on the Cluster, so it must not hide the problems of hosts that have outlived it.
+  const endMs = request.wallMs + request.seconds * 1000 + UNNOTICED_MS;
+  if (view.nodes.some(({ status }) => Date.parse(status?.agent?.lastSeenTime ?? "") > endMs)) return undefined;
+  const on = hosts
+    .filter((node) => findCondition(node, "AgentReady")?.status === "True")
+    .map(({ metadata }) => metadata.name);
+  const running = view.guests
+    .filter((guest) => mayBeRunning(guest) && on.includes(guest.status?.nodeName ?? ""))
+    .map(({ metadata }) => metadata.name);
+  // Controllers that went down with the hosts leave the agents marked as ready.
+  if (on.length === 0 || (running.length === 0 && outOfDate(view) !== undefined))
+    return "complete; power the hosts on to start the cluster";
+  return view.nowMs > endMs ? undefined : `in progress, waiting for ${(running.length > 0 ? running : on).join(", ")}`;
 }
 
 /**

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { formatShutdownRequest, SHUTDOWN_ANNOTATION } from "../../crds/index.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
 import type { Style } from "../shared/palette.ts";
 import { palette } from "../shared/palette.ts";
@@ -113,6 +114,23 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     assert.match(statusOf(lost, plain), /^quorum {4}NOT QUORATE, 1 of 3 votes, 2 needed$/m);
     const fresh = labView(NOW, (drafts) => changed(drafts, "Cluster", "lab", () => ({ status: {} })));
     assert.match(statusOf(fresh, plain), /^quorum {4}no node has reported$/m);
+  });
+
+  it("shows a cluster shutdown instead of problems, until a host returns or outlives it", () => {
+    const screen = (ageMs: number, ready: "True" | "False", boot = "boot-n1") => {
+      const view = labView(NOW);
+      const request = { wallMs: NOW - ageMs, seconds: 90, bootIds: [boot, "boot-n2", "boot-n3"] };
+      const annotations = { [SHUTDOWN_ANNOTATION]: formatShutdownRequest(request) };
+      const cluster = { ...view.cluster, metadata: { ...view.cluster.metadata, annotations } };
+      const conditions = [condition("AgentReady", ready, "AgentLost")];
+      const nodes = view.nodes.map((node) => ({ ...node, status: { ...node.status, conditions } }));
+      return statusOf({ ...view, cluster, nodes }, plain);
+    };
+    assert.match(screen(0, "True"), /^shutdown {2}in progress, waiting for web1, db1$/m);
+    assert.match(screen(600_000, "False"), /^shutdown {2}complete; power the hosts on/m);
+    assert.doesNotMatch(screen(600_000, "False"), /PROBLEMS/);
+    assert.match(screen(0, "False", "former-boot"), /PROBLEMS/);
+    assert.doesNotMatch(screen(600_000, "True"), /shutdown/);
   });
 
   it("shows a guest's destination, an HAResource without a Guest, and a failing job", () => {

@@ -16,7 +16,8 @@ export function showStatus(status: StatusReport, nowMs: number, style: Style): s
     section("replication", jobTable(replicationJobs, nowMs, style), style),
     section("peers", peerTable(peers, nowMs, style), style),
     section("mirrors", mirrorTable(mirrors, nowMs, style), style),
-    section("problems", problemLines(problems, style), style),
+    // A shutdown causes lost agents and a lost quorum, which need no repair.
+    cluster.shutdown !== undefined ? "" : section("problems", problemLines(problems, style), style),
   ];
   return `${sections.filter((text) => text !== "").join("\n\n")}\n`;
 }
@@ -32,6 +33,7 @@ function clusterFacts(cluster: ClusterReport, { colours }: Style): string {
     ["quorum", quorumText(cluster, colours)],
     ["ha", `${paintOfState(ha, colours)(ha)}${leader === undefined ? "" : `, led by ${leader}`}`],
   ];
+  if (cluster.shutdown !== undefined) lines.splice(1, 0, ["shutdown", colours.warn(cluster.shutdown)]);
   if (config !== undefined) {
     const where = config.inSync ? "on all nodes" : colours.warn(config.message ?? "not on all nodes yet");
     lines.push(["config", `version ${config.version}, ${where}`]);

@@ -17,7 +17,7 @@ import {
 } from "../../crds/index.ts";
 import { progressText } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "../shared/cluster-view.ts";
-import { outOfDate, problemsIn } from "./attention.ts";
+import { outOfDate, problemsIn, shutdownProgress } from "./attention.ts";
 import { type GuestMirrorReport, mirrorReports, type PeerReport, peerReports, whyHeld } from "./mirrors.ts";
 
 /**
@@ -39,6 +39,8 @@ export interface ClusterReport {
   readonly namespace: string;
   /** A warning that the displayed status may be stale, as when the controllers are down; otherwise undefined. */
   readonly outOfDate: string | undefined;
+  /** The progress of a cluster shutdown, as a message; absent without one. */
+  readonly shutdown?: string;
   readonly quorate: boolean | undefined;
   readonly votes: { readonly present: number; readonly expected: number; readonly needed: number } | undefined;
   /** Corosync's quorum flags, such as Qdevice. */
@@ -177,10 +179,12 @@ function clusterReport(view: ClusterView): ClusterReport {
   const { namespace, cluster } = view;
   const { quorum, config, leader, timings, rollout } = cluster.status ?? {};
   const synced = findCondition(cluster, "ConfigInSync");
+  const shutdown = shutdownProgress(view);
   return {
     name: cluster.metadata.name,
     namespace,
     outOfDate: outOfDate(view),
+    ...(shutdown && { shutdown }),
     quorate: quorum?.quorate,
     votes:
       quorum?.quorate === undefined
