@@ -229,6 +229,18 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     );
   });
 
+  it("start --clear-error disables a guest in Error, and starts it only once it is stopped", async () => {
+    assert.equal(await ok("start", "web1", "--clear-error"), "web1: start already requested");
+    await putStatus("HAResource", "web1", { state: "Error" });
+    const starting = start(["start", "web1", "--clear-error", "-n", NAMESPACE]);
+    await once(starting.stderr, "data", { signal: AbortSignal.timeout(60_000) });
+    assert.equal(await field("haresource/web1", ".spec.state"), "Disabled");
+    await putStatus("HAResource", "web1", { state: "Stopped" });
+    assert.match((await starting).stdout, /^web1: start requested; /);
+    assert.equal(await field("haresource/web1", ".spec.state"), "Started");
+    await putStatus("HAResource", "web1", { state: "Started" });
+  });
+
   it("starts, stops and restarts a guest without HA", async () => {
     const request = () => field("guest/db1", ".metadata.annotations.quorate\\.dev/request");
     await ok("stop", "db1");

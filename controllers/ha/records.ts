@@ -205,12 +205,10 @@ function givenUp(
   const { result } = status ?? {};
   const last =
     result?.outcome === "Ok" || result?.message === undefined ? "" : ` (${result.message.trim().slice(-500)})`;
-  const patch = (state: string) =>
-    `kubectl patch haresource ${name} -n ${namespace} --type=merge -p '{"spec":{"state":"${state}"}}'`;
   // Only a Kubernetes cluster administrator may patch a Guest's node: see crds/admission/guest-binding.yaml.
   const bindTo = (place: string) =>
     `kubectl patch guest ${name} -n ${namespace} --subresource=status --type=merge -p '{"status":{"nodeName":"${place}"}}'`;
-  const out = `${patch("Disabled")}; wait for status.state Stopped; ${patch("Started")}`;
+  const out = `kubectl quorate start ${name} -n ${namespace} --clear-error`;
   if (runsOn.length > 1)
     return {
       reason: "RunsTwice",

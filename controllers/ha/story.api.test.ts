@@ -83,17 +83,16 @@ describe("kubectl describe haresource", { skip }, () => {
       given?.message ?? "",
       /^"web1" kept failing on n2 \(qemu: disk\.raw: No such file\), and is left alone\./,
     );
-    const [disable, start] = given?.message.match(/kubectl patch haresource web1 -n story .*?\}\}'/g) ?? [];
-    assert.ok(disable && start, given?.message);
-    const run = async (line: string) => {
-      const [, patch = ""] = /-p '(.*)'/.exec(line) ?? [];
+    assert.match(given?.message ?? "", /kubectl quorate start web1 -n story --clear-error$/);
+    const request = async (state: string) => {
+      const patch = JSON.stringify({ spec: { state } });
       await worlds.controlPlane.kubectl(["patch", "haresource", "web1", "-n", "story", "--type=merge", "-p", patch]);
     };
-    await run(disable);
+    await request("Disabled");
     await world.until("Stopped", async () => (await web1())?.state === "Stopped");
     assert.equal((await error())?.status, "False");
     world.obeys = true;
-    await run(start);
+    await request("Started");
     await world.until("Started", async () => (await web1())?.state === "Started");
   });
 });

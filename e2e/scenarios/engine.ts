@@ -107,7 +107,7 @@ export function engineScenarios(scene: () => Scene): void {
       const { status } = await installed.resource();
       const error = status?.conditions?.find((each) => each.type === "Error");
       assert.equal(error?.status, "True");
-      assert.match(error?.message ?? "", /Disabled/, "the condition does not tell the way out");
+      assert.match(error?.message ?? "", /--clear-error/, "the condition does not tell the way out");
     } finally {
       for (const each of lab.hosts) await each.run("mv", [`${KERNEL}.away`, KERNEL]);
     }

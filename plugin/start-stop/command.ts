@@ -19,15 +19,17 @@ import {
 import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 import { print, printProblem, withConnection } from "../shared/command-line.ts";
+import type { Connection } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import { examples } from "../shared/help.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "../shared/selection.ts";
-import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
+import { addWaitFlags, type Waiter, type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
 import { waitForGuest } from "./wait.ts";
 
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
 type Action = RunRequest["action"];
+type Flags = SelectionFlags & WaitFlags & { readonly force?: boolean; readonly clearError?: boolean };
 
 export function addStarting(top: Command): void {
   const commands = [
@@ -42,15 +44,17 @@ export function addStarting(top: Command): void {
       .argument("[guests...]", "names of the guests", objectNames)
       .addHelpText("after", "\n-l and --all select HAResources, and the other Guests that have a runStrategy.")
       .addHelpText("after", examples(`${name} web1 --wait`, `${name} -l tier=web`));
-    if (action !== "Start")
-      command.option("--force", "cut the power at once, even during a shutdown; unsaved data are lost");
+    if (action === "Start")
+      command.option("--clear-error", "if a guest is in state Error, first wait for HA to stop it");
+    else command.option("--force", "cut the power at once, even during a shutdown; unsaved data are lost");
     addSelection(command, "guests");
     addWaitFlags(command, "OnRequest", action === "Stop" ? "each is stopped" : "each runs").action(
-      withConnection(async (at, names: readonly string[], flags: SelectionFlags & WaitFlags & { force?: boolean }) => {
+      withConnection(async (at, names: readonly string[], flags: Flags) => {
         const { client, namespace } = at;
         const waiter = waiterOf(flags);
         const state = action === "Stop" ? "Stopped" : "Started";
         const request = async (guest: string) => {
+          if (flags.clearError && (await clearError(at, guest))) await waitUntilCleared(at, guest, waiter);
           print(`${await ask(client, namespace, guest, action, flags)}\n`);
           return flags.wait ? () => waitForGuest(at, { name: guest, state }, waiter) : undefined;
         };
@@ -62,6 +66,22 @@ export function addStarting(top: Command): void {
       }),
     );
   }
+}
+
+/** Asks HA to stop a guest and forget its failures. Changes nothing, and returns false, unless it is in state Error. */
+export async function clearError({ client, namespace }: Connection, name: string): Promise<boolean> {
+  const key = { namespace, name };
+  if ((await client.get(HA_RESOURCES, key))?.status?.state !== "Error") return false;
+  await client.mergePatch(HA_RESOURCES, key, { spec: { state: "Disabled" } }, AS_PLUGIN);
+  return true;
+}
+
+async function waitUntilCleared(at: Connection, name: string, waiter: Waiter): Promise<void> {
+  const advice = `${name} stays Disabled until you repeat this command`;
+  await waitForObject(at, { type: HA_RESOURCES, name, advice }, waiter, ({ status }, report) => {
+    report(`${name}: clearing the error`);
+    return status?.state === "Stopped" || undefined;
+  });
 }
 
 /**

@@ -9,7 +9,7 @@ import type { Connection } from "../shared/connection.ts";
 import { usageError } from "../shared/failures.ts";
 import { createSnapshot } from "../snapshots/command.ts";
 import { ask } from "../start-stop/command.ts";
-import { clearError, leaveHa } from "./ha-actions.ts";
+import { leaveError, leaveHa } from "./ha-actions.ts";
 import type { Action, ActionRequest, Verb } from "./model.ts";
 import type { Right } from "./rights.ts";
 import type { Scene } from "./views/scene.ts";
@@ -67,7 +67,7 @@ const ACTIONS: Readonly<Record<Verb, Definition>> = {
     effect: "HA stops the guest, and forgets its failures. Correct their cause, and then start it.",
     words: (name) => `patch haresource ${name} --type=merge -p '{"spec":{"state":"Disabled"}}'`,
     needs: (name) => [patch("haresources", name)],
-    run: clearError,
+    run: leaveError,
   },
   leaveHa: {
     label: "Take out of HA",

@@ -2,13 +2,11 @@
 import { GUESTS, HA_POLICIES, HA_RESOURCES, isSelected } from "../../crds/index.ts";
 import type { Connection } from "../shared/connection.ts";
 import { usageError } from "../shared/failures.ts";
-import { AS_PLUGIN } from "../shared/field-manager.ts";
+import { clearError } from "../start-stop/command.ts";
 
-export async function clearError({ client, namespace }: Connection, name: string): Promise<string> {
-  const key = { namespace, name };
+export async function leaveError(at: Connection, name: string): Promise<string> {
   // Somebody else may have cleared the error and started the guest while the dialog was open.
-  if ((await client.get(HA_RESOURCES, key))?.status?.state !== "Error") return `${name} is not in state Error`;
-  await client.mergePatch(HA_RESOURCES, key, { spec: { state: "Disabled" } }, AS_PLUGIN);
+  if (!(await clearError(at, name))) return `${name} is not in state Error`;
   return `${name}: HA is clearing the error; start it when it is stopped`;
 }
 

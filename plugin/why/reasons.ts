@@ -232,7 +232,7 @@ function agentSilent({ view, resource }: Case): string[] {
 
 function failedStarts({ resource }: Case): string[] {
   const { triedNodeNames = [] } = resource.status?.attempts ?? {};
-  return triedNodeNames.length === 0 ? [] : [`it did not start on ${triedNodeNames.join(", ")}`];
+  return triedNodeNames.length === 0 ? [] : [`it did not start on ${[...new Set(triedNodeNames)].join(", ")}`];
 }
 
 function lockedOrFailed({ resource, guest }: Case): string[] {
