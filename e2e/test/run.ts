@@ -39,8 +39,9 @@ async function runTiers(asked: readonly string[]): Promise<boolean> {
   const timed = () => together(["lab"]).then(() => together(["host", "api", "unit"]));
   await withEquipment(files, () => Promise.all([together(["pure", "model"], groups.size > 1), timed()]));
   const lines = [...ended].map(([name, { rows, seconds }]) => `${name}: ${countsOf(rows)} in ${seconds.toFixed()} s`);
-  report([...ended.values()], lines);
-  return ended.size > 0 && ended.values().every(({ rows }) => rows.every(({ outcome }) => outcome !== "failed"));
+  const results = [...ended.values()];
+  report(results, lines);
+  return results.length > 0 && results.every(({ rows }) => rows.every(({ outcome }) => outcome !== "failed"));
 }
 
 async function runLong(words: readonly string[]): Promise<boolean> {
