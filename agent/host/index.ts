@@ -33,7 +33,7 @@ export { proxyVariables } from "./proxies.ts";
 export { sendDisk, sendOpenDescriptor } from "./send-disk.ts";
 export type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 export { withShortPath } from "./short-path.ts";
-export { openSparseDisk } from "./sparse-disk.ts";
+export { openSparseDisk, reportsHoles } from "./sparse-disk.ts";
 export {
   hasDropIn,
   installDropIn,

@@ -1,7 +1,7 @@
 /** lseek(2), which Node lacks. It loads a native module, so import it on demand. */
 import koffi from "koffi";
 
-const WHENCE = { End: 2, Data: 3 } as const;
+const WHENCE = { End: 2, Data: 3, Hole: 4 } as const;
 const lseek = koffi.load("libc.so.6").func("lseek", "int64_t", ["int", "int64_t", "int"]);
 
 /** @returns the new offset, or the negated errno */

@@ -31,3 +31,11 @@ export async function openSparseDisk(host: Host, path: string): Promise<SparseDi
     [Symbol.asyncDispose]: () => file.close(),
   };
 }
+
+/** False for zvols and zfs-fuse, and for a file that ZFS has not synced yet, however empty they are. */
+export async function reportsHoles(host: Host, path: string): Promise<boolean> {
+  const { seek } = await import("./seek.ts");
+  await using file = await open(host.path(path));
+  const hole = await seek(file.fd, 0, "Hole");
+  return hole >= 0 && hole < (await file.stat()).size;
+}

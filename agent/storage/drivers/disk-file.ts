@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import { QuorateError } from "../../../lib/errors.ts";
-import type { Host } from "../../host/index.ts";
+import { type Host, reportsHoles } from "../../host/index.ts";
 
 export const COPY_TIMEOUT_MS = 3_600_000;
 const TIMEOUT_MS = 30_000;
@@ -80,9 +80,10 @@ export async function replaceDiskFile(host: Host, disk: string, source: string):
   const partial = `${dirname(disk)}/.${DISK_FILE}.partial`;
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
   try {
-    // A zvol reports no holes, so `cp` must detect zeros. `cp` also copies the zvol's permissions, hence the `chmod`.
-    const sparse = isZvol(source) ? "--sparse=always" : "--sparse=auto";
+    // Detecting zeros is always correct, but prevents ZFS from cloning the blocks.
+    const sparse = (await reportsHoles(host, source).catch(() => false)) ? "--sparse=auto" : "--sparse=always";
     await run("cp", "--remove-destination", sparse, "--reflink=auto", "--", source, partial);
+    // `cp` copies the permissions of the device.
     if (isZvol(source)) await run("chmod", "0600", "--", partial);
     await run("sync", "--", partial);
   } catch (error) {

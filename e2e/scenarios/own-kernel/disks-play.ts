@@ -1,9 +1,10 @@
-/** Runs on a host with its own kernel: on each kind of storage, exports a snapshot, and removes its volume. */
+/** Runs on a host with its own kernel: on each kind of storage, exports a snapshot, removes a volume, restores one. */
 import assert from "node:assert/strict";
 import { PassThrough } from "node:stream";
 import { pino } from "pino";
-import { localHost } from "../../../agent/host/index.ts";
+import { localHost, reportsHoles } from "../../../agent/host/index.ts";
 import { GuestLocks } from "../../../agent/runtime/index.ts";
+import { replaceDiskFile } from "../../../agent/storage/drivers/disk-file.ts";
 import { ownerId, snapshotName } from "../../../agent/storage/drivers/index.ts";
 import { openStorage } from "../../../agent/storage/drivers/testing/open-storage.ts";
 import { DiskExports } from "../../../agent/storage/exports/index.ts";
@@ -60,5 +61,19 @@ for (const storage of STORAGES) {
   await driver.recoveryPoints?.destroy(point.name);
   assert.doesNotMatch((await sh("zfs list -t all; btrfs subvolume list /srv/btrfs")).stdout, /vm-100/);
   process.stdout.write(`exported ${dataBytes} bytes from ${storage.name}\n`);
+}
+
+// Without compression, ZFS allocates the zeros that are copied from a file that it has not synced yet.
+await sh("zfs set compression=off files");
+await sh("cd /sys/module/zfs/parameters; echo 0 | tee zfs_dmu_offset_next_sync zfs_bclone_enabled");
+const driver = openStorage(host, STORAGES[0]);
+const { path: disk } = await driver.ensureVolume(root, { sizeBytes: 32 * 2 ** 20 });
+const { path: source } = await driver.ensureVolume(data, { sizeBytes: 32 * 2 ** 20 });
+for (const isSynced of [false, true]) {
+  await sh(`zpool sync; dd if=/dev/urandom of=${source} bs=4k count=1 conv=notrunc; ${isSynced ? "zpool sync" : ""}`);
+  if (isSynced) assert.ok(await reportsHoles(host, source));
+  await replaceDiskFile(host, disk, source);
+  const { stdout } = await sh(`cmp ${source} ${disk}; zpool sync; du -k ${disk}`);
+  assert.ok(Number.parseInt(stdout, 10) < 1024, stdout);
 }
 process.exit();

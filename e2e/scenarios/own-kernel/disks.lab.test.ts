@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { onKernelZfs, playOnZfs } from "../../lab/zfs-host/play-on-zfs.ts";
 
-test("disks on ZFS files, zvols and btrfs are exported without their zeros, and removed", onKernelZfs, async () => {
+test("disks on ZFS files, zvols and btrfs are exported and removed, and zeros take no space", onKernelZfs, async () => {
   const printed = await playOnZfs(join(import.meta.dirname, "disks-play.ts"), ["files", "zvols"]);
   assert.deepEqual(printed.match(/(?<=^exported 131072 bytes from ).*/gm), ["files", "zvols", "trees"]);
 });
