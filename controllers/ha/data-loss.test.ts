@@ -180,6 +180,7 @@ describe("the condition Fresh", () => {
   it("counts only copies that a job updates, until the node is lost", () => {
     assert.equal(fresh(undefined, "Started", nodes, ["n3"])[2], "n3 has a current copy");
     assert.deepEqual(fresh(undefined, "Started", nodes, []).slice(0, 2), ["False", "NotReplicated"]);
+    assert.match(fresh(undefined, "Started", nodes, ["n4"])[2], /the copy on n4 is missing/);
     assert.equal(fresh(undefined, "Recovery", nodes, [])[1], "Copied");
   });
 

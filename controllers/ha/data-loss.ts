@@ -207,6 +207,7 @@ export function freshness(
     return finding("False", isLost ? "ConsentNeeded" : "NoCopy", message);
   }
   const [newest] = copies;
+  const explain = `kubectl quorate why ${name} -n ${namespace}`;
   if (newest === undefined) {
     const waits = isLost ? `it waits for ${node}` : `if ${node} is lost, it waits until ${node} is back`;
     const why =
@@ -214,7 +215,7 @@ export function freshness(
       (limits.hidingVolume
         ? `. Its newest copy lacks volume "${limits.hidingVolume}"; to use it, undo the last change of that volume`
         : "");
-    const copy = unusableCopies(data, node, `kubectl quorate why ${name} -n ${namespace}`);
+    const copy = unusableCopies(data, node, explain);
     const message = `no other node that may take it now has a copy of its data: ${waits}${why}${copy}`;
     return finding("False", "NoCopy", message);
   }
@@ -229,7 +230,8 @@ export function freshness(
   if (current.length > 0)
     return finding("True", "Copied", `${names(current)} ${current.length === 1 ? "has" : "have"} a current copy`);
   if (usable.length > 0) {
-    const message = `no job updates the copy on ${names(usable)}, so a failover loses more the later it comes; create or resume a ReplicationJob`;
+    const targets = updated.filter((other) => other !== node);
+    const message = `no job updates the copy on ${names(usable)}, so a failover loses more the later it comes; ${remedyForJobs(targets, explain)}`;
     return finding("False", "NotReplicated", message);
   }
   const age =
@@ -246,6 +248,11 @@ export function freshness(
         `${node} is lost or lacks its data, and ${old}. It waits for ${node}, or for your consent to lose what it wrote since: ${consent}`,
       )
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
+}
+
+function remedyForJobs(targets: readonly string[], explain: string): string {
+  if (targets.length === 0) return "create or resume a ReplicationJob";
+  return `the copy on ${targets.toSorted().join(", ")} is missing or cannot be used: see ${explain}`;
 }
 
 function exceededLimit(spec: HAResource["spec"], { oldestData, isLimitedByPause, hidingVolume }: Data): string {

@@ -3,6 +3,8 @@ import { areIdentical, differences } from "../../lib/memo.ts";
 import type { JobsView } from "./jobs.ts";
 
 export interface PlanInputs extends Pick<JobsView, "guests" | "jobs"> {
+  /** The jobs whose copy has vanished. */
+  readonly withoutCopy: JobsView["jobs"];
   /** Fingerprints of the inputs that all jobs share. */
   readonly common: readonly unknown[];
 }
@@ -18,9 +20,10 @@ export function changedGuests(last: LastPlan | undefined, now: PlanInputs): Read
   const guests = differences(last.guests, now.guests);
   const vmids = new Set(guests.flatMap(({ status }) => status?.vmid ?? []));
   const twins = vmids.size === 0 ? [] : now.guests.filter(({ status }) => vmids.has(status?.vmid ?? 0));
+  const jobs = [...differences(last.jobs, now.jobs), ...differences(last.withoutCopy, now.withoutCopy)];
   return new Set([
     ...last.unsettled,
     ...[...guests, ...twins].map(({ metadata }) => metadata.name),
-    ...differences(last.jobs, now.jobs).map(({ spec }) => spec.guestName),
+    ...jobs.map(({ spec }) => spec.guestName),
   ]);
 }

@@ -35,6 +35,7 @@ import {
 } from "../runtime/index.ts";
 import { changedGuests, type LastPlan } from "./changed-guests.ts";
 import { AHEAD_REQUEUE_MS, awaitsSibling, decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
+import { resendTime } from "./missing-copy.ts";
 import {
   ALONE_AFTER_MS,
   copiesUnwanted,
@@ -105,7 +106,8 @@ export function planReplication(
   const { nodes, guests, jobs, inventories } = snapshot;
   const cluster = clusterOf(snapshot);
   const common = [clusterFingerprint(cluster), ...nodes.map(nodeFingerprint), Math.floor(wallMs / FULL_PLAN_MS)];
-  const changed = changedGuests(last, { guests, jobs, common });
+  const withoutCopy = jobs.filter((job) => resendTime(job, inventories) !== undefined);
+  const changed = changedGuests(last, { guests, jobs, withoutCopy, common });
   const isDue = ({ spec }: ReplicationJob) => changed?.has(spec.guestName) ?? true;
   const view: JobsView = { cluster, nodes, guests, jobs: jobs.filter(isDue), inventories, wallMs };
   if (facts.removalContexts === undefined && view.jobs.some((job) => mayBeAlone(job, view)))
@@ -115,7 +117,7 @@ export function planReplication(
   const { writes, unsettled, requeueAfterMs } = planJobs(view, facts);
   return {
     work: apart(...writes),
-    ...(jobs.length > 0 && { memory: { guests, jobs, common, unsettled } }),
+    ...(jobs.length > 0 && { memory: { guests, jobs, withoutCopy, common, unsettled } }),
     requeueAfterMs,
   };
 }

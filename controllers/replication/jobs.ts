@@ -26,6 +26,7 @@ import { rfc3339 } from "../../lib/kube/index.ts";
 import { jobScheduleProblem, parseSchedule, type Schedule } from "../../lib/schedule/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 import { inSync } from "./in-sync.ts";
+import { resendTime } from "./missing-copy.ts";
 import { planJob, type SkipReason } from "./planner.ts";
 import { COPIES_UNWANTED, copiesUnwanted } from "./removal.ts";
 import { delayOf } from "./spread.ts";
@@ -260,11 +261,12 @@ export const AHEAD_REQUEUE_MS = 20_000;
 
 /** The next run time and the condition Ready of a valid job. */
 function scheduled(
-  { metadata, spec, status }: ReplicationJob,
+  job: ReplicationJob,
   { vmid, source, target, schedule }: ValidJob,
   view: JobsView,
   refuse: (reason: string, message: string) => Verdict,
 ): Verdict {
+  const { metadata, spec, status } = job;
   const isAhead = isInFuture(status?.lastAttemptTime, view.wallMs);
   const failCount = isAhead ? 0 : (status?.failCount ?? 0);
   const plan = planJob(
@@ -302,7 +304,8 @@ function scheduled(
   const isScheduled =
     failCount === 0 && spec.intervalSeconds === undefined && !isAhead && status?.lastAttemptTime !== undefined;
   const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;
-  const nextSyncTime = Math.max(plan.runAt + delay, seconds(metadata.creationTimestamp));
+  const runAt = Math.min(plan.runAt + delay, resendTime(job, view.inventories) ?? Infinity);
+  const nextSyncTime = Math.max(runAt, seconds(metadata.creationTimestamp));
   if (!isOnline(view, source)) {
     const message = `the agent of ${source}, which sends, is unreachable; see ClusterNode "${source}"`;
     return { nextSyncTime, ...refuse("SourceOffline", message) };

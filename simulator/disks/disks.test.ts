@@ -179,6 +179,28 @@ const HISTORIES = {
     lost: 45,
     defect: "removes-unchecked",
   },
+  "a copy is sent again when its pool is replaced": {
+    steps: { 30: { op: "pool.mend", node: "node2", empty: true }, 170: power("node1", false) },
+    ends: "node2",
+    lost: 100,
+  },
+  "a copy is sent again when its pool was missing for minutes, and returns empty": {
+    long: true,
+    steps: {
+      30: { op: "pool.lose", node: "node2" },
+      150: { op: "pool.mend", node: "node2", empty: true },
+      260: power("node1", false),
+    },
+    ends: "node2",
+    lost: 110,
+  },
+  "a lost copy is sent again before a long interval ends": {
+    long: true,
+    jobs: { node2: { interval: 3000 } },
+    steps: { 30: { op: "pool.mend", node: "node2", empty: true }, 170: power("node1", false) },
+    ends: "node2",
+    lost: 100,
+  },
   "a full pool is left": {
     long: true,
     steps: { 40: run("node2"), 45: { op: "pool.fill", node: "node1" } },

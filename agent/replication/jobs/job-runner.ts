@@ -6,6 +6,7 @@ import {
   pendingVolumes,
   REPLICATION_JOBS,
   type ReplicationJob,
+  SHOWN_EVERY_SECONDS,
 } from "../../../crds/index.ts";
 import { gauge, TaskRunner } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
@@ -209,9 +210,13 @@ export class JobRunner {
   #isOnTime(job: ReplicationJob): boolean {
     const { status, spec } = job;
     if (spec.suspend || status?.nextSyncTime === undefined) return false;
-    // A job with `intervalSeconds` has its own timer. Unless it has failed, only its first run is due here, at once.
-    if (spec.intervalSeconds !== undefined && !status.failCount) return status.lastAttemptTime === undefined;
     const next = Date.parse(status.nextSyncTime);
+    if (spec.intervalSeconds !== undefined && !status.failCount) {
+      if (status.lastAttemptTime === undefined) return true;
+      // The job has its own timer, unless the controller has brought a run forward, to replace a lost copy.
+      const seconds = (next - Date.parse(status.lastAttemptTime)) / 1000;
+      if (seconds < SHOWN_EVERY_SECONDS || seconds >= spec.intervalSeconds) return false;
+    }
     if (next > this.#options.clock.wallMs()) return false;
     // Ignore a `status.lastAttemptTime` from a clock that was ahead: it would block the job until that time.
     if (findCondition(job, "Ready")?.reason === CLOCK_AHEAD)
