@@ -1,5 +1,6 @@
 import { open } from "node:fs/promises";
 import { constants } from "node:os";
+import { setTimeout } from "node:timers/promises";
 import type { SparseDisk } from "../../controllers/relay/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "./host.ts";
@@ -32,10 +33,13 @@ export async function openSparseDisk(host: Host, path: string): Promise<SparseDi
   };
 }
 
-/** False for zvols and zfs-fuse, and for a file that ZFS has not synced yet, however empty they are. */
-export async function reportsHoles(host: Host, path: string): Promise<boolean> {
-  const { seek } = await import("./seek.ts");
-  await using file = await open(host.path(path));
-  const hole = await seek(file.fd, 0, "Hole");
-  return hole >= 0 && hole < (await file.stat()).size;
+/** Whether lseek(2) finds a hole in time. It finds none on zfs-fuse, or in a file that ZFS has not synced yet. */
+export function reportsHoles(host: Host, path: string, timeoutMs: number): Promise<boolean> {
+  const probe = async () => {
+    const { seek } = await import("./seek.ts");
+    await using file = await open(host.path(path));
+    const hole = await seek(file.fd, 0, "Hole");
+    return hole >= 0 && hole < (await file.stat()).size;
+  };
+  return Promise.race([probe().catch(() => false), setTimeout(timeoutMs, false, { ref: false })]);
 }

@@ -81,7 +81,8 @@ export async function replaceDiskFile(host: Host, disk: string, source: string):
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
   try {
     // Detecting zeros is always correct, but prevents ZFS from cloning the blocks.
-    const sparse = (await reportsHoles(host, source).catch(() => false)) ? "--sparse=auto" : "--sparse=always";
+    const hasHoles = !isZvol(source) && (await reportsHoles(host, source, TIMEOUT_MS));
+    const sparse = hasHoles ? "--sparse=auto" : "--sparse=always";
     await run("cp", "--remove-destination", sparse, "--reflink=auto", "--", source, partial);
     // `cp` copies the permissions of the device.
     if (isZvol(source)) await run("chmod", "0600", "--", partial);

@@ -8,7 +8,7 @@ export { BaseTracker, isNeeded, marksOfTakeOver, markUpdates, neededBy, type Oth
 export { type ByteRange, type Changes, changesBetween } from "./changed-ranges.ts";
 export type { StorageChange } from "./changes.ts";
 export { newestOfCopy } from "./clones.ts";
-export { diskSize, overwriteDisk } from "./disk-file.ts";
+export { diskSize, overwriteDisk, replaceDiskFile } from "./disk-file.ts";
 export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
 export { discardDuplicates, seemsDuplicated } from "./duplicates.ts";
 export { copyAcross, differingBytes, type FileSystem, NEW_ROOT_MARK, requireOwners } from "./file-system.ts";

@@ -4,8 +4,7 @@ import { PassThrough } from "node:stream";
 import { pino } from "pino";
 import { localHost, reportsHoles } from "../../../agent/host/index.ts";
 import { GuestLocks } from "../../../agent/runtime/index.ts";
-import { replaceDiskFile } from "../../../agent/storage/drivers/disk-file.ts";
-import { ownerId, snapshotName } from "../../../agent/storage/drivers/index.ts";
+import { ownerId, replaceDiskFile, snapshotName } from "../../../agent/storage/drivers/index.ts";
 import { openStorage } from "../../../agent/storage/drivers/testing/open-storage.ts";
 import { DiskExports } from "../../../agent/storage/exports/index.ts";
 import type { Guest } from "../../../crds/index.ts";
@@ -71,7 +70,7 @@ const { path: disk } = await driver.ensureVolume(root, { sizeBytes: 32 * 2 ** 20
 const { path: source } = await driver.ensureVolume(data, { sizeBytes: 32 * 2 ** 20 });
 for (const isSynced of [false, true]) {
   await sh(`zpool sync; dd if=/dev/urandom of=${source} bs=4k count=1 conv=notrunc; ${isSynced ? "zpool sync" : ""}`);
-  if (isSynced) assert.ok(await reportsHoles(host, source));
+  if (isSynced) assert.ok(await reportsHoles(host, source, 60_000));
   await replaceDiskFile(host, disk, source);
   const { stdout } = await sh(`cmp ${source} ${disk}; zpool sync; du -k ${disk}`);
   assert.ok(Number.parseInt(stdout, 10) < 1024, stdout);
