@@ -992,7 +992,7 @@ spec:
                     lastSeenTime:
                       type: string
                       format: date-time
-                      description: When it last wrote this, about once a minute; the lease quorate-agent-<node> is the heartbeat.
+                      description: When it first reported with this boot and version; the lease quorate-agent-<node> is the heartbeat.
                     bootId:
                       type: string
                       maxLength: 63

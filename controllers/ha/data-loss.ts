@@ -281,5 +281,5 @@ function unreplicatedVolume(data: LocatedData, mayTake: (node: string) => boolea
 function unusableCopies(data: NonNullable<Data["data"]>, node: string, command: string): string {
   const nodes = copiesIn(data).flatMap(([other]) => (other === node ? [] : other));
   if (nodes.length === 0) return "";
-  return `. There is a copy on ${nodes.sort().join(", ")}, where it cannot start now. To use it, bring that node back, end its maintenance or relax the rules; see ${command}`;
+  return `. There is a copy on ${nodes.sort().join(", ")}, where it cannot start now; for the cause, see ${command}`;
 }

@@ -58,6 +58,12 @@ describe("a guest that failed over and is replaced by a file with its old node",
       await worlds.controlPlane.kubectl(["patch", kind, name, "-n", "replaced", "--type=merge", ...of, "-p", patch]);
       await world.pass(5);
     }
+    assert.match(message, /start web1 -n replaced --clear-error/);
+    for (const state of ["Disabled", "Started"]) {
+      const patch = JSON.stringify({ spec: { state } });
+      await worlds.controlPlane.kubectl(["patch", "haresource", "web1", "-n", "replaced", "--type=merge", "-p", patch]);
+      await world.pass(5);
+    }
     await world.until("it is started", async () => (await web1(world))?.state === "Started");
     await world.pass(15);
     assert.deepEqual([(await web1(world))?.state, (await web1(world))?.nodeName], ["Started", "n2"]);

@@ -20,7 +20,8 @@ export function shutdownProgress(view: ClusterView): string | undefined {
   if (request === undefined || hosts.length < request.bootIds.length) return undefined;
   // The request stays on the Cluster, so it must not hide the problems of hosts that have outlived it.
   const endMs = request.wallMs + request.seconds * 1000 + UNNOTICED_MS;
-  if (view.nodes.some(({ status }) => Date.parse(status?.agent?.lastSeenTime ?? "") > endMs)) return undefined;
+  const renewals = view.nodes.flatMap(({ metadata }) => leaseOfNode(view, metadata.name)?.spec?.renewTime ?? []);
+  if (renewals.some((time) => Date.parse(time) > endMs)) return undefined;
   const on = hosts
     .filter((node) => findCondition(node, "AgentReady")?.status === "True")
     .map(({ metadata }) => metadata.name);
@@ -29,7 +30,7 @@ export function shutdownProgress(view: ClusterView): string | undefined {
     .map(({ metadata }) => metadata.name);
   // Controllers that went down with the hosts leave the agents marked as ready.
   if (on.length === 0 || (running.length === 0 && outOfDate(view) !== undefined))
-    return "complete; power the hosts on to start the cluster";
+    return "complete; power the hosts on to start the cluster. Below are their last reports";
   return view.nowMs > endMs ? undefined : `in progress, waiting for ${(running.length > 0 ? running : on).join(", ")}`;
 }
 

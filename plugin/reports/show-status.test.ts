@@ -117,8 +117,8 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
   });
 
   it("shows a cluster shutdown instead of problems, until a host returns or outlives it", () => {
-    const screen = (ageMs: number, ready: "True" | "False", boot = "boot-n1") => {
-      const view = labView(NOW);
+    const screen = (ageMs: number, ready: "True" | "False", boot = "boot-n1", silentMs = ageMs) => {
+      const view = { ...labView(NOW - silentMs), nowMs: NOW };
       const request = { wallMs: NOW - ageMs, seconds: 90, bootIds: [boot, "boot-n2", "boot-n3"] };
       const annotations = { [SHUTDOWN_ANNOTATION]: formatShutdownRequest(request) };
       const cluster = { ...view.cluster, metadata: { ...view.cluster.metadata, annotations } };
@@ -131,6 +131,7 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     assert.doesNotMatch(screen(600_000, "False"), /PROBLEMS/);
     assert.match(screen(0, "False", "former-boot"), /PROBLEMS/);
     assert.doesNotMatch(screen(600_000, "True"), /shutdown/);
+    assert.doesNotMatch(screen(600_000, "False", "boot-n1", 60_000), /shutdown/);
   });
 
   it("shows a guest's destination, an HAResource without a Guest, and a failing job", () => {
