@@ -63,8 +63,8 @@ export interface ClusterSpec {
   qdevice?: ClusterQDevice;
   /**
    * Break glass: lets a remainder without a majority become quorate. Default: none. Set it only when the missing nodes
-   * are known to be off, else guests can run twice. While it is set nothing recovers by itself, other changes are
-   * refused, and QuorumOverridden=True. It ends by itself at expirationTime.
+   * are known to be off, else guests can run twice. While it is set nothing recovers by itself, only lost nodes can be
+   * detached, and QuorumOverridden=True. It ends by itself at expirationTime.
    */
   quorumOverride?: QuorumOverride;
   /**
@@ -196,8 +196,8 @@ export interface ClusterQDevice {
 
 /**
  * Break glass: lets a remainder without a majority become quorate. Default: none. Set it only when the missing nodes
- * are known to be off, else guests can run twice. While it is set nothing recovers by itself, other changes are
- * refused, and QuorumOverridden=True. It ends by itself at expirationTime.
+ * are known to be off, else guests can run twice. While it is set nothing recovers by itself, only lost nodes can be
+ * detached, and QuorumOverridden=True. It ends by itself at expirationTime.
  */
 export interface QuorumOverride {
   /**
@@ -1937,7 +1937,7 @@ export interface AgentStatus {
    */
   mode?: "DaemonSet" | "SystemdUnit";
   /**
-   * When it last wrote this, about once a minute; the lease quorate-agent-<node> is the heartbeat.
+   * When it first reported with this boot and version; the lease quorate-agent-<node> is the heartbeat.
    */
   lastSeenTime?: string;
   /**

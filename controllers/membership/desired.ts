@@ -16,6 +16,7 @@ export interface NodeFacts {
   readonly neededBy?: string;
   /** Why the node's corosync is not proven to be stopped. */
   readonly notOff?: string;
+  readonly staysOff?: true;
 }
 
 export interface DesiredInput {
@@ -181,7 +182,7 @@ function desiredNode(
   const { name, deletionTimestamp } = node.metadata;
   const { votes, detach } = node.spec;
   const nodeId = nodeIds.ids.get(name);
-  const { alive = false, neededBy, notOff } = facts.get(name) ?? {};
+  const { alive = false, neededBy, notOff, staysOff } = facts.get(name) ?? {};
   const obstacles: Problem[] = [];
   for (const answer of answers.values()) {
     if ("problem" in answer) obstacles.push({ reason: answer.problem, node: name, message: answer.message });
@@ -203,9 +204,13 @@ function desiredNode(
     nodeId,
     votes,
     ...(notReady === undefined ? {} : { notReady }),
-    ...(leaving
-      ? { leaving: { ...(neededBy === undefined ? {} : { neededBy }), ...(notOff === undefined ? {} : { notOff }) } }
-      : {}),
+    ...(leaving && {
+      leaving: {
+        ...(neededBy !== undefined && { neededBy }),
+        ...(notOff !== undefined && { notOff }),
+        ...(staysOff && { staysOff }),
+      },
+    }),
   };
 }
 

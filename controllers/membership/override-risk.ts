@@ -31,8 +31,8 @@ export function overrideRisk(
 }
 
 /**
- * The expirationTime of `spec.quorumOverride`, if an etcd restore has revived it. An override blocks all other changes
- * to corosync.conf, so a host with a later version than the published one proves that it was ended or replaced.
+ * The expirationTime of `spec.quorumOverride`, if an etcd restore has revived it. A host with a later corosync.conf
+ * than the published one proves that it was ended or replaced, or became needless when the lost nodes were removed.
  */
 export function revivedOverride(
   { metadata, spec, status }: Cluster,

@@ -30,6 +30,8 @@ export interface RemovalFacts {
   readonly neededBy?: string;
   /** Why the node's corosync is not proven to be stopped. */
   readonly notOff?: string;
+  /** `spec.detach` confirms that a silent host stays off. It also has no guests, since it may merely be cut off. */
+  readonly staysOff?: true;
   /** Replication jobs that target the node, and are deleted with it. */
   readonly jobsToRemove: readonly ReplicationJob[];
 }
@@ -66,7 +68,8 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   const jobsToRemove = drains && guests.length > 0 ? [] : toHere.filter(isUnused);
   const neededBy = drains ? neededFor(name, guests, toHere, ofPolicies, failingOver) : undefined;
   const notOff = offProblem(node, isAlive(name), fenced);
-  return { jobsToRemove, ...(neededBy === undefined ? {} : { neededBy }), ...(notOff === undefined ? {} : { notOff }) };
+  const staysOff = !isAlive(name) && node.spec.detach?.confirm === name && guests.length === 0;
+  return { jobsToRemove, ...(neededBy && { neededBy }), ...(notOff && { notOff }), ...(staysOff && { staysOff }) };
 }
 
 /** The guests that are bound to the node or moving to it. A moving guest is bound only when it arrives. */

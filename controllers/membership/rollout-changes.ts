@@ -11,6 +11,7 @@ import {
   totalVotes,
 } from "./corosync-config.ts";
 import { deviceFor } from "./qdevice.ts";
+import { removeLostNodes } from "./rollout-lost-nodes.ts";
 import {
   type Desired,
   type DesiredLink,
@@ -36,13 +37,20 @@ const STABLE: Change = { step: "Stable", reason: "all members run what the objec
  */
 export function nextChange(published: Published, desired: Desired, observed: Observed): Change {
   const { config } = published;
+  // The QDevice is out by the time that nodes or votes change, so judge these changes without it.
+  const { qdevice: _, ...plain } = config;
+  const mayLeave = ({ name }: ConfigNode) =>
+    isLeaving(desired, name) && desired.nodes.find((node) => node.name === name)?.leaving?.neededBy === undefined;
+  const isStuck = config.nodes.some(mayLeave) && !staysQuorate(config, plain, observed);
+  const removal = isStuck ? removeLostNodes(config, desired, observed) : undefined;
+  if (removal !== undefined) return held(removal, published, observed);
   const changes = [
     ...config.nodes
       .filter(({ name }) => isLeaving(desired, name))
-      .map((node) => leave(published, desired, observed, node)),
+      .map((node) => leave({ ...published, config: plain }, desired, observed, node)),
     ...(refusedLinks(config, desired) ?? [settings(config, desired), links(config, desired, observed)]),
-    votes(config, desired, observed),
-    ...desired.nodes.filter((node) => isNew(config, node)).map((node) => join(config, desired, observed, node)),
+    votes(plain, desired, observed),
+    ...desired.nodes.filter((node) => isNew(config, node)).map((node) => join(plain, desired, observed, node)),
   ]
     .filter((change) => change !== undefined)
     .map((change) => held(change, published, observed));

@@ -71,7 +71,10 @@ function choose(sources: Sources, names: readonly string[]): CorosyncConfig | St
     .flatMap((name) => fileOf(sources, name) ?? [])
     .find((file) => isInForce(file) && isConfirmed(sources, file));
   if (older === undefined)
-    return { step: "WaitForAgents", reason: `${reason}; start their agents, or see docs/reference/recovery.md` };
+    return {
+      step: "WaitForAgents",
+      reason: `${reason}; start their agents, delete removed nodes again, or see docs/reference/recovery.md`,
+    };
   if (Math.min(observed.behindForMs, observed.publishedForMs) >= LOAD_DEADLINE_MS) return older;
   // The other hosts' statuses may be restored too. `Load` times a live agent, which has that long to update its own.
   const witness = usable.find((name) => observed.nodes.get(name)?.alive && runs(sources, name, older)) ?? node;

@@ -82,6 +82,8 @@ export interface DesiredNode {
     readonly neededBy?: string;
     /** Why the node's corosync may still run. Undefined: it is proven to be stopped. */
     readonly notOff?: string;
+    /** See `RemovalFacts.staysOff`. */
+    readonly staysOff?: true;
   };
 }
 

@@ -575,6 +575,36 @@ describe("a QDevice", () => {
     world.settle();
     assert.deepEqual([world.config.qdevice?.algorithm, world.config.qdevice?.votes], ["lms", 2]);
   });
+  for (const [hosts, dead] of [
+    [2, ["n2"]],
+    [3, ["n2", "n3"]],
+    [4, ["n3", "n4"]],
+  ])
+    test(`leaves with ${dead.length} dead of ${hosts} hosts, once they are confirmed to stay off`, () => {
+      const world = new World(hosts, { qdevice: { ...device, allowOddNodes: true } });
+      world.settle();
+      for (const name of dead) Object.assign(world.host(name), { alive: false, running: false });
+      for (const name of dead) world.change(name, { leaving: {} });
+      for (const name of dead) {
+        assert.equal(world.decide().publish, undefined);
+        assert.ok(world.decide().reason.endsWith(`spec.detach: {confirm: ${name}}`));
+        world.change(name, { leaving: { staysOff: true } });
+      }
+      while (world.decide().publish !== undefined) {
+        world.load();
+        assert.ok(world.quorate);
+      }
+      assert.equal(world.config.nodes.length, hosts - dead.length);
+    });
+  test("goes first when a running host of a pair leaves", () => {
+    const world = new World(2, { qdevice: device });
+    world.settle();
+    world.change("n2", { leaving: {} });
+    assert.equal(world.decide().step, "SuspendQDevice");
+    do world.load();
+    while (world.decide().publish !== undefined);
+    assert.deepEqual([world.config.nodes.length, world.quorate], [1, true]);
+  });
   test("is not taken out while it is what makes the rest quorate", () => {
     const world = new World(2, { qdevice: device });
     world.settle();

@@ -4,7 +4,8 @@
  *
  * These rules keep quorum safe while nodes run different versions of the file:
  * - A node joins and leaves without a vote, and votes change by one at a time. So any majorities of the old and the new
- *   configuration have a node in common, and a failed join or removal cannot end the quorum.
+ *   configuration have a node in common, and a failed join or removal cannot end the quorum. The exception is
+ *   `removeLostNodes`, for hosts that are confirmed to stay off.
  * - Changes require a quorate membership, except before the cluster is first quorate, for a quorum override, and to
  *   reconnect hosts whose addresses have changed.
  * - A node that has not loaded the current version blocks the rollout for as long as it is a member.
@@ -14,6 +15,7 @@ import { type CorosyncConfig, normalize, sameConfig, successor } from "./corosyn
 import { configOf, isComplete } from "./declared-config.ts";
 import { type Change, nextChange } from "./rollout-changes.ts";
 import { beginRotation, continueRotation } from "./rollout-key.ts";
+import { removeLostNodes } from "./rollout-lost-nodes.ts";
 import { reconnect, waitForQuorum } from "./rollout-reconnect.ts";
 import { newestVersion, recover } from "./rollout-recovery.ts";
 import {
@@ -47,8 +49,14 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
     return published.formed ? waitForQuorum(published.config, observed) : reform(published, desired, observed);
   if (!published.formed)
     return publishing("Formed", "the cluster is quorate for the first time", { ...published, formed: true });
-  if (desired.override !== undefined)
-    return { step: "Overridden", reason: "no other change is made while spec.quorumOverride is active" };
+  if (desired.override !== undefined) {
+    const removal = inSync === undefined ? removeLostNodes(published.config, desired, observed) : undefined;
+    if (removal?.config !== undefined) return apply(published, removal);
+    return {
+      step: "Overridden",
+      reason: "no other change is made while spec.quorumOverride is active, except that all lost nodes can be detached",
+    };
+  }
   if (inSync !== undefined) return awaitSync(published, observed, inSync);
 
   const waiting = published.config.nodes.find(

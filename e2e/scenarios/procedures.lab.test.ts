@@ -16,7 +16,7 @@ import {
   untilRolledOut,
 } from "./membership.ts";
 import { type Scene, sceneOf } from "./scene.ts";
-import { installSharedGuest, processOf, untilOnline } from "./shared-guest.ts";
+import { hostOf, installSharedGuest, processOf, untilOnline } from "./shared-guest.ts";
 import { Timeline } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;
@@ -124,6 +124,30 @@ describe("membership procedures complete", { skip }, () => {
         await untilRolledOut(installed);
       });
       await untilVotes(lab.host("n1"), 2);
+    });
+  });
+
+  it("the last host has a majority again when the lost ones are detached under an override", async () => {
+    const { lab, installed } = scene();
+    const home = (await hostOf(installed)).name;
+    const survivor = home === "n1" ? "n2" : "n1";
+    const lost = FIRST.filter((name) => name !== survivor);
+    await Promise.all(lost.map((name) => lab.host(name).powerOff()));
+    await untilVotes(lab.host(survivor), 1);
+    const expirationTime = new Date(Date.now() + 3_600_000).toISOString().replace(/\.\d+/, "");
+    await installed.patch("cluster", "lab", { quorumOverride: { expectedVotes: 1, reason: "burnt", expirationTime } });
+    await waitFor(() => installed.plugin("confirm-off", home, "--yes"), 120_000, "the consent", { intervalMs: 3_000 });
+    await installed.untilRunning("web1", 180_000, survivor);
+    await undisturbed(scene(), [survivor], async () => {
+      for (const name of lost) await installed.patch("clusternode", name, { detach: { confirm: name } });
+      await waitFor(
+        async () => (await installed.cluster()).status?.config?.expectedVotes === 1,
+        60_000,
+        "the loss of the votes",
+      );
+      await installed.patch("cluster", "lab", { quorumOverride: null });
+      await removeNodes(installed, lost);
+      await untilRolledOut(installed);
     });
   });
 });

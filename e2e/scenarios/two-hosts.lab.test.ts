@@ -101,5 +101,36 @@ describe("two hosts with an outside vote", { skip }, () => {
     const isRefused = async () => (await installed.cluster()).status?.rollout?.reason?.includes("is the guest arbiter");
     await waitFor(isRefused, 60_000, "the refusal", { intervalMs: 1_000 });
     await untilVotes(lab.host("n1"), 2);
+    await installed.kubectl(["delete", "guest", "arbiter"]);
+    await installed.patch("cluster", "lab", { qdevice: { managed: true, host: null, certificateAuthority: null } });
+    for (const name of PAIR) await untilVotes(lab.host(name), 3, 120_000);
+  });
+
+  it("a dead host is removed once it is confirmed off, and another takes its place", async () => {
+    const { lab, installed } = scene();
+    const [survivor, dead] = PAIR.map((name) => lab.host(name));
+    const spare = (await qnetd(".spec.nodeName")) === "n3" ? "n4" : "n3";
+    await installed.patch("cluster", "lab", { ha: { isolation: "Reset" } });
+    await untilRolledOut(installed);
+    await dead.powerOff();
+    await installed.kubectl(["wait", `clusternode/${dead.name}`, "--for=condition=AgentReady=False", "--timeout=50s"]);
+    await untilVotes(survivor, 2);
+    await installed.untilRunning("web1", 120_000, survivor.name);
+    await installed.kubectl(["delete", "clusternode", dead.name, "--wait=false"]);
+    const isAsked = async () => (await installed.cluster()).status?.rollout?.reason?.includes("spec.detach");
+    await waitFor(isAsked, 120_000, "the request for a confirmation", { intervalMs: 1_000 });
+    // With no vote to spare, corosync lacks quorum for a moment during a change. That must reset no host.
+    await undisturbed(scene(), [], async () => {
+      await installed.patch("clusternode", dead.name, { detach: { confirm: dead.name } });
+      await installed.kubectl(["wait", `clusternode/${dead.name}`, "--for=delete", "--timeout=50s"]);
+      await lab.kubectl(["label", "node", spare, "quorate.dev/cluster-namespace=lab"]);
+      await installed.apply({ kind: "ClusterNode", metadata: { name: spare }, spec: {} });
+      await untilVotes(lab.host(spare), 3, 180_000);
+    });
+    await untilOnline(installed, lab.host(spare));
+    await installed.untilCondition("QDeviceConnected", 60_000);
+    await survivor.powerOff();
+    await installed.untilRunning("web1", 180_000, spare);
+    neverTwo(scene());
   });
 });

@@ -253,6 +253,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
         "simulator/growth.test.ts",
         "simulator/joining.test.ts",
         "simulator/renumbering.test.ts",
+        "simulator/replacement.test.ts",
         "simulator/start-requests.test.ts",
         "simulator/stops.test.ts",
         "simulator/protection/hot-volumes.test.ts",

@@ -370,8 +370,8 @@ spec:
                     - expirationTime
                   description: >-
                     Break glass: lets a remainder without a majority become quorate. Default: none. Set it only when the missing nodes are known to be
-                    off, else guests can run twice. While it is set nothing recovers by itself, other changes are refused, and QuorumOverridden=True.
-                    It ends by itself at expirationTime.
+                    off, else guests can run twice. While it is set nothing recovers by itself, only lost nodes can be detached, and
+                    QuorumOverridden=True. It ends by itself at expirationTime.
                   properties:
                     expectedVotes:
                       type: integer
