@@ -73,7 +73,7 @@ test("a host that is cut off during its forced removal keeps its vote while it h
   assert.equal(world.recorder.violation, undefined);
 });
 
-test("an override restores the quorum for good, if the host died just as the QDevice was taken out", async () => {
+test("a host that died just as the QDevice was taken out is removed under an override", async () => {
   const { world, api, corosync, time } = await pair();
   for (const { metadata } of api.all(REPLICATION_JOBS)) remove(world, REPLICATION_JOBS, metadata.name);
   await time.runUntil(50_000);
