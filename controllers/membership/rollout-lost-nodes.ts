@@ -11,10 +11,13 @@ export function removeLostNodes(
   desired: Desired,
   { membership }: Observed,
 ): (Step & { readonly config?: CorosyncConfig }) | undefined {
-  const lost = config.nodes.flatMap(({ name, nodeId, votes }) => (votes > 0 && !membership?.has(nodeId) ? name : []));
+  const staysOff = (name: string) => desired.nodes.find((each) => each.name === name)?.leaving?.staysOff;
+  const lost = config.nodes
+    .filter(({ name, nodeId, votes }) => !membership?.has(nodeId) && (votes > 0 || staysOff(name)))
+    .map(({ name }) => name);
   const next = { ...config, nodes: config.nodes.filter(({ name }) => !lost.includes(name)) };
   if (lost.length === 0 || totalVotes(next) < neededVotes(next)) return undefined;
-  const node = lost.find((name) => !desired.nodes.find((each) => each.name === name)?.leaving?.staysOff);
+  const node = lost.find((name) => !staysOff(name));
   if (node === undefined)
     return { step: "Leave", reason: `the cluster continues without ${lost.join(", ")}`, config: next };
   const remedy = `bring it back, or, if it stays off, recover or delete its guests, and apply its ClusterNode with spec.detach: {confirm: ${node}}`;
