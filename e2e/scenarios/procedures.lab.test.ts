@@ -18,12 +18,14 @@ import {
 import { type Scene, sceneOf } from "./scene.ts";
 import { hostOf, installSharedGuest, processOf, untilOnline } from "./shared-guest.ts";
 import { Timeline } from "./timeline.ts";
+import { explainFailures } from "./web1.ts";
 
 const skip = whyNoLab() ?? false;
 const FIRST = ["n1", "n2", "n3"];
 
 describe("membership procedures complete", { skip }, () => {
   const scene = sceneOf("procedures", (lab) => installSharedGuest(lab, undefined, { hosts: FIRST }), { hosts: 4 });
+  explainFailures(() => scene().installed, "clusters,clusternodes");
 
   function withKills(what: string, leastSteps: number, procedure: () => Promise<void>): void {
     it(`${what}, with the controllers killed at every step`, async () => {
@@ -163,6 +165,7 @@ describe("the addresses of the only link change", { skip }, () => {
     await installed.untilRunning("web1", 120_000, "n1");
     return installed;
   });
+  explainFailures(() => scene().installed, "clusternodes,replicationjobs");
   const change = (addresses: Record<string, string>) =>
     Promise.all(Object.entries(addresses).map(([name, address]) => renumber(scene().lab.host(name), address)));
 
@@ -173,7 +176,8 @@ describe("the addresses of the only link change", { skip }, () => {
       assert.notEqual(before, "");
       await work(scene());
       for (const host of lab.hosts) await untilOnline(installed, host);
-      for (const job of ["web1.n2", "web1.n3"]) await installed.replicate(job);
+      // A run that was under way waits up to two minutes for an answer from the old address.
+      for (const job of ["web1.n2", "web1.n3"]) await installed.replicate(job, 150_000);
       assert.deepEqual([await processOf(lab.host("n1")), watch.most], [before, 1]);
     });
   }
