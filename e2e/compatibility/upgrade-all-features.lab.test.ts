@@ -1,4 +1,4 @@
-/** A release with backups, snapshots and mirrors in place, upgraded with the packages of `make dist`. */
+/** A release with a synchronous job, backups, snapshots and mirrors, upgraded with the packages of `make dist`. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { labUp, whyNoLab } from "../lab/index.ts";
@@ -13,13 +13,15 @@ import {
   useAllFeatures,
 } from "../scenarios/all-features.ts";
 import { ProcessWatch } from "../scenarios/twice.ts";
-import { explainFailures } from "../scenarios/web1.ts";
+import { explainFailures, until } from "../scenarios/web1.ts";
 import { checkOut, installRelease, LATEST, makeDist, upgradeToCheckout } from "./release.ts";
 
 /** A volume that was sent in full is a new one, with another GUID or incarnation. */
 const VOLUMES = `zfs list -H -r -o name,guid tank/guests; cd /srv/btrfs; grep -o '"incarnation": *"[^"]*"' vm-*/volume.json | tr -d ' '`;
 
 const commit = process.env.QUORATE_UPGRADE_FROM ?? LATEST;
+/** 0.1.0 has no synchronous jobs. */
+const isSynchronous = commit === LATEST;
 
 describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
   let lab, installed, watch, east, west, released, packages;
@@ -29,6 +31,16 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
     Promise.all([lab.host("n1").output("pgrep", ["qemu-system"]), lab.host("n2").output("pgrep", ["lxc-start"])]);
   const inMachine = async (line, guest = MACHINE) =>
     installed.inGuest(lab.host(await installed.untilRunning(guest, PATIENCE_MS)), guest, line, PATIENCE_MS);
+
+  /** Waits until the machine is in sync. @returns its session's id */
+  async function session() {
+    if (!isSynchronous) return undefined;
+    const inSync = async () => {
+      const { synchronous } = (await installed.guest(MACHINE)).status;
+      return synchronous?.state === "InSync" && synchronous.id;
+    };
+    return until("the machine to be in sync", inSync, PATIENCE_MS);
+  }
 
   async function backUp(site, guestName, name) {
     await site.apply("Backup", name, { guestName, storeName: STORE });
@@ -45,12 +57,14 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
     installed = await installRelease(lab, commit);
     const old = clustersOf(lab, await checkOut(commit));
     await useAllFeatures(installed, old);
+    if (isSynchronous) await installed.patch("replicationpolicy", "gold", { mode: "Synchronous" });
+    await session();
     // In a machine that 0.1.0 started, a pause can hang a busy disk (`mayUseIoThreads`) until the machine has migrated.
     if (commit !== LATEST) await inMachine("killall -STOP witness");
     await inMachine("echo before >/data/note; sync");
     await old.east.quorate(`snapshot create ${MACHINE} before-upgrade`);
     const backups = [await backUp(old.east, MACHINE, "machine"), await backUp(old.east, CONTAINER, "container")];
-    released = { backups, volumes: await volumes(), processes: await processes() };
+    released = { backups, session: await session(), volumes: await volumes(), processes: await processes() };
     ({ east, west } = clustersOf(lab, packages.plugin));
   });
   explainFailures(() => installed, "guests,backups,backupstores,guestmirrors,replicationjobs");
@@ -63,6 +77,7 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
     installed = await upgradeToCheckout(lab, packages);
     await inMachine("echo after >/data/note; sync");
     await untilCopied(east);
+    assert.equal(await session(), released.session);
     assert.deepEqual(await volumes(), released.volumes);
     assert.deepEqual(await processes(), released.processes);
     assert.ok(lab.hosts.every((host) => host.isOn()));
@@ -92,6 +107,17 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
       await east.quorate(`stop ${guest}`);
     }
   });
+
+  if (isSynchronous)
+    it("fails the machine over without a loss", async () => {
+      await session();
+      const { targetNodeName } = (await installed.guest(MACHINE)).status.synchronous;
+      await inMachine("echo last >/data/note; sync");
+      await lab.host("n3").powerOff();
+      await installed.untilRunning(MACHINE, PATIENCE_MS, targetNodeName);
+      assert.match(await inMachine("cat /data/note"), /^last$/m);
+      assert.equal((await east.get("haresource", MACHINE)).status.lastFailover.lossless, true);
+    });
 
   it("promotes both guests at the second site, and never ran one twice", async () => {
     await west.quorate("promote --all");
