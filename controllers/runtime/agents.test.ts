@@ -51,7 +51,6 @@ describe("an agent", () => {
     await seen.pass(60_000);
     assert.deepEqual(seen.ages.read("lab", "n1"), {
       liveness: { state: "Alive" },
-      renewedAtMs: 60_000,
       membership: JSON.parse(report),
     });
   });

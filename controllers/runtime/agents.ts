@@ -27,8 +27,6 @@ export type AgentLiveness =
 
 export interface AgentReport {
   readonly liveness: AgentLiveness;
-  /** When this controller saw the last renewal, by its own clock. Present only if the agent is alive. */
-  readonly renewedAtMs?: number;
   /** The corosync membership that the agent sees. Present only if the agent is alive and not fenced. */
   readonly membership?: NodeMembership;
 }
@@ -89,11 +87,7 @@ export class LeaseAges {
       return { liveness: { state: "Silent", forSeconds, ...(holdsLease && { holdsLease }) } };
     }
     const membership = parseNodeMembership(lease.metadata.annotations?.[MEMBERSHIP_ANNOTATION]);
-    return {
-      liveness: { state: "Alive" },
-      renewedAtMs: changedAtMs,
-      ...(membership === undefined ? {} : { membership }),
-    };
+    return { liveness: { state: "Alive" }, ...(membership === undefined ? {} : { membership }) };
   }
 }
 

@@ -4,5 +4,6 @@
  */
 
 export { CorosyncKey } from "./corosync-key.ts";
+export { readPublished } from "./follow-config.ts";
 export { KeyReport, type KeyStatus } from "./key-report.ts";
 export { Membership } from "./membership.ts";

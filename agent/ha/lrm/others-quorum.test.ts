@@ -19,7 +19,7 @@ async function isReplacedWithin10Seconds(data, changedAtMs = 0) {
     client: { list: async () => ({ items: [lease()] }) },
     caches: {
       cluster: () => ({ spec: { links: [{}] } }),
-      corosyncConfig: () => ({ data }),
+      corosyncConfig: () => ({ metadata: {}, data: { version: "1", "corosync.conf": "totem {\n}\n", ...data } }),
       corosyncConfigChangedAtMs: () => changedAtMs,
     },
     answers: () => true,

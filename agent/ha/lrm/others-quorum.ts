@@ -4,10 +4,10 @@ import {
   MEMBERSHIP_ANNOTATION,
   nodeOfLease,
   parseNodeMembership,
-  WANTED_KEY,
 } from "../../../crds/index.ts";
 import { describeConf, readConf } from "../../../lib/corosync/conf/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../../lib/kube/index.ts";
+import { readPublished } from "../../cluster/membership/index.ts";
 import type { NodeContext } from "../../context.ts";
 import { isReplaced, observePeers, type PeerMembership, type Replacement } from "./step/index.ts";
 
@@ -37,33 +37,23 @@ export class OthersQuorum {
     const { client, namespace, node, clock, answers } = this.#options;
     const { items } = await client.list(LEASES, { namespace });
     this.#known = observePeers(isNewLoss ? undefined : this.#known, peerReportsIn(items, node), clock.elapsedMs());
-    return isReplaced(this.#known, answers(), this.#hasTemporaryLink() || this.#switchesKey());
+    return isReplaced(this.#known, answers(), this.#mayReconnect());
   }
 
-  /**
-   * Whether a key rotation has just reached its second step. Each corosync drops the old key without waiting for the
-   * others, so a slow one is cut off until it reloads.
-   */
-  #switchesKey(): boolean {
-    const { caches, clock } = this.#options;
-    const { version, [WANTED_KEY]: key = "{}" } = caches.corosyncConfig()?.data ?? {};
-    try {
-      if (JSON.parse(key).configVersion !== Number(version)) return false;
-    } catch {
-      return false;
-    }
-    return clock.elapsedMs() - (caches.corosyncConfigChangedAtMs() ?? -Infinity) < KEY_SWITCH_MS;
-  }
-
-  /** Whether the published corosync.conf has a link that the Cluster does not declare. */
-  #hasTemporaryLink(): boolean {
-    const { caches } = this.#options;
+  /** Whether the published configuration may reconnect this host: by a temporary link, or by a key that just changed. */
+  #mayReconnect(): boolean {
+    const { caches, clock, node } = this.#options;
+    const config = caches.corosyncConfig();
+    if (config === undefined) return false;
     const declared = caches.cluster()?.spec.links.map(({ number }, index) => number ?? index);
-    const conf = caches.corosyncConfig()?.data?.["corosync.conf"] ?? "";
+    const ageMs = clock.elapsedMs() - (caches.corosyncConfigChangedAtMs() ?? -Infinity);
     try {
+      const { conf, version, key } = readPublished(config, node, false);
+      // Each corosync drops the old key without waiting for the others, so a slow one is cut off until it reloads.
+      if (key?.configVersion === version && ageMs < KEY_SWITCH_MS) return true;
       return describeConf(readConf(conf)).links.some(({ number }) => declared?.includes(number) === false);
     } catch {
-      // No host loads an invalid file, so none of its links can reconnect this one.
+      // No host loads an invalid configuration.
       return false;
     }
   }
