@@ -134,6 +134,21 @@ test("the survivor stays quorate if a blocked removal is forced in the moment of
   world.finish();
 });
 
+test("a renewal from the time when the change was held does not take the QDevice out", async () => {
+  const { world, corosync, time } = await pairWithoutJobs();
+  const reach = (up) => world.inject({ op: "api.reach", nodes: ["n1"], controllers: false, up });
+  reach(false);
+  await time.runUntil(65_000);
+  change(world, CLUSTER_NODES, "n2", { spec: { votes: 0 } });
+  await time.runUntil(80_000);
+  world.inject({ op: "node.power", node: "n2", on: false });
+  await time.runUntil(80_500);
+  reach(true);
+  await time.runUntil(110_000);
+  assert.equal(corosync.membership("n1").quorate, true);
+  world.finish();
+});
+
 test("a host that died just as the QDevice was taken out is removed under an override", async () => {
   const { world, corosync, time } = await pairWithoutJobs();
   remove(world, CLUSTER_NODES, "n2");

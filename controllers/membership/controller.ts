@@ -22,6 +22,7 @@ import { IN_USE_LABEL, isInUse } from "./in-use.ts";
 import { planMembership, type View } from "./plan.ts";
 import { isPlanValid } from "./plan-cache.ts";
 import { quorumTransition } from "./quorum-events.ts";
+import { dropsQDevice, notRenewed, type Renewals, readRenewals } from "./renewals.ts";
 import { buildView, type MembershipMemory, type ViewFacts } from "./view.ts";
 import { workOf } from "./writes.ts";
 
@@ -42,6 +43,7 @@ export interface MembershipOptions {
 export interface MembershipFacts extends ViewFacts {
   /** The ClusterNodes read directly from the API server, so at least as recent as the cached Cluster. */
   readonly nodes: readonly ClusterNode[];
+  readonly renewals: Renewals;
 }
 
 /** The controller that decides which nodes form a namespace's corosync cluster, and with which configuration. */
@@ -74,6 +76,7 @@ export function membershipController(options: MembershipOptions): Controller<Mem
       addresses: ({ nodes }) => names.resolve(hostNamesOf(nodes)),
       qnetd: () => qnetd.observe(),
       nodes: async ({ namespace }) => (await client.list(CLUSTER_NODES, { namespace })).items,
+      renewals: ({ namespace }) => readRenewals(client, namespace),
     },
     plan: (snapshot, memory, now, facts) => planNamespace(snapshot, memory, now, facts, releaseNamespace),
   };
@@ -115,13 +118,18 @@ export function planNamespace(
   // Read the ClusterNodes uncached before lowering `status.config.longestWatchdogTimeoutSeconds`. A stale one could
   // hide a host's longer watchdog timeout, and that host would be fenced too early.
   if (cached.shortensWatchdog && facts.nodes === undefined) return { needs: ["nodes"] };
-  const plan = cached.shortensWatchdog ? planMembership({ ...view, nodes: facts.nodes ?? nodes }) : cached;
+  if (dropsQDevice(view, cached.decision) && facts.renewals === undefined) return { needs: ["renewals"] };
+  const renewals = facts.renewals && (seen.memory.renewals ?? facts.renewals);
+  const uncached = {
+    ...(facts.nodes && { nodes: facts.nodes }),
+    ...(renewals && { unproven: notRenewed(renewals, facts.renewals) }),
+  };
+  const plan = facts.nodes || renewals ? planMembership({ ...view, ...uncached }) : cached;
 
   const { news, told } = quorumEvents(plan.cluster, view, seen.memory);
   const isStable = plan.decision.step === "Stable" && plan.jobsToRemove.length === 0 && plan.released.length === 0;
   const { rest: _, behind: behindBefore, ...memory } = seen.memory;
   const behind = behindNow(plan.decision, view, behindBefore, now.elapsedMs);
-  const suspendDueMs = plan.decision.step === "SuspendQDevice" ? (memory.suspendDueMs ?? now.elapsedMs) : undefined;
   return {
     work: inOrder(
       label,
@@ -133,7 +141,8 @@ export function planNamespace(
     memory: {
       ...memory,
       ...told,
-      suspendDueMs,
+      // Each attempt to publish needs renewals of its own.
+      renewals: plan.decision.publish === undefined ? renewals : undefined,
       ...(behind === undefined ? {} : { behind }),
       ...(isStable ? { rest: { known, atMs: now.elapsedMs } } : {}),
     },

@@ -87,8 +87,7 @@ function awaitMembers({ step, reason, config }: Change, published: Published, ob
     const why = `the agent of ${deaf.name} is silent, but its corosync is a member and would not load the change; restart the agent, or power the host off`;
     return { step, node: deaf.name, reason: `${reason}: held, because ${why}` };
   }
-  // A host that has just died still counts as a member, and the others may need the QDevice for a majority.
-  if (step === "SuspendQDevice" && members.some(({ name }) => observed.unproven?.has(name)))
+  if (members.some(({ name }) => observed.unproven?.has(name)))
     return { step, reason: `${reason}: checking that all members are alive` };
   return undefined;
 }

@@ -21,11 +21,10 @@ import { awaitsHosts, type View } from "./plan.ts";
 import type { CachedPlan } from "./plan-cache.ts";
 import { readPublished } from "./publication.ts";
 import type { LastQuorumEvent } from "./quorum-events.ts";
+import type { Renewals } from "./renewals.ts";
 import type { Published } from "./rollout-types.ts";
 
 const KEY_TTL_MS = 30_000;
-/** A renewal that arrives this soon after a moment may have been sent before it. */
-const IN_FLIGHT_MS = 1_000;
 
 /** The membership controller's state between reconciles, mostly timers. They restart when the leader changes. */
 export interface MembershipMemory {
@@ -33,8 +32,8 @@ export interface MembershipMemory {
   readonly publishedSinceMs: number;
   /** A live member that has not loaded the latest corosync.conf, and since when. Time spent offline does not count. */
   readonly behind?: { readonly node: string; readonly sinceMs: number };
-  /** Since when the rollout has waited to take the QDevice out. */
-  readonly suspendDueMs?: number | undefined;
+  /** The Leases at the moment when only their renewal was missing to take the QDevice out. */
+  readonly renewals?: Renewals | undefined;
   readonly agentsSinceMs: number | undefined;
   /** Names of the ClusterNodes. */
   readonly declared: string;
@@ -109,7 +108,6 @@ export function buildView(
     clusters.map((cluster) => findCondition(cluster, "TopologySound")?.message).join(),
     now.elapsedMs,
   );
-  const provenAfterMs = (memory.suspendDueMs ?? now.elapsedMs) + IN_FLIGHT_MS;
   const view: View = {
     clusters,
     nodes,
@@ -125,7 +123,6 @@ export function buildView(
     published,
     ...(obstacle === undefined ? {} : { obstacle: { reason: obstacle.reason, message: obstacle.message } }),
     agents,
-    unproven: new Set([...agents].flatMap(([name, { renewedAtMs = 0 }]) => (renewedAtMs > provenAfterMs ? [] : name))),
     resolved: facts.addresses ?? new Map(),
     ...(facts.qnetd === undefined ? {} : { qnetd: facts.qnetd }),
     publishedForMs: now.elapsedMs - memory.publishedSinceMs,
