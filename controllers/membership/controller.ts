@@ -22,7 +22,7 @@ import { IN_USE_LABEL, isInUse } from "./in-use.ts";
 import { planMembership, type View } from "./plan.ts";
 import { isPlanValid } from "./plan-cache.ts";
 import { quorumTransition } from "./quorum-events.ts";
-import { dropsQDevice, notRenewed, type Renewals, readRenewals } from "./renewals.ts";
+import { dropsQDevice, haveRenewed, type Renewals, readRenewals } from "./renewals.ts";
 import { buildView, type MembershipMemory, type ViewFacts } from "./view.ts";
 import { workOf } from "./writes.ts";
 
@@ -118,17 +118,17 @@ export function planNamespace(
   // Read the ClusterNodes uncached before lowering `status.config.longestWatchdogTimeoutSeconds`. A stale one could
   // hide a host's longer watchdog timeout, and that host would be fenced too early.
   if (cached.shortensWatchdog && facts.nodes === undefined) return { needs: ["nodes"] };
-  if (dropsQDevice(view, cached.decision) && facts.renewals === undefined) return { needs: ["renewals"] };
-  const renewals = facts.renewals && (seen.memory.renewals ?? facts.renewals);
-  const uncached = {
-    ...(facts.nodes && { nodes: facts.nodes }),
-    ...(renewals && { unproven: notRenewed(renewals, facts.renewals) }),
-  };
-  const plan = facts.nodes || renewals ? planMembership({ ...view, ...uncached }) : cached;
+  const plan = cached.shortensWatchdog ? planMembership({ ...view, nodes: facts.nodes ?? nodes }) : cached;
+  if (dropsQDevice(view, plan.decision)) {
+    if (facts.renewals === undefined) return { needs: ["renewals"] };
+    const { renewals = facts.renewals } = seen.memory;
+    if (!haveRenewed(view, renewals, facts.renewals))
+      return { work: label, memory: { ...seen.memory, renewals }, requeueAfterMs: REQUEUE_MS };
+  }
 
   const { news, told } = quorumEvents(plan.cluster, view, seen.memory);
   const isStable = plan.decision.step === "Stable" && plan.jobsToRemove.length === 0 && plan.released.length === 0;
-  const { rest: _, behind: behindBefore, ...memory } = seen.memory;
+  const { rest: _, renewals: _renewals, behind: behindBefore, ...memory } = seen.memory;
   const behind = behindNow(plan.decision, view, behindBefore, now.elapsedMs);
   return {
     work: inOrder(
@@ -141,8 +141,6 @@ export function planNamespace(
     memory: {
       ...memory,
       ...told,
-      // Each attempt to publish needs renewals of its own.
-      renewals: plan.decision.publish === undefined ? renewals : undefined,
       ...(behind === undefined ? {} : { behind }),
       ...(isStable ? { rest: { known, atMs: now.elapsedMs } } : {}),
     },

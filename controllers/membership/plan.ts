@@ -55,8 +55,6 @@ export interface View {
   readonly obstacle?: Problem;
   /** Node name -> the state of its agent, from its Lease. */
   readonly agents: ReadonlyMap<string, AgentReport>;
-  /** See `Observed.unproven`. */
-  readonly unproven?: ReadonlySet<string>;
   /** Pairs of hosts that cannot reach each other, although a third host reaches both. */
   readonly disconnectedPairs: readonly LastingPair[];
   /** The IP address of each host name in `ClusterNode.spec.links`. */
@@ -348,7 +346,6 @@ function decide(view: View, cluster: Cluster, { desired }: DesiredOutput, agreem
   return decideRollout(view.published, desired, {
     nodes,
     membership,
-    unproven: view.unproven,
     wasPublished: cluster.status?.config?.version !== undefined,
     publishedForMs: view.publishedForMs,
     behindForMs: view.behindForMs,

@@ -1,6 +1,6 @@
 /**
  * A host that has just died still counts as a member, and the others may need the QDevice for a majority. So the
- * QDevice is taken out only after each member has renewed its Lease once more.
+ * QDevice is taken out only after each agent has renewed its Lease once more.
  */
 import { nodeOfLease } from "../../crds/index.ts";
 import { type KubeApi, LEASES } from "../../lib/kube/index.ts";
@@ -25,6 +25,7 @@ export async function readRenewals(client: Pick<KubeApi, "list">, namespace: str
   );
 }
 
-export function notRenewed(before: Renewals, now: Renewals | undefined): Set<string> {
-  return new Set([...before.keys()].filter((node) => now?.get(node) === before.get(node)));
+/** A dead host postpones the change only until its agent counts as silent. */
+export function haveRenewed({ agents }: View, before: Renewals, now: Renewals): boolean {
+  return [...agents].every(([node, { liveness }]) => liveness.state !== "Alive" || now.get(node) !== before.get(node));
 }

@@ -92,8 +92,6 @@ export interface Observed {
   readonly nodes: ReadonlyMap<string, NodeObserved>;
   /** The corosync node ids of the quorate membership. Undefined unless nodes with a majority of votes report it. */
   readonly membership: ReadonlySet<number> | undefined;
-  /** If the next change takes the QDevice out: the nodes that have not renewed their Leases since it became due. */
-  readonly unproven?: ReadonlySet<string> | undefined;
   /** The Cluster's status shows that it has published a corosync.conf before. */
   readonly wasPublished?: boolean;
   /** How long this controller has seen the published corosync.conf unchanged. */

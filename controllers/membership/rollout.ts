@@ -75,21 +75,14 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
   const key =
     change.config === undefined && change.admitted === undefined && beginRotation(published, desired, observed);
   if (key && (key.publish !== undefined || change.step === "Stable")) return key;
-  return awaitMembers(change, published, observed) ?? apply(published, change);
-}
-
-/** Postpones a change of corosync.conf while a member may be unable to load it. */
-function awaitMembers({ step, reason, config }: Change, published: Published, observed: Observed): Step | undefined {
-  if (config === undefined) return undefined;
-  const members = published.config.nodes.filter(({ nodeId }) => observed.membership?.has(nodeId));
-  const deaf = members.find(({ name }) => !observed.nodes.get(name)?.alive);
-  if (deaf !== undefined) {
+  const deaf = published.config.nodes.find(
+    ({ nodeId, name }) => observed.membership?.has(nodeId) && !observed.nodes.get(name)?.alive,
+  );
+  if (change.config !== undefined && deaf !== undefined) {
     const why = `the agent of ${deaf.name} is silent, but its corosync is a member and would not load the change; restart the agent, or power the host off`;
-    return { step, node: deaf.name, reason: `${reason}: held, because ${why}` };
+    return { step: change.step, node: deaf.name, reason: `${change.reason}: held, because ${why}` };
   }
-  if (members.some(({ name }) => observed.unproven?.has(name)))
-    return { step, reason: `${reason}: checking that all members are alive` };
-  return undefined;
+  return apply(published, change);
 }
 
 function apply(published: Published, { step, reason, node, admitted, config, addedLinks }: Change): Decision {

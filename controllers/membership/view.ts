@@ -32,8 +32,8 @@ export interface MembershipMemory {
   readonly publishedSinceMs: number;
   /** A live member that has not loaded the latest corosync.conf, and since when. Time spent offline does not count. */
   readonly behind?: { readonly node: string; readonly sinceMs: number };
-  /** The Leases at the moment when only their renewal was missing to take the QDevice out. */
-  readonly renewals?: Renewals | undefined;
+  /** The Leases when the plan first took the QDevice out. Kept only while it waits for their renewal. */
+  readonly renewals?: Renewals;
   readonly agentsSinceMs: number | undefined;
   /** Names of the ClusterNodes. */
   readonly declared: string;
