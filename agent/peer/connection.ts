@@ -44,10 +44,11 @@ export class Connection {
     await this.#write(frame);
   }
 
-  /** Sends heartbeat frames until the returned function is called. */
-  keepAlive(): () => void {
+  /** Sends heartbeat frames until the returned function is called, for at most `forMs`. */
+  keepAlive(forMs = Number.POSITIVE_INFINITY): () => void {
+    let left = forMs / ALIVE_EVERY_MS;
     const timer = setInterval(() => {
-      if (this.#socket.writable) this.#socket.write(aliveFrame);
+      if (this.#socket.writable && left-- > 0) this.#socket.write(aliveFrame);
     }, ALIVE_EVERY_MS);
     return () => clearInterval(timer);
   }

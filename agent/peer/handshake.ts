@@ -19,12 +19,17 @@ export function answerToHello(message: unknown, known: WireFormats<unknown>): un
   const hello = helloOf(known);
   const { version, op, speaks } = (message ?? {}) as Partial<Record<keyof typeof hello, unknown>>;
   if (version !== hello.version || op !== hello.op) return undefined;
-  return speaks === undefined ? "pong" : { speaks: hello.speaks, stays: true };
+  return speaks === undefined ? "pong" : { speaks: hello.speaks, stays: true, heartbeat: true };
 }
 
 /** Whether the server accepts several requests per connection. Older releases close it after the first. */
 export function supportsReuse(answer: unknown): boolean {
   return Object.hasOwn(answer ?? {}, "stays");
+}
+
+/** Whether the server sends heartbeats while it works on a request. */
+export function sendsHeartbeats(answer: unknown): boolean {
+  return Object.hasOwn(answer ?? {}, "heartbeat");
 }
 
 /** Whether the server predates version negotiation, in which case it has closed the connection after replying. */

@@ -25,10 +25,27 @@ export {
   messageFrame,
   protocolError,
 } from "./frames.ts";
-export { answerToHello, commonWireFormat, helloOf, isOldAnswer, supportsReuse, wireFormatOf } from "./handshake.ts";
+export {
+  answerToHello,
+  commonWireFormat,
+  helloOf,
+  isOldAnswer,
+  sendsHeartbeats,
+  supportsReuse,
+  wireFormatOf,
+} from "./handshake.ts";
 export { commonName, peerNode, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 export { Listeners } from "./listeners.ts";
-export { ALIVE_EVERY_MS, DEFAULT_PORT, IDLE_MS, messageIn, refusal, resultIn, SILENCE_MS } from "./messages.ts";
+export {
+  ALIVE_EVERY_MS,
+  ANSWER_WITHIN_MS,
+  DEFAULT_PORT,
+  IDLE_MS,
+  messageIn,
+  refusal,
+  resultIn,
+  SILENCE_MS,
+} from "./messages.ts";
 export { type MigrationRequest, type Move, type Needs, parseMigrationRequest } from "./migration-messages.ts";
 export {
   callBackRequest,

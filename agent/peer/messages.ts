@@ -2,9 +2,11 @@ import { classify, type ErrorClass, QuorateError } from "../../lib/errors.ts";
 import { optional, record, text } from "../runtime/index.ts";
 import type { Frame } from "./frames.ts";
 
-/** The heartbeat interval of both sides during a stream. A connection is lost after `SILENCE_MS` without a frame. */
+/** The heartbeat interval of both sides during a stream or a request. A connection is lost after `SILENCE_MS` without a frame. */
 export const ALIVE_EVERY_MS = 5_000;
 export const SILENCE_MS = 30_000;
+/** The time limit of a request other than a stream, for a target whose pool hangs. */
+export const ANSWER_WITHIN_MS = 120_000;
 
 /** How long the server keeps a connection open for a further request. */
 export const IDLE_MS = 60_000;

@@ -160,6 +160,9 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
       assert.ok(![before, ""].includes(await ended()), `no connection to ${address}`);
     };
     await goesTo(to.address(1));
+    await installed.patch("replicationjob", JOB, { runNow: "interrupted" });
+    const open = () => from.output("ss", ["-Htn", "state", "established", "dst", `${to.address(1)}:8472`]);
+    await waitFor(async () => (await open()) !== "", 30_000, "a run to interrupt", { intervalMs: 20 });
     await to.cut({ link: 1 });
     await goesTo(to.address(0));
     await to.heal();

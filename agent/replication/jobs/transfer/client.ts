@@ -4,6 +4,7 @@ import { type Clock, systemClock } from "../../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
 import type { Compression, Limit } from "../../../peer/index.ts";
 import {
+  ANSWER_WITHIN_MS,
   type Channel,
   type ChannelRequest,
   Connection,
@@ -21,6 +22,8 @@ import {
   type Request,
   type Result,
   resultIn,
+  SILENCE_MS,
+  sendsHeartbeats,
   supportsReuse,
   TLS_SETTINGS,
   type TlsIdentity,
@@ -35,7 +38,6 @@ import { sendStream, sendUnencrypted } from "./send.ts";
 
 const CONNECT_WITHIN_MS = 10_000;
 const NEXT_ADDRESS_AFTER_MS = 1_000;
-const ANSWER_WITHIN_MS = 120_000;
 const FINISH_WITHIN_MS = 1_000;
 
 export interface TransferPeer {
@@ -73,6 +75,8 @@ export class TransferClient implements ReplicationTarget {
   readonly #clock: Clock;
   /** Whether the other agent is too old to negotiate a protocol version. Version 1 still works after its upgrade. */
   #isOld = false;
+  /** How long the other agent may be silent before it answers a request. */
+  #silenceMs = ANSWER_WITHIN_MS;
   /** Cached, because creating a TLS context costs as much as a handshake. */
   #secureContext: SecureContext | undefined;
   #sessions = 0;
@@ -193,7 +197,7 @@ export class TransferClient implements ReplicationTarget {
   }
 
   async #answer(connection: Connection): Promise<unknown> {
-    const frame = await connection.reader.next(ANSWER_WITHIN_MS);
+    const frame = await connection.reader.next(this.#silenceMs);
     if (frame.type === "message") return resultIn(frame.value);
     throw new QuorateError("ProtocolError", `node "${this.#peer.node}" answered with a stream`);
   }
@@ -216,6 +220,7 @@ export class TransferClient implements ReplicationTarget {
         const answer = await this.#answer(connection);
         wireFormat = commonWireFormat(this.#peer.node, answer, WIRE_FORMATS);
         mayStay = supportsReuse(answer);
+        this.#silenceMs = sendsHeartbeats(answer) ? SILENCE_MS : ANSWER_WITHIN_MS;
         this.#isOld = isOldAnswer(answer);
         if (this.#isOld) {
           connection.destroy();

@@ -1,6 +1,7 @@
 import { createServer, type TLSSocket } from "node:tls";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
 import {
+  ANSWER_WITHIN_MS,
   answerToHello,
   asksForChannel,
   type ChannelHandler,
@@ -17,6 +18,7 @@ import {
   type Result,
   refusal,
   SHUTDOWN_CHANNEL,
+  SILENCE_MS,
   serveChannel,
   TLS_SETTINGS,
   type TlsIdentity,
@@ -143,8 +145,10 @@ async function serve(
     if (asksForChannel(message))
       return await serveChannel(message, { peer, connection, plain: streams.plain }, options.channels?.());
     await serveRequests(connection, message, async (request) => {
+      // With heartbeats, the client can distinguish a slow request from a lost link, and retry over another.
+      using _heartbeat = { [Symbol.dispose]: connection.keepAlive(ANSWER_WITHIN_MS - SILENCE_MS) };
       await requireMember(options, peer);
-      return answer(request, peer, connection, options, streams);
+      return await answer(request, peer, connection, options, streams);
     });
   } catch (error) {
     const { reason, message } = classify(error);

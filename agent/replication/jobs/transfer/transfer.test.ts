@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, afterEach, before, beforeEach, describe, test } from "node:test";
-import { connect } from "node:tls";
+import { connect, TLSSocket } from "node:tls";
 import { systemClock } from "../../../../lib/clock.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
 import { until } from "../../../../lib/kube/testing/until.ts";
@@ -504,6 +504,27 @@ describe("a cut connection", () => {
     assert.deepEqual(storage.calls, ["begin full", "discard"]);
     assert.deepEqual(childrenOf("cat"), []);
     cut.close();
+  });
+
+  test("a slow request gets heartbeats, and fails after 30 s without one", async (t) => {
+    const { promise: asked, resolve } = Promise.withResolvers<void>();
+    const answer = Promise.withResolvers<Verdict>();
+    mayList = () => {
+      resolve();
+      return answer.promise;
+    };
+    t.mock.timers.enable({ apis: ["setInterval"] });
+    const reads = t.mock.method(FrameReader.prototype, "next");
+    const writes = t.mock.method(TLSSocket.prototype, "write");
+    const described = clientOf(n1).describe([volume]);
+    await asked;
+    t.mock.timers.tick(600_000);
+    answer.resolve({ allowed: true });
+    await described;
+    const heartbeats = writes.mock.calls.filter(({ arguments: [bytes] }) => bytes[0] === FrameType.Alive);
+    const limits = reads.mock.calls.map(({ arguments: [ms] }) => ms);
+    // The last heartbeat comes after 90 s, so a request to a hung pool fails after two minutes.
+    assert.deepEqual([heartbeats.length, limits.includes(30_000)], [90 / 5, true]);
   });
 
   test("nobody listens: unreachable, at once", async () => {
