@@ -2,14 +2,17 @@ import { classify, type ErrorClass, QuorateError } from "../../lib/errors.ts";
 import { optional, record, text } from "../runtime/index.ts";
 import type { Frame } from "./frames.ts";
 
-/** The heartbeat interval of both sides during a stream or a request. A connection is lost after `SILENCE_MS` without a frame. */
+/** The heartbeat interval during a stream or a request. A connection is lost after `SILENCE_MS` without a frame. */
 export const ALIVE_EVERY_MS = 5_000;
 export const SILENCE_MS = 30_000;
 /** The time limit of a request other than a stream, for a target whose pool hangs. */
 export const ANSWER_WITHIN_MS = 120_000;
 
-/** How long the server keeps a connection open for a further request. */
-export const IDLE_MS = 60_000;
+/**
+ * How long the server keeps a connection open for a further request. It must not outwait the client, or a request that
+ * a failed link has delayed could be executed after its retry.
+ */
+export const IDLE_MS = SILENCE_MS;
 
 /** The TCP port of an agent's transfer server. */
 export const DEFAULT_PORT = 8472;
