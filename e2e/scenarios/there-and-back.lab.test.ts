@@ -180,6 +180,8 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
     await installed.untilRunning("web1", 120_000, "n1");
     const ended = await Promise.all(lab.hosts.map((host) => host.output("ss", ["-Htn", "state", "all"])));
     assert.match(ended.join(), /10\.6\.1\.1:8473/);
-    for (const [disk, { records }] of kept) assert.deepEqual(await recordsIn(lab.host("n1"), disk), records);
+    // The target resumes the guest before it moves the received disks into place.
+    for (const [disk, { records }] of kept)
+      assert.deepEqual(await waitFor(() => recordsIn(lab.host("n1"), disk), 30_000, disk), records);
   });
 });
