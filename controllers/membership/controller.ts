@@ -119,11 +119,12 @@ export function planNamespace(
   // hide a host's longer watchdog timeout, and that host would be fenced too early.
   if (cached.shortensWatchdog && facts.nodes === undefined) return { needs: ["nodes"] };
   const plan = cached.shortensWatchdog ? planMembership({ ...view, nodes: facts.nodes ?? nodes }) : cached;
+  const always = inOrder(label, ...disconnectionEvents(plan.cluster, view));
   if (dropsQDevice(view, plan.decision)) {
     if (facts.renewals === undefined) return { needs: ["renewals"] };
     const { renewals = facts.renewals } = seen.memory;
     if (!haveRenewed(view, renewals, facts.renewals))
-      return { work: label, memory: { ...seen.memory, renewals }, requeueAfterMs: REQUEUE_MS };
+      return { work: always, memory: { ...seen.memory, renewals }, requeueAfterMs: REQUEUE_MS };
   }
 
   const { news, told } = quorumEvents(plan.cluster, view, seen.memory);
@@ -131,12 +132,7 @@ export function planNamespace(
   const { rest: _, renewals: _renewals, behind: behindBefore, ...memory } = seen.memory;
   const behind = behindNow(plan.decision, view, behindBefore, now.elapsedMs);
   return {
-    work: inOrder(
-      label,
-      news,
-      ...disconnectionEvents(plan.cluster, view),
-      workOf(view, plan, { namespace, releaseNamespace, config }),
-    ),
+    work: inOrder(always, news, workOf(view, plan, { namespace, releaseNamespace, config })),
     // Remember the inputs of a stable membership (`rest`), so that later reconciles skip planning until they change.
     memory: {
       ...memory,

@@ -51,7 +51,7 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
     return publishing("Formed", "the cluster is quorate for the first time", { ...published, formed: true });
   if (desired.override !== undefined) {
     const removal = inSync === undefined ? removeLostNodes(published.config, desired, observed) : undefined;
-    if (removal?.config !== undefined) return apply(published, removal);
+    if (removal?.config !== undefined) return apply(published, removal, observed);
     return {
       step: "Overridden",
       reason: "no other change is made while spec.quorumOverride is active, except that all lost nodes can be detached",
@@ -75,17 +75,21 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
   const key =
     change.config === undefined && change.admitted === undefined && beginRotation(published, desired, observed);
   if (key && (key.publish !== undefined || change.step === "Stable")) return key;
+  return apply(published, change, observed);
+}
+
+function apply(
+  published: Published,
+  { step, reason, node, admitted, config, addedLinks }: Change,
+  observed: Observed,
+): Decision {
   const deaf = published.config.nodes.find(
     ({ nodeId, name }) => observed.membership?.has(nodeId) && !observed.nodes.get(name)?.alive,
   );
-  if (change.config !== undefined && deaf !== undefined) {
+  if (config !== undefined && deaf !== undefined) {
     const why = `the agent of ${deaf.name} is silent, but its corosync is a member and would not load the change; restart the agent, or power the host off`;
-    return { step: change.step, node: deaf.name, reason: `${change.reason}: held, because ${why}` };
+    return { step, node: deaf.name, reason: `${reason}: held, because ${why}` };
   }
-  return apply(published, change);
-}
-
-function apply(published: Published, { step, reason, node, admitted, config, addedLinks }: Change): Decision {
   if (admitted !== undefined) return publishing(step, reason, { ...published, admitted }, node);
   if (config !== undefined)
     return publishing(step, reason, publishNext(published, normalize(config), addedLinks), node);
