@@ -143,6 +143,8 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     assert.match(report.cluster.outOfDate ?? "", /out of date/);
     assert.match(showStatus(report, NOW, plain), /^cluster .*\nshutdown {2}complete/);
     assert.match(showStatus(report, NOW, plain, true), /^WARNING/);
+    const waiting = { ...report, cluster: { ...report.cluster, rollout: { step: "WaitForQuorum" } } };
+    assert.doesNotMatch(showStatus(waiting, NOW, plain), /rollout/);
     assert.match(statusOf({ ...view, cluster }, plain), /^WARNING/, "guests were last reported as running");
   });
 

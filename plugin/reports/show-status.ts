@@ -46,7 +46,7 @@ function clusterFacts(cluster: ClusterReport, { colours }: Style): string {
   }
   if (transport !== undefined)
     lines.push(["transport", `${transport.name}, encrypted (${transport.cipher}, ${transport.hash})`]);
-  if (rollout !== undefined) {
+  if (rollout !== undefined && cluster.shutdown === undefined) {
     const place = rollout.nodeName === undefined ? "" : ` on ${rollout.nodeName}`;
     const why = rollout.reason === undefined ? "" : `: ${rollout.reason}`;
     lines.push(["rollout", colours.warn(`${rollout.step}${place}${why}`)]);
