@@ -52,12 +52,16 @@ export async function controllerMetrics({ lab }: Scene): Promise<string> {
 }
 
 /** After a step that failed, prints the objects of these kinds and the end of the logs. */
-export function explainFailures(installed: () => Installed, kinds: string): void {
+export function explainFailures(installed: () => Installed, kinds: string, readLogs = podLogs): void {
   afterEach(async (t) => {
     if (!("passed" in t) || t.passed) return;
     if ("error" in t) console.log(`FAILED: ${t.error}`);
-    const logs = ["logs", "-n", "quorate-system", "-l", "app.kubernetes.io/name=quorate", "--tail=25", "--prefix"];
-    console.log(`${t.name}:\n${await installed().kubectl(["get", kinds, "-o", "yaml"]).catch(String)}`);
-    console.log(await installed().lab.kubectl(logs).catch(String));
+    const { lab } = installed();
+    console.log(`${t.name}:\n${await lab.kubectl(["get", kinds, "-A", "-o", "yaml"]).catch(String)}`);
+    console.log(await readLogs(lab).catch(String));
   });
+}
+
+function podLogs(lab: Lab): Promise<string> {
+  return lab.kubectl(["logs", "-n", "quorate-system", "-l", "app.kubernetes.io/name=quorate", "--tail=25", "--prefix"]);
 }

@@ -11,7 +11,7 @@ import { Installed, NAMESPACE } from "../../lab/installed/index.ts";
 import { Administrator, createCluster, createStore, HOSTS, STORE } from "../all-features.ts";
 import { STORAGES } from "../lab-volume.ts";
 import { explainFailures } from "../web1.ts";
-import { installAgent, installControllers } from "./install.ts";
+import { installAgent, installControllers, lastLogs } from "./install.ts";
 
 export const PATIENCE_MS = 480_000;
 const KEY_FILE = "/etc/zfs/guests.key";
@@ -84,7 +84,11 @@ export function ownCluster(): () => OwnCluster {
     await install(cluster());
   });
   beforeEach(() => cluster().powerOn());
-  explainFailures(() => cluster().installed, "guests,haresources,replicationjobs,migrations");
+  explainFailures(
+    () => cluster().installed,
+    "clusters,clusternodes,guests,haresources,replicationjobs,migrations",
+    lastLogs,
+  );
   after(() => (name === undefined ? lab?.down() : undefined));
   return cluster;
 }

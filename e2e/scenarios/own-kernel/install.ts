@@ -11,6 +11,7 @@ import { ensureBinaries } from "../../tools/index.ts";
 
 const CHECKOUT = resolve(import.meta.dirname, "../../..");
 const SYSTEM = "--namespace=quorate-system";
+const CONTROLLERS_LOG = "controllers.log";
 const PATIENT = { timeoutMs: 300_000 };
 
 const INSTALL_AGENT = `cp -rT --remove-destination /srv/shared/program /usr/lib/quorate
@@ -42,7 +43,7 @@ export async function installControllers(lab: Lab): Promise<void> {
   // The loop ends with the lab.
   const loop = 'while :; do "$@"; sleep 1; done';
   const command = [join(program, "bin/quorate"), "controllers", `--kubeconfig=${kubeconfig}`];
-  const log = join(lab.shared, "controllers.log");
+  const log = join(lab.shared, CONTROLLERS_LOG);
   await lab.run("setsid", ["--fork", "sh", "-c", `exec </dev/null >>"$0" 2>&1; ${loop}`, log, ...command]);
 }
 
@@ -53,4 +54,11 @@ export async function installAgent(lab: Lab, host: string, namespace = NAMESPACE
   rmSync(join(lab.shared, `${host}.kubeconfig`), { force: true });
   await run([join(CHECKOUT, "bin/kubectl-quorate"), ...args], { ...PATIENT, cwd: lab.shared });
   await lab.host(host).run("sh", ["-ec", INSTALL_AGENT, host], PATIENT);
+}
+
+/** The end of the logs of the controllers and of each agent. */
+export async function lastLogs(lab: Lab): Promise<string> {
+  const controllers = readFileSync(join(lab.shared, CONTROLLERS_LOG), "utf8").split("\n").slice(-40);
+  const agents = lab.hosts.map((host) => host.output("journalctl", ["-u", "quorate-agent", "-n", "40"]).catch(String));
+  return [...controllers, ...(await Promise.all(agents))].join("\n");
 }
