@@ -20,8 +20,8 @@ import { checkOut, installRelease, LATEST, makeDist, upgradeToCheckout } from ".
 const VOLUMES = `zfs list -H -r -o name,guid tank/guests; cd /srv/btrfs; grep -o '"incarnation": *"[^"]*"' vm-*/volume.json | tr -d ' '`;
 
 const commit = process.env.QUORATE_UPGRADE_FROM ?? LATEST;
-/** 0.1.0 has no synchronous jobs. */
-const isSynchronous = commit === LATEST;
+/** Earlier releases have no synchronous jobs. */
+const isLatest = commit === LATEST;
 
 describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
   let lab, installed, watch, east, west, released, packages;
@@ -34,7 +34,7 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
 
   /** Waits until the machine is in sync. @returns its session's id */
   async function session() {
-    if (!isSynchronous) return undefined;
+    if (!isLatest) return undefined;
     const inSync = async () => {
       const { synchronous } = (await installed.guest(MACHINE)).status;
       return synchronous?.state === "InSync" && synchronous.id;
@@ -57,10 +57,10 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
     installed = await installRelease(lab, commit);
     const old = clustersOf(lab, await checkOut(commit));
     await useAllFeatures(installed, old);
-    if (isSynchronous) await installed.patch("replicationpolicy", "gold", { mode: "Synchronous" });
+    if (isLatest) await installed.patch("replicationpolicy", "gold", { mode: "Synchronous" });
     await session();
     // In a machine that 0.1.0 started, a pause can hang a busy disk (`mayUseIoThreads`) until the machine has migrated.
-    if (commit !== LATEST) await inMachine("killall -STOP witness");
+    if (!isLatest) await inMachine("killall -STOP witness");
     await inMachine("echo before >/data/note; sync");
     await old.east.quorate(`snapshot create ${MACHINE} before-upgrade`);
     const backups = [await backUp(old.east, MACHINE, "machine"), await backUp(old.east, CONTAINER, "container")];
@@ -108,7 +108,7 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
     }
   });
 
-  if (isSynchronous)
+  if (isLatest)
     it("fails the machine over without a loss", async () => {
       await session();
       const { targetNodeName } = (await installed.guest(MACHINE)).status.synchronous;

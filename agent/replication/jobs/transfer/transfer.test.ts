@@ -506,7 +506,7 @@ describe("a cut connection", () => {
     cut.close();
   });
 
-  test("a slow request gets heartbeats, and fails after 30 s without one", async (t) => {
+  test("a slow request gets heartbeats for 90 s, and its client limits each silence to 30 s", async (t) => {
     const { promise: asked, resolve } = Promise.withResolvers<void>();
     const answer = Promise.withResolvers<Verdict>();
     mayList = () => {
