@@ -108,6 +108,8 @@ export class MirrorRules {
     const isUnplanned = openPromotions(cluster).some(
       ({ spec }) => spec.type === "Unplanned" && spec.guestNames?.includes(name),
     );
+    // A Promotion that precedes the controllers' start takes effect between two periodic checks.
+    if (isUnplanned) this.check();
     if (isUnplanned && waitsForPeer(before) && !waitsForPeer(after)) this.#released.set(name, cluster);
     if (phase === before?.status?.phase && epoch === before?.status?.epoch) return;
     if (this.#released.get(name) === cluster) this.#released.delete(name);
