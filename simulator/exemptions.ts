@@ -197,6 +197,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/replication.md#remove-a-job",
     applies: ({ details }) => Number(details.otherLostMsAgo) < KNOWN_MS,
   },
+  "recovery-point-lost": {
+    rules: /^data\.last-holder-removed/,
+    because: "a user's restore replaced these writes, and their recovery point was lost with its pool",
+    see: "reference/ha.md#recovery-points",
+    applies: ({ details }) => details.wasReplaced === true,
+  },
   "write-unflushed": {
     rules: /^data\.last-holder-removed/,
     because: "only one write is gone, which the guest had not flushed when this synchronous target lost power",

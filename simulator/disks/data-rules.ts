@@ -43,7 +43,8 @@ import type { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
 import { LastRuns } from "./last-runs.ts";
 import type { Pool } from "./pool.ts";
-import { type Content, includes, missingSpan, numberOf } from "./records.ts";
+import { type Content, missingSpan, numberOf } from "./records.ts";
+import { Removals } from "./removals.ts";
 import { ShownLosses } from "./shown-losses.ts";
 import { TrueReports } from "./true-reports.ts";
 
@@ -81,12 +82,13 @@ export class DataRules implements DiskObserver {
   readonly #ends = new Map<Writer, End>();
   /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
   readonly #down = new Map<Writer, { readonly downSince: number; since: number; circumstances: string }>();
-  readonly #lost: { readonly at: number; readonly volume: string; readonly contents: readonly Content[] }[] = [];
+  readonly #removals: Removals;
 
   constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
     this.#judge = judge;
     this.#sync = new SyncRules(world, judge);
+    this.#removals = new Removals(world);
     this.health = health;
     this.#runs = new LastRuns(world, health);
     this.losses = new ShownLosses(world, health, judge);
@@ -247,28 +249,11 @@ export class DataRules implements DiskObserver {
   }
 
   loses(pool: Pool): void {
-    if (pool.state === "Missing") return;
-    for (const [volume, { id }] of pool.volumes)
-      this.#lost.push({ at: this.#world.time.now, volume, contents: pool.contents(id) });
+    this.#removals.loses(pool);
   }
 
   removed(node: string, id: VolumeId, contents: readonly Content[]): void {
-    const { disks, time } = this.#world;
-    const volume = volumeName(id);
-    const left = [
-      ...disks.pools.flatMap((pool) => (pool.state === "Missing" ? [] : pool.contents(id))),
-      ...(disks.discarded.get(volume) ?? []),
-    ];
-    const isKept = (content: Content) => numberOf(content) === 0 || left.some((other) => includes(other, content));
-    const isUnflushed = (content: Content) => disks.sync.droppedOn.get(content) === node && isKept(content?.previous);
-    const missing = contents.filter((content) => !isKept(content));
-    const gone = missing.find((content) => !isUnflushed(content)) ?? missing[0];
-    const lost = this.#lost.findLast(
-      (each) => each.volume === volume && each.contents.some((had) => includes(had, gone)),
-    );
-    const otherLostMsAgo = lost && time.now - lost.at;
-    const shown = gone && { node, record: gone.number, otherLostMsAgo, isUnflushed: isUnflushed(gone) };
-    this.#judge.check("data.last-holder-removed", volume, shown);
+    this.#judge.check("data.last-holder-removed", volumeName(id), this.#removals.lostWrite(node, id, contents));
   }
 
   /** Whether no healthy node has data that the guest may start from without a user's consent. */
