@@ -94,3 +94,10 @@ test("only a host that wrote after it was lost excuses an understated loss", () 
   const excuses = (cutOffMs: number) => applies({ details: { excessMs: 5000, cutOffMs }, world: { recoveryBound: 0 } });
   assert.deepEqual([0, 4000, 5000].map(excuses), [false, false, true]);
 });
+
+test("a broken watchdog excuses only the writes after the loss of its host", () => {
+  const { applies } = EXEMPTIONS["written-without-reset"];
+  const excuses = (cutOffMs, hadBrokenWatchdog) =>
+    applies({ details: { excessMs: 30_000, cutOffMs, hadBrokenWatchdog } });
+  assert.deepEqual([excuses(30_000, true), excuses(29_000, true), excuses(30_000, false)], [true, false, false]);
+});

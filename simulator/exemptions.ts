@@ -110,6 +110,14 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: ({ details: { excessMs, cutOffMs }, world }) =>
       Number(excessMs) <= Math.min(Number(cutOffMs), Math.max(20_000, world.recoveryBound)),
   },
+  "written-without-reset": {
+    rules: /^data\.(too-old|loss-not-shown)/,
+    because: "the watchdog of its lost host did not fire, so the guest wrote until that host was powered off",
+    see: "concepts/fencing.md#assumptions",
+    isHarmful: true,
+    applies: ({ details: { excessMs, cutOffMs, hadBrokenWatchdog } }) =>
+      hadBrokenWatchdog === true && Number(excessMs) <= Number(cutOffMs),
+  },
   "no-usable-data": {
     rules: /^guest\.(not-running|in-error)/,
     because: "no healthy host has data that the guest may start from without consent",

@@ -127,7 +127,7 @@ export class DataRules implements DiskObserver {
     const { name, newest } = guest;
     const { content } = this.#world.disks.opened(name, node).startable(guest.volumes) ?? {};
     const lostMs = missingSpan(content, newest);
-    const cutOffMs = this.#runs.cutOffMs(guest);
+    const late = this.#runs.lateWrites(guest);
     this.#runs.begin(guest, node);
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.start", { subject: name, ...shown });
@@ -142,13 +142,13 @@ export class DataRules implements DiskObserver {
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
     const excessMs = resource?.guest === undefined ? lostMs - limitMs(resource) : undefined;
     const isTooOld = excessMs === undefined || (!isAccepted && excessMs > 0);
-    this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs, excessMs, cutOffMs });
+    this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs, excessMs, ...late });
     if (!isLoss) return;
     if (this.#pauses(guest) && !isAccepted) this.#sync.losesWithPause(guest, node, content);
     this.#sync.loses(guest, node, content);
     // Record the data loss that the HAResource's `status.lastFailover` must report. That field shows only the age of
     // the copy that the guest started from, so expect no more, even if older writes were lost too.
-    this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)), cutOffMs);
+    this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)), late);
   }
 
   wrote(guest: Writer, node: string): void {

@@ -9,8 +9,16 @@ interface Run {
   readonly startedAt: number;
   /** When the guest last ran on a host that the controllers could see as online. */
   onlineAt: number;
+  hadBrokenWatchdog?: boolean | undefined;
   /** By node: the last write of this run that it received in a snapshot while the guest ran. */
   readonly copies: Map<string, DataRecord>;
+}
+
+/** How a guest kept writing after its host was lost. */
+export interface LateWrites {
+  /** For how long. Zero after a power cut. */
+  readonly cutOffMs: number;
+  readonly hadBrokenWatchdog: boolean;
 }
 
 /** What can be known about the age of data after a guest's last run. Times are virtual milliseconds. */
@@ -31,9 +39,10 @@ export class LastRuns {
 
   /** Call it after each write of the guest. */
   wrote(guest: Writer, node: string): void {
-    const { disks, names, time } = this.#world;
+    const { disks, names, nodes, time } = this.#world;
     const run = this.#runs.get(guest);
     if (run?.node !== node) return;
+    run.hadBrokenWatchdog = nodes.get(node)?.device.brokeInThisBoot;
     // The controllers can miss a short return of the host.
     if (this.#health.isOnline(node, Math.min(KNOWN_MS, time.now - run.onlineAt))) run.onlineAt = time.now;
     for (const other of names.filter((name) => name !== node)) {
@@ -42,9 +51,9 @@ export class LastRuns {
     }
   }
 
-  /** For how long the guest kept writing after its host was lost. Zero after a power cut. */
-  cutOffMs(guest: Writer): number {
-    return Math.max(0, (guest.newest?.at ?? 0) - (this.#runs.get(guest)?.onlineAt ?? 0));
+  lateWrites(guest: Writer): LateWrites {
+    const { onlineAt = 0, hadBrokenWatchdog = false } = this.#runs.get(guest) ?? {};
+    return { cutOffMs: Math.max(0, (guest.newest?.at ?? 0) - onlineAt), hadBrokenWatchdog };
   }
 
   /**

@@ -5,12 +5,12 @@ import { erasesStatus, KNOWN_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 import type { Health } from "./health.ts";
+import type { LateWrites } from "./last-runs.ts";
 
 interface Loss {
   readonly node: string;
   readonly lostMs: number;
-  /** For how long the guest kept writing after its host was lost. */
-  readonly cutOffMs: number;
+  readonly late: LateWrites;
   /** When the guest started from older data, in virtual milliseconds. */
   readonly at: number;
   /** How many scenario operations had been injected when the guest started from older data. */
@@ -36,11 +36,11 @@ export class ShownLosses {
     return this.#open.size === 0;
   }
 
-  add(guest: string, node: string, lostMs: number, cutOffMs: number): void {
+  add(guest: string, node: string, lostMs: number, late: LateWrites): void {
     const previous = this.#open.get(guest);
     if (previous !== undefined) this.#close(guest, previous, true);
     const earlier = this.#failover(guest)?.startTime;
-    this.#open.set(guest, { node, lostMs, cutOffMs, at: this.#world.time.now, ops: this.#judge.ops.length, earlier });
+    this.#open.set(guest, { node, lostMs, late, at: this.#world.time.now, ops: this.#judge.ops.length, earlier });
   }
 
   /** Compares actual data losses with those that HAResources report. Call it every simulated second. */
@@ -55,18 +55,14 @@ export class ShownLosses {
     }
   }
 
-  #close(guest: string, { node, lostMs, cutOffMs }: Loss, isReplaced: boolean): void {
+  #close(guest: string, { node, lostMs, late }: Loss, isReplaced: boolean): void {
     this.#open.delete(guest);
     const failover = this.#failover(guest);
     const shown = failover?.targetNodeName === node ? failover.ageOfDataSeconds : undefined;
     // The status counts whole seconds.
     const excessMs = failover && lostMs - (shown ?? 0) * 1000;
     const isHidden = excessMs === undefined || excessMs > 1000;
-    this.#judge.check(
-      "data.loss-not-shown",
-      guest,
-      isHidden && { node, lostMs, shown, excessMs, cutOffMs, isReplaced },
-    );
+    this.#judge.check("data.loss-not-shown", guest, isHidden && { node, lostMs, shown, excessMs, ...late, isReplaced });
   }
 
   #failover(name: string): Failover | undefined {
