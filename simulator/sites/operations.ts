@@ -49,7 +49,7 @@ export function operate(op: Op, sites: Sites): void {
   const cluster = clusterFor(op, sites);
   const operation = Object.hasOwn(OPERATIONS, op.op) ? OPERATIONS[op.op] : undefined;
   if (takesMirroredVmid(op, cluster, sites)) return;
-  if (op.only_starts === true) for (const guest of mirroredGuests(sites)) startIfNeeded(sites.primaryOf(guest), guest);
+  if (op.only_starts === true) for (const guest of mirroredGuests(sites)) startIfNeeded(sites, guest);
   else if (op.op === "repair") repair(op, sites);
   else if (op.op === "pool.mend") mendPool(op, cluster, sites);
   // A promotion may have come between the lock and its removal.
@@ -129,12 +129,18 @@ function repair(op: Op, sites: Sites): void {
     const cluster = sites.primaryOf(guest);
     const { reason } = findCondition(sites.record(cluster, guest), "Ready") ?? {};
     if (!isActive && !isPromoted) promote(sites, cluster, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
-    startIfNeeded(cluster, guest);
+    startIfNeeded(sites, guest);
   }
 }
 
-function startIfNeeded(cluster: World, guest: string): void {
-  if (needsStart(cluster, guest)) cluster.inject({ op: "service.want", service: guest, state: "started" });
+/** `kubectl quorate start` refuses a guest that is being handed over, so the user repeats it later. */
+function startIfNeeded(sites: Sites, guest: string): void {
+  const cluster = sites.primaryOf(guest);
+  const wasRefused = sites.refusedStarts.delete(guest);
+  if (!wasRefused && !needsStart(cluster, guest)) return;
+  const { role, phase } = sites.record(cluster, guest)?.status ?? {};
+  if (role === "Standby" || phase === "Stopping" || phase === "Sending") sites.refusedStarts.add(guest);
+  else cluster.inject({ op: "service.want", service: guest, state: "started" });
 }
 
 function sharesSnapshot({ clusters, disks }: Sites, guest: string): boolean {
