@@ -1,8 +1,10 @@
 /** Operations of a scenario that change hosts, their processes or their network. */
-import { CLUSTERS, findCondition, STORE_WENT_BACK } from "../crds/index.ts";
+
+import { CLUSTERS, findCondition, GUESTS, STORE_WENT_BACK } from "../crds/index.ts";
 import { QuorateError } from "../lib/errors.ts";
-import { administer, create, remove } from "./administration.ts";
+import { administer, change, create, remove } from "./administration.ts";
 import { declaredObjects } from "./cluster-objects.ts";
+import { eligibleNodes } from "./eligible-nodes.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -143,11 +145,22 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     administer({ op: "quorum.override" }, world);
     for (const service of world.lockedServices()) administer({ op: "service.unlock", service }, world);
     correctNodes(world);
+    correctInitialNodes(world);
   },
   "coordinator.stop": (_op, world) => world.crashLeader({ afterMs: 5000, withStandby: false }),
   "coordinator.start": () => undefined,
   "skip-round": () => undefined,
 };
+
+/** A recreated Guest without disks is a new one. It waits if the user's own rules forbid its `initialNodeName`. */
+function correctInitialNodes(world: Stage): void {
+  for (const guest of world.api.all(GUESTS)) {
+    const { name } = guest.metadata;
+    if (findCondition(guest, "Ready")?.reason !== "InitialNodeNotPossible" || world.disks.writers.has(name)) continue;
+    if (eligibleNodes(name, world).every((node) => node.name !== guest.spec.initialNodeName))
+      change(world, GUESTS, name, { spec: { initialNodeName: null } });
+  }
+}
 
 /** Does what StoreWentBack asks for: applies erased ClusterNodes, and deletes hostless ones that may have joined. */
 function correctNodes(world: Stage): void {
