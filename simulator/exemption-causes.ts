@@ -116,3 +116,10 @@ export function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: reado
     return isBroken && !needsDevice;
   });
 }
+
+/** Whether a host reset itself without a working agent, after a shutdown had powered off all hosts that had one. */
+export function missedShutdown({ subject, details, world, health, ops }: Case): boolean {
+  if (details.by !== "node.self-fenced" || ops.every(({ op }) => op !== "cluster.shutdown")) return false;
+  const left = world.names.filter((node) => node === subject || world.host(node).power);
+  return left.length < world.names.length && left.every((node) => !health.hasAgent(node, KNOWN_MS));
+}

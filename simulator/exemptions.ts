@@ -19,6 +19,7 @@ import {
   isAmbiguous,
   isUnguarded,
   KNOWN_MS,
+  missedShutdown,
   waitsInStartOrder,
 } from "./exemption-causes.ts";
 import { START_MS } from "./host/guest-units.ts";
@@ -96,6 +97,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "the host has no quorum, and its restored Lease may hide a fence",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: ({ details }) => details.hadRestoredLease === true,
+  },
+  "shutdown-missed": {
+    rules: /^fence\.without-cause/,
+    because: "this host lost quorum in a cluster shutdown, while its agent was down",
+    see: "reference/migration.md#cluster-shutdowns",
+    applies: missedShutdown,
   },
   unguarded: {
     rules: /^(late-fence|data\.unused|progress\.host-without-agent)/,

@@ -150,6 +150,11 @@ export class Health {
     return !this.#isWell("view", ms);
   }
 
+  /** Whether the node's agent and its API connection have worked for the last `ms`. */
+  hasAgent(node: string, ms: number): boolean {
+    return this.#isWell(`agent ${node}`, ms);
+  }
+
   hasPool(node: string, ms: number): boolean {
     return this.#isWell(`pool ${node}`, ms);
   }
@@ -166,12 +171,12 @@ export class Health {
 
   /** Whether the node's agent, API connection and pool have worked for the last `ms`. */
   serves(node: string, ms: number): boolean {
-    return this.#isWell(`agent ${node}`, ms) && this.#isWell(`pool ${node}`, ms);
+    return this.hasAgent(node, ms) && this.hasPool(node, ms);
   }
 
   /** Whether the node has had a working agent and quorum for the last `ms`. */
   isOnline(node: string, ms: number): boolean {
-    return this.#isWell(`agent ${node}`, ms) && this.#isWell(`member ${node}`, ms);
+    return this.hasAgent(node, ms) && this.#isWell(`member ${node}`, ms);
   }
 
   /** Whether the node's replication network has worked at full speed for the last `ms`. */
