@@ -9,6 +9,7 @@ import { LONG } from "../../lib/testing/long.ts";
 import { parseScenario, readScenario, type Scenario } from "../scenario.ts";
 import { untilViolation } from "../testing/runs.ts";
 import { overlapTable, PAIRS } from "./overlaps.ts";
+import { SiteWorld } from "./site-world.ts";
 
 const FOLDER = join(import.meta.dirname, "scenarios");
 
@@ -20,6 +21,18 @@ for (const file of LONG ? readdirSync(FOLDER) : ["restore-at-standby.json"]) {
   const scenario = readScenario(join(FOLDER, file));
   test(scenario.description, async () => assert.deepEqual(await violations(scenario), []));
 }
+
+test("a new mirror reports a missing link only after the agents have had time to connect", async () => {
+  const nodes = Object.fromEntries(["a1", "b1"].map((name) => [name, { power: true, network: true, site: name[0] }]));
+  const setup = { nodes, services: { s100: { node: "a1", volumes: 1, mirror: { interval: 10, from: 10 } } } };
+  const steps = [[{ op: "sites.link", site: "a", up: false }]];
+  const world = await SiteWorld.make(parseScenario({ setup, steps, step_times: [1], end_time: 41 }));
+  const reasons = [];
+  for (const ms of [16_000, 40_000])
+    world.time.at(ms, () => reasons.push(world.record(world.clusterOf("a1"), "s100").status.transfer?.reason));
+  await world.run();
+  assert.deepEqual(reasons, [undefined, "NetworkUnreachable"]);
+});
 
 const SLOW_MOVE = [
   { op: "transfer.link", node: "a3", seconds: 25, only_full: true },

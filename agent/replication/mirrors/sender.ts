@@ -26,7 +26,7 @@ import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 import { mirroredVolumes } from "./volumes.ts";
 
-/** How often a mirror run silently retries TargetNotReady: the standby needs time to accept a new guest or epoch. */
+/** How often a mirror run silently retries a failure that `isSettingUp` explains. */
 const QUIET_RETRIES = 4;
 /** The longest time that a planned promotion waits for the final snapshot to reach a synchronous target. */
 const LOCAL_SYNC_WITHIN_MS = 3_000;
@@ -228,7 +228,7 @@ export class Sender {
     } catch (error) {
       await display.end();
       const failure = failureOf(error);
-      if (how.signal.aborted || (failure.reason === "TargetNotReady" && how.failures < QUIET_RETRIES)) {
+      if (how.signal.aborted || (isSettingUp(mirror, failure.reason) && how.failures < QUIET_RETRIES)) {
         if (display.wasShown) await this.#write(mirror, { transfer: null });
         throw error;
       }
@@ -308,6 +308,11 @@ type RunTrigger = "Handover" | "Asked" | "Schedule" | "Interval";
 
 /** Clears the fields of `GuestMirror.status.transfer` explicitly, because a merge patch keeps omitted ones. */
 const NO_TRANSFER = { bytes: null, total: null, reason: null, message: null };
+
+/** The standby needs time to accept a new guest or epoch, and newly paired agents connect one by one. */
+function isSettingUp({ status }: GuestMirror, reason: string): boolean {
+  return reason === "TargetNotReady" || (reason === "NetworkUnreachable" && status?.sent === undefined);
+}
 
 /** Serializes the GuestMirror fields that a mirror run depends on. If they change, the run is cancelled. */
 function runKeyOf({ metadata, status }: GuestMirror): string {
