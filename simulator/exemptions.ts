@@ -6,6 +6,7 @@
 import { CLUSTER_NODES, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../crds/index.ts";
 import { NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
+import { isTorn } from "./disks/records.ts";
 import { eligibleNodes } from "./eligible-nodes.ts";
 import {
   awaitsAdoption,
@@ -238,13 +239,14 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: ({ subject, details: { node }, world: { api, disks } }) => {
       const guest = disks.writers.get(subject.replace("synchronous clones of ", ""));
       const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest?.name);
-      const { id, wasInSync, disks: cloned = [] } = disks.sync.clones.get(`${guest?.name}@${node}`) ?? {};
+      const { id, disks: cloned = [] } = disks.sync.clones.get(`${guest?.name}@${node}`) ?? {};
       const areNewest = cloned.some(({ ref }) => {
         // A storage move leaves a copy without a job on its former storage.
         const copy = disks.at(String(node)).find(ref) ?? disks.pool(String(node), ref.storage).find(ref);
         return copy?.snapshots.at(-1)?.stamp?.sessionId === id;
       });
-      return wasInSync === true && areNewest && jobs.every(({ status }) => status?.targetNodeName !== node);
+      const areComplete = cloned.every(({ content }) => !isTorn(content));
+      return areComplete && areNewest && jobs.every(({ status }) => status?.targetNodeName !== node);
     },
   },
   "not-adopted": {
