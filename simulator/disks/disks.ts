@@ -344,6 +344,9 @@ export class Disks {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
     this.observer?.starts(guest, node);
+    // A guest that starts paused does not write. What it lost was judged at this start, and must not count again.
+    if (this.sync.isHeld(name, node))
+      guest.newest = this.opened(name, node).startable(guest.volumes)?.content ?? guest.newest;
     this.#write(guest, node);
   }
 
