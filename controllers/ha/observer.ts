@@ -4,15 +4,15 @@ import {
   CLOSING_MS,
   type ClusterNode,
   formatBeat,
-  type LeaseBeat,
   nodeOfLease,
   parseBeat,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import type { Lease } from "../../lib/kube/index.ts";
+import { type Lease, leaseEpoch } from "../../lib/kube/index.ts";
 import { hasOffConfirmation } from "../off-confirmation.ts";
 import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
+import { type LeasePosition, regressionOf } from "./lease-regression.ts";
 import { type SampleInput, samplesOf, tokenOf } from "./lease-samples.ts";
 import { leaseOf } from "./objects.ts";
 import { RunTimes } from "./run-times.ts";
@@ -71,8 +71,8 @@ export class LeaseObserver {
   /** Node -> the last time that it may have run with `spec.quorumOverride`. Its fencing delay counts only from then. */
   readonly #overriddenUntil = new Map<string, Milliseconds>();
   #verdict = "";
-  readonly #beats = new Map<string, LeaseBeat>();
-  /** Node -> a description of the last decrease of the uptime in its Lease, which indicates an etcd restore. */
+  readonly #positions = new Map<string, LeasePosition>();
+  /** Node -> a description of the last regression of its Lease, which indicates an etcd restore. */
   readonly #wentDown = new Map<string, string>();
   /** The etcd restores that live agents report. */
   #reportedReturns: readonly string[] = [];
@@ -146,10 +146,7 @@ export class LeaseObserver {
     this.#wentDown.clear();
   }
 
-  /**
-   * Detects an etcd restore: the uptime in a Lease decreases within one boot, or an agent reports that its Lease is
-   * older than its last write.
-   */
+  /** Detects an etcd restore: a Lease regresses, or an agent reports that its Lease is older than its last write. */
   #detectRestore(leases: readonly Lease[], spokeAt: ReadonlyMap<string, Milliseconds>, now: Milliseconds): void {
     const reported: string[] = [];
     for (const lease of leases) {
@@ -157,15 +154,7 @@ export class LeaseObserver {
       if (node === undefined) continue;
       const annotations = lease.metadata.annotations ?? {};
       const beat = parseBeat(annotations[BEAT_ANNOTATION]);
-      const before = this.#beats.get(node);
-      if (beat !== undefined && beat.bootId === before?.bootId && beat.milliseconds < before.milliseconds)
-        this.#wentDown.set(
-          node,
-          `the Lease of ${node} went from beat ${before.milliseconds} to ${beat.milliseconds} (${now})`,
-        );
-      if (beat !== undefined) this.#beats.set(node, beat);
-      if (before !== undefined && beat !== undefined && formatBeat(beat) !== formatBeat(before))
-        this.#beatAt.set(node, now);
+      if (beat !== undefined) this.#advance(node, { beat, uid: lease.metadata.uid, epoch: leaseEpoch(lease) }, now);
       const since = annotations[STORE_WENT_BACK_ANNOTATION];
       // A dead host's Lease would report an etcd restore forever, so ignore a Lease whose heartbeat has stopped.
       const isRecent =
@@ -174,6 +163,14 @@ export class LeaseObserver {
         reported.push(`the agent of ${node} reports this since ${since.slice(0, 40)}`);
     }
     this.#reportedReturns = reported.sort();
+  }
+
+  #advance(node: string, position: LeasePosition, now: Milliseconds): void {
+    const before = this.#positions.get(node) ?? position;
+    this.#positions.set(node, position);
+    const regression = regressionOf(before, position);
+    if (regression !== undefined) this.#wentDown.set(node, `the Lease of ${node} went ${regression} (${now})`);
+    if (formatBeat(position.beat) !== formatBeat(before.beat)) this.#beatAt.set(node, now);
   }
 
   /** A fingerprint of the membership and the fence proofs that the Leases last showed, for detecting changes. */
