@@ -43,7 +43,7 @@ import type { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
 import { LastRuns } from "./last-runs.ts";
 import type { Pool } from "./pool.ts";
-import { type Content, missingSpan, numberOf } from "./records.ts";
+import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { Removals } from "./removals.ts";
 import { ShownLosses } from "./shown-losses.ts";
 import { TrueReports } from "./true-reports.ts";
@@ -131,7 +131,8 @@ export class DataRules implements DiskObserver {
     this.#runs.begin(guest, node);
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.start", { subject: name, ...shown });
-    const isLoss = content !== newest;
+    // A former primary has more than `newest` if the promotion of an older copy was erased before its first write.
+    const isLoss = !includes(content, newest);
     const better = isLoss && this.#newerHolder(guest, content);
     this.#judge.check(
       "data.not-newest",
