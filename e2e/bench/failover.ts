@@ -40,7 +40,7 @@ export async function failover(options: {
   try {
     const withTimings = (object: Manifest) =>
       object.kind === "Cluster" ? { ...object, spec: { ...object.spec, ...options.timings } } : object;
-    const install = release === undefined ? undefined : () => installRelease(lab, release);
+    const install = release === undefined ? undefined : () => installRelease(lab, release, isPair ? PAIR.values : []);
     const installed = await installSharedGuest(lab, withTimings, isPair ? PAIR : {}, install);
     const untilWhole = async () => {
       for (const host of lab.hosts.slice(0, hosts)) await untilOnline(installed, host);

@@ -35,7 +35,7 @@ export async function checkOut(commit: string): Promise<string> {
  * Builds the image of a release and installs its chart, both by the release's own code. The result applies its examples
  * and runs its plugin.
  */
-export async function installRelease(lab: Lab, commit: string): Promise<Installed> {
+export async function installRelease(lab: Lab, commit: string, values: readonly string[] = []): Promise<Installed> {
   const folder = await checkOut(commit);
   // The path differs between releases.
   const [file] = globSync("{e2e,lab,e2e/lab}/installed/installed.ts", { cwd: folder });
@@ -47,7 +47,7 @@ export async function installRelease(lab: Lab, commit: string): Promise<Installe
   const policy = join(folder, dirname(file), "plain-clusters.yaml");
   if (!NUMBERED.includes(commit))
     writeFileSync(policy, readFileSync(policy, "utf8").replace(/k8s\.io\/v1$/gm, "$&beta1"));
-  return module.Installed.install(lab);
+  return module.Installed.install(lab, { values });
 }
 
 /** Runs `make dist`. @returns its chart and image, and the folder in which its npm package is installed */
