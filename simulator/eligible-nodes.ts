@@ -3,29 +3,33 @@ import { HA_RESOURCES } from "../crds/index.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Stage } from "./stage.ts";
 
+type Ruled = Pick<Stage, "scenario" | "api" | "nodes">;
+
+function rulesOf({ scenario, api, nodes }: Ruled) {
+  const groupOf = new Map(
+    api.all(HA_RESOURCES).flatMap(({ metadata, spec }) => (spec.groupName ? [[metadata.name, spec.groupName]] : [])),
+  );
+  return compileRules(scenario.rules as readonly Rule[], nodes.size, scenario.groups, groupOf).compiled;
+}
+
+/** The hosts that the guest's required group or node affinity allows. */
+export function nodesByAffinity(guest: string, world: Ruled): SimulatedNode[] {
+  const preference = rulesOf(world).preference.get(guest);
+  return [...world.nodes.values()].filter(({ name }) => preference?.strict !== true || name in preference.nodes);
+}
+
 /**
  * The hosts on which HARules and HAGroups allow the guest, with every other guest left where it is.
  * @param onlyStarted ignore guests that should not run
  */
-function allowedNodes(
-  guest: string,
-  { scenario, api, nodes }: Pick<Stage, "scenario" | "api" | "nodes">,
-  onlyStarted = false,
-): SimulatedNode[] {
-  const resources = new Map(api.all(HA_RESOURCES).map((resource) => [resource.metadata.name, resource]));
-  const groupOf = new Map(
-    [...resources].flatMap(([each, { spec }]) => (spec.groupName ? [[each, spec.groupName]] : [])),
-  );
-  const { compiled } = compileRules(scenario.rules as readonly Rule[], nodes.size, scenario.groups, groupOf);
-  const preference = compiled.preference.get(guest);
-  const partners = (compiled.apart.get(guest) ?? [])
+function allowedNodes(guest: string, world: Ruled, onlyStarted = false): SimulatedNode[] {
+  const resources = new Map(world.api.all(HA_RESOURCES).map((resource) => [resource.metadata.name, resource]));
+  const partners = (rulesOf(world).apart.get(guest) ?? [])
     .map((partner) => resources.get(partner))
     .filter((partner) => !onlyStarted || partner?.spec.state === "Started")
     .map((partner) => partner?.status);
-  return [...nodes.values()].filter(
-    ({ name }) =>
-      (preference?.strict !== true || name in preference.nodes) &&
-      !partners.some((status) => status?.nodeName === name || status?.targetNodeName === name),
+  return nodesByAffinity(guest, world).filter(
+    ({ name }) => !partners.some((status) => status?.nodeName === name || status?.targetNodeName === name),
   );
 }
 

@@ -117,9 +117,16 @@ export function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: reado
   });
 }
 
-/** Whether a host reset itself without a working agent, after a shutdown had powered off all hosts that had one. */
+/** Whether the excess of a loss was written between the loss of the host and its reset, which was `lateMs` late. */
+export function wasWrittenUntilReset({ details: { excessMs, cutOffMs }, world }: Case, lateMs: number): boolean {
+  return Number(excessMs) <= Math.min(Number(cutOffMs), Math.max(20_000, world.recoveryBound) + lateMs);
+}
+
+/** Whether a host reset itself after a shutdown, which its agent never received, had powered off half of the hosts. */
 export function missedShutdown({ subject, details, world, health, ops }: Case): boolean {
   if (details.by !== "node.self-fenced" || ops.every(({ op }) => op !== "cluster.shutdown")) return false;
-  const left = world.names.filter((node) => node === subject || world.host(node).power);
-  return left.length < world.names.length && left.every((node) => !health.hasAgent(node, KNOWN_MS));
+  const joined = world.names.filter((node) => world.scenario.nodes[node]?.joined);
+  const left = joined.filter((node) => node === subject || world.host(node).power);
+  const wasAsked = world.recorder.events.some(({ kind, at }) => kind === "shutdown.requested" && at === subject);
+  return 2 * left.length <= joined.length && !wasAsked && !health.hasAgent(subject, KNOWN_MS);
 }

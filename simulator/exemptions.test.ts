@@ -95,9 +95,9 @@ test("only a host that wrote after it was lost excuses an understated loss", () 
   assert.deepEqual([0, 4000, 5000].map(excuses), [false, false, true]);
 });
 
-test("a broken watchdog excuses only the writes after the loss of its host", () => {
+test("a broken watchdog excuses only the writes since it should have fired", () => {
   const { applies } = EXEMPTIONS["written-without-reset"];
-  const excuses = (cutOffMs, hadBrokenWatchdog) =>
-    applies({ details: { excessMs: 30_000, cutOffMs, hadBrokenWatchdog } });
-  assert.deepEqual([excuses(30_000, true), excuses(29_000, true), excuses(30_000, false)], [true, false, false]);
+  const details = { excessMs: 30_000, cutOffMs: 60_000 };
+  const excuses = (overdueMs) => applies({ details: { ...details, overdueMs }, world: { recoveryBound: 20_000 } });
+  assert.deepEqual([0, 9000, 10_000].map(excuses), [false, false, true]);
 });

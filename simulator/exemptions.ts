@@ -6,7 +6,6 @@
 import { CLUSTER_NODES, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../crds/index.ts";
 import { NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
-import { isTorn } from "./disks/records.ts";
 import { eligibleNodes } from "./eligible-nodes.ts";
 import {
   awaitsAdoption,
@@ -22,6 +21,7 @@ import {
   KNOWN_MS,
   missedShutdown,
   waitsInStartOrder,
+  wasWrittenUntilReset,
 } from "./exemption-causes.ts";
 import { START_MS } from "./host/guest-units.ts";
 
@@ -115,16 +115,14 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.(too-old|loss-not-shown)/,
     because: "the age of data is measured at the loss of the host, and the guest can write until the host is reset",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: ({ details: { excessMs, cutOffMs }, world }) =>
-      Number(excessMs) <= Math.min(Number(cutOffMs), Math.max(20_000, world.recoveryBound)),
+    applies: (failure) => wasWrittenUntilReset(failure, 0),
   },
   "written-without-reset": {
     rules: /^data\.(too-old|loss-not-shown)/,
     because: "the watchdog of its lost host did not fire, so the guest wrote until that host was powered off",
-    see: "concepts/fencing.md#assumptions",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
     isHarmful: true,
-    applies: ({ details: { excessMs, cutOffMs, hadBrokenWatchdog } }) =>
-      hadBrokenWatchdog === true && Number(excessMs) <= Number(cutOffMs),
+    applies: (failure) => wasWrittenUntilReset(failure, Number(failure.details.overdueMs)),
   },
   "no-usable-data": {
     rules: /^guest\.(not-running|in-error)/,
@@ -239,14 +237,14 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: ({ subject, details: { node }, world: { api, disks } }) => {
       const guest = disks.writers.get(subject.replace("synchronous clones of ", ""));
       const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest?.name);
-      const { id, disks: cloned = [] } = disks.sync.clones.get(`${guest?.name}@${node}`) ?? {};
+      const { id, isComplete, state, disks: cloned = [] } = disks.sync.clones.get(`${guest?.name}@${node}`) ?? {};
       const areNewest = cloned.some(({ ref }) => {
         // A storage move leaves a copy without a job on its former storage.
         const copy = disks.at(String(node)).find(ref) ?? disks.pool(String(node), ref.storage).find(ref);
         return copy?.snapshots.at(-1)?.stamp?.sessionId === id;
       });
-      const areComplete = cloned.every(({ content }) => !isTorn(content));
-      return areComplete && areNewest && jobs.every(({ status }) => status?.targetNodeName !== node);
+      const areSealed = isComplete === true && state === "Closed";
+      return areSealed && areNewest && jobs.every(({ status }) => status?.targetNodeName !== node);
     },
   },
   "not-adopted": {

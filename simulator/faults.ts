@@ -4,7 +4,7 @@ import { CLUSTERS, findCondition, GUESTS, STORE_WENT_BACK } from "../crds/index.
 import { QuorateError } from "../lib/errors.ts";
 import { administer, change, create, remove } from "./administration.ts";
 import { declaredObjects } from "./cluster-objects.ts";
-import { eligibleNodes } from "./eligible-nodes.ts";
+import { nodesByAffinity } from "./eligible-nodes.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -157,7 +157,7 @@ function correctInitialNodes(world: Stage): void {
   for (const guest of world.api.all(GUESTS)) {
     const { name } = guest.metadata;
     if (findCondition(guest, "Ready")?.reason !== "InitialNodeNotPossible" || world.disks.writers.has(name)) continue;
-    if (eligibleNodes(name, world).every((node) => node.name !== guest.spec.initialNodeName))
+    if (nodesByAffinity(name, world).every((node) => node.name !== guest.spec.initialNodeName))
       change(world, GUESTS, name, { spec: { initialNodeName: null } });
   }
 }

@@ -8,8 +8,8 @@ export interface LeasePosition {
 }
 
 /**
- * Describes how a Lease has returned to an earlier version, which only an etcd restore can cause. The uptime orders
- * the versions of one boot, and the epoch those of different boots. A recreated Lease may begin with any epoch.
+ * Describes how a Lease has returned to an earlier version, which only an etcd restore can cause. Uptimes are
+ * comparable only within one boot, and epochs only within one object. Other restores are left to the agents.
  */
 export function regressionOf(before: LeasePosition, { uid, epoch, beat }: LeasePosition): string | undefined {
   if (beat.bootId !== before.beat.bootId)

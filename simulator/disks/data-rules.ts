@@ -133,7 +133,7 @@ export class DataRules implements DiskObserver {
     this.#world.env("data.start", { subject: name, ...shown });
     // A former primary has more than `newest` if the promotion of an older copy was erased before its first write.
     const isLoss = !includes(content, newest);
-    const better = isLoss && this.#newerHolder(guest, content);
+    const better = content !== newest && this.#newerHolder(guest, content);
     this.#judge.check(
       "data.not-newest",
       name,

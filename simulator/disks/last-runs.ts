@@ -9,16 +9,16 @@ interface Run {
   readonly startedAt: number;
   /** When the guest last ran on a host that the controllers could see as online. */
   onlineAt: number;
-  hadBrokenWatchdog?: boolean | undefined;
+  overdueMs: number;
   /** By node: the last write of this run that it received in a snapshot while the guest ran. */
   readonly copies: Map<string, DataRecord>;
 }
 
-/** How a guest kept writing after its host was lost. */
 export interface LateWrites {
-  /** For how long. Zero after a power cut. */
+  /** For how long the guest kept writing after its host was lost. Zero after a power cut. */
   readonly cutOffMs: number;
-  readonly hadBrokenWatchdog: boolean;
+  /** The part of that time in which the host's watchdog should already have fired. */
+  readonly overdueMs: number;
 }
 
 /** What can be known about the age of data after a guest's last run. Times are virtual milliseconds. */
@@ -34,7 +34,7 @@ export class LastRuns {
 
   begin(guest: Writer, node: string): void {
     const { now } = this.#world.time;
-    this.#runs.set(guest, { node, startedAt: now, onlineAt: now, copies: new Map() });
+    this.#runs.set(guest, { node, startedAt: now, onlineAt: now, overdueMs: 0, copies: new Map() });
   }
 
   /** Call it after each write of the guest. */
@@ -42,7 +42,7 @@ export class LastRuns {
     const { disks, names, nodes, time } = this.#world;
     const run = this.#runs.get(guest);
     if (run?.node !== node) return;
-    run.hadBrokenWatchdog = nodes.get(node)?.device.brokeInThisBoot;
+    run.overdueMs = Math.max(run.overdueMs, nodes.get(node)?.device.overdueMs ?? 0);
     // The controllers can miss a short return of the host.
     if (this.#health.isOnline(node, Math.min(KNOWN_MS, time.now - run.onlineAt))) run.onlineAt = time.now;
     for (const other of names.filter((name) => name !== node)) {
@@ -52,8 +52,8 @@ export class LastRuns {
   }
 
   lateWrites(guest: Writer): LateWrites {
-    const { onlineAt = 0, hadBrokenWatchdog = false } = this.#runs.get(guest) ?? {};
-    return { cutOffMs: Math.max(0, (guest.newest?.at ?? 0) - onlineAt), hadBrokenWatchdog };
+    const { onlineAt = 0, overdueMs = 0 } = this.#runs.get(guest) ?? {};
+    return { cutOffMs: Math.max(0, (guest.newest?.at ?? 0) - onlineAt), overdueMs };
   }
 
   /**

@@ -26,7 +26,7 @@ export class Removals {
     if (pool.state === "Missing") return;
     const { disks, time } = this.#world;
     for (const [volume, { id }] of pool.volumes) {
-      const restores = disks.writerOf(id.vmid, pool.node)?.restores ?? [];
+      const restores = disks.writerOf(id.vmid, pool.node)?.restores.filter(({ node }) => node === pool.node) ?? [];
       const replaced = [...pool.recoveryPoints.values()]
         .flatMap(({ kept }) => (volumeName(kept.id) === volume ? [kept.content] : []))
         .filter((content) => restores.some(({ record }) => record.number === numberOf(content) + 1));

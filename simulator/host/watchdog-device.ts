@@ -50,6 +50,11 @@ export class KernelWatchdog implements WatchdogDevice {
     return this.#isActive;
   }
 
+  /** For how long a broken watchdog has been expired without firing. */
+  get overdueMs(): number {
+    return this.#isActive && this.#isBroken ? Math.max(0, this.#time.now - this.#dueMs) : 0;
+  }
+
   facts(): WatchdogFacts {
     const identity = this.#isLate ? "iTCO_wdt" : "Simulated Watchdog";
     return { identity, magicClose: true, nowayout: false, active: this.#isActive };

@@ -108,7 +108,7 @@ export class MirrorRules {
     const isUnplanned = openPromotions(cluster).some(
       ({ spec }) => spec.type === "Unplanned" && spec.guestNames?.includes(name),
     );
-    // A Promotion that precedes the controllers' start takes effect between two periodic checks.
+    // A Promotion can complete between two periodic checks.
     if (isUnplanned) this.check();
     if (isUnplanned && waitsForPeer(before) && !waitsForPeer(after)) this.#released.set(name, cluster);
     if (phase === before?.status?.phase && epoch === before?.status?.epoch) return;

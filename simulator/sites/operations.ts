@@ -139,8 +139,16 @@ function startIfNeeded(sites: Sites, guest: string): void {
   const wasRefused = sites.refusedStarts.delete(guest);
   if (!wasRefused && !needsStart(cluster, guest)) return;
   const { role, phase } = sites.record(cluster, guest)?.status ?? {};
-  if (role === "Standby" || phase === "Stopping" || phase === "Sending") sites.refusedStarts.add(guest);
-  else cluster.inject({ op: "service.want", service: guest, state: "started" });
+  const isRefused = role === "Standby" || phase === "Stopping" || phase === "Sending";
+  if (!isRefused) cluster.inject({ op: "service.want", service: guest, state: "started" });
+  else if (wasRefused || !wasStoppedForHandover(cluster, guest)) sites.refusedStarts.add(guest);
+}
+
+/** Such a guest must start at the other site without the user's help. */
+function wasStoppedForHandover({ recorder }: World, guest: string): boolean {
+  const events = recorder.events.filter(({ subject }) => subject === guest);
+  const begin = events.findLastIndex(({ kind, phase }) => kind === "mirror.phase" && phase === "Stopping");
+  return begin >= 0 && events.slice(begin).some(({ kind }) => kind === "stop.begin");
 }
 
 function sharesSnapshot({ clusters, disks }: Sites, guest: string): boolean {

@@ -23,6 +23,8 @@ export interface Clones extends Session {
   state: TargetStatus["state"];
   /** Whether the Guest's status has shown this copy as InSync. Only then can discarding it count as data loss. */
   wasInSync?: boolean;
+  /** Whether the source has reported the end of the join to the target. That precedes `wasInSync`. */
+  isComplete?: boolean;
   /**
    * The stamps for the disks that a failover is making from this synchronous copy. They are kept so that a restarted
    * agent can finish the conversion.

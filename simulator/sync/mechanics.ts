@@ -176,7 +176,13 @@ class MemoryTarget implements SyncTarget {
     return own.map((clones) => ({ ...clones, volumes: [...clones.disks.map(({ ref }) => ref), ...clones.others] }));
   }
 
-  usage = async () => this.#here.disks.sync.usage;
+  /** The agent calls this only for clones that it has stored as complete. */
+  async usage({ guest, id }: Session) {
+    const { disks, node } = this.#here;
+    const clones = disks.sync.clones.get(`${guest}@${node}`);
+    if (clones?.id === id) clones.isComplete = true;
+    return disks.sync.usage;
+  }
 
   async seal({ guest, id }: Session): Promise<void> {
     const { disks, node } = this.#here;
