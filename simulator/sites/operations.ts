@@ -133,22 +133,19 @@ function repair(op: Op, sites: Sites): void {
   }
 }
 
-/** `kubectl quorate start` refuses a guest that is being handed over, so the user repeats it later. */
 function startIfNeeded(sites: Sites, guest: string): void {
   const cluster = sites.primaryOf(guest);
-  const wasRefused = sites.refusedStarts.delete(guest);
-  if (!wasRefused && !needsStart(cluster, guest)) return;
-  const { role, phase } = sites.record(cluster, guest)?.status ?? {};
-  const isRefused = role === "Standby" || phase === "Stopping" || phase === "Sending";
-  if (!isRefused) cluster.inject({ op: "service.want", service: guest, state: "started" });
-  else if (wasRefused || !wasStoppedForHandover(cluster, guest)) sites.refusedStarts.add(guest);
+  const former = sites.peerOf(cluster);
+  if (needsStart(cluster, guest) || (needsStart(former, guest) && wasHandedOverStopped(former, guest)))
+    cluster.inject({ op: "service.want", service: guest, state: "started" });
 }
 
-/** Such a guest must start at the other site without the user's help. */
-function wasStoppedForHandover({ recorder }: World, guest: string): boolean {
-  const events = recorder.events.filter(({ subject }) => subject === guest);
-  const begin = events.findLastIndex(({ kind, phase }) => kind === "mirror.phase" && phase === "Stopping");
-  return begin >= 0 && events.slice(begin).some(({ kind }) => kind === "stop.begin");
+/** Whether the guest was already off when a planned promotion took it from this site, which leaves it off. */
+function wasHandedOverStopped({ recorder }: World, guest: string): boolean {
+  const last = recorder.events.findLast(
+    ({ kind, subject, phase }) => subject === guest && (phase === "Stopping" || /^(start|stop)\.begin$/.test(kind)),
+  );
+  return last?.phase === "Stopping";
 }
 
 function sharesSnapshot({ clusters, disks }: Sites, guest: string): boolean {

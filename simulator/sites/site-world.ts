@@ -38,7 +38,6 @@ export class SiteWorld implements Sites {
   readonly disks: Disks;
   readonly link: SiteLink;
   readonly clusters = new Map<string, World>();
-  readonly refusedStarts = new Set<string>();
   readonly overlaps = new Overlaps(this);
   readonly script: Script = new Script(this);
   readonly #roles = new Roles((guest) => castAtSites(this, guest));

@@ -16,8 +16,6 @@ export interface Sites {
   readonly link: SiteLink;
   /** The simulated cluster of each site, by site name. */
   readonly clusters: ReadonlyMap<string, World>;
-  /** The guests that the simulated administrator has yet to start at their next primary. */
-  readonly refusedStarts: Set<string>;
   /** The cluster to which the node belongs. @throws QuorateError UnknownNode */
   clusterOf(node: string): World;
   peerOf(cluster: World): World;
