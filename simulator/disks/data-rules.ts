@@ -106,6 +106,8 @@ export class DataRules implements DiskObserver {
       for (const wrong of this.#reports.compare(guest)) this.#judge.check("data.wrong-report", guest.name, wrong);
       for (const late of heldBack(guest, this.#world, this.health))
         this.#judge.check("data.held-back", guest.name, late);
+      // The next primary has the last writes. A quick failback must not revive the deadline.
+      if (this.#world.isAtPeer(guest.name)) this.#ends.delete(guest);
       const end = this.#ends.get(guest);
       if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
