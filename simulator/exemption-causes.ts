@@ -8,6 +8,7 @@ import {
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
   nodeLeaseName,
+  REPLICATION_JOBS,
 } from "../crds/index.ts";
 import { LEASES, leaseHolder } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
@@ -129,4 +130,17 @@ export function missedShutdown({ subject, details, world, health, ops }: Case): 
   const left = joined.filter((node) => node === subject || world.host(node).power);
   const wasAsked = world.recorder.events.some(({ kind, at }) => kind === "shutdown.requested" && at === subject);
   return 2 * left.length <= joined.length && !wasAsked && !health.hasAgent(subject, KNOWN_MS);
+}
+
+/** Whether a shutdown aborted this target's final sync after at least 2 s, when another target had all writes. */
+export function isSlowerTarget({ subject, details: { node, target }, world, health }: Case): boolean {
+  const { volumes = [], newest } = world.disks.writers.get(subject) ?? {};
+  const hasAll = (other: string) =>
+    other !== node && health.isKnown(other, 0) && world.disks.at(other).startable(volumes)?.content === newest;
+  const job = world.api
+    .all(REPLICATION_JOBS)
+    .find(({ spec, status }) => spec.guestName === subject && status?.targetNodeName === target);
+  const { reason, startTime = "", completionTime = "" } = job?.status?.lastRun ?? {};
+  const wasCutShort = reason === "Aborted" && Date.parse(completionTime) - Date.parse(startTime) >= 2000;
+  return world.host(String(node)).goesDown && wasCutShort && world.names.some(hasAll);
 }

@@ -17,6 +17,7 @@ import {
   hasOtherProof,
   hasOutlivedFence,
   isAmbiguous,
+  isSlowerTarget,
   isUnguarded,
   KNOWN_MS,
   missedShutdown,
@@ -229,6 +230,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/replication.md#failed-runs",
     applies: ({ details: { node, target, withinMs }, health }) =>
       !health.canSend(String(node), String(target), Number(withinMs)),
+  },
+  "slower-target": {
+    rules: /^data\.not-sent/,
+    because: "another target has the last writes, and the host's shutdown ended the slower transfer to this one",
+    see: "internals/design-notes.md#final-sync",
+    applies: isSlowerTarget,
   },
   "copy-without-job": {
     rules: /^leak/,
