@@ -168,7 +168,9 @@ export class Progress {
     const down = mirroredGuests(sites)
       .map((guest) => ({ kind: "progress.not-running", cluster: sites.primaryOf(guest), guest }))
       .map((finding) => ({ ...finding, needsPeer: !finding.cluster.isPrimary(finding.guest) }))
-      .filter(({ cluster, guest, needsPeer }) => needsPeer || this.#isDown(cluster, guest));
+      .filter(({ cluster, guest, needsPeer }) => needsPeer || this.#isDown(cluster, guest))
+      // After a restore of etcd from before the mirror, only the guest's home site has its definition.
+      .map((finding) => (this.#isUnknownAt(finding.cluster, finding.guest) ? { ...finding, needsPeer: true } : finding));
     const behind = this.#copies.behind().map(({ guest, needsPeer, ...shown }) => ({
       needsPeer,
       kind: "progress.copy-behind",
@@ -177,6 +179,11 @@ export class Progress {
       shown,
     }));
     return [...unfinished, ...down, ...behind];
+  }
+
+  #isUnknownAt(cluster: World, guest: string): boolean {
+    const isHome = cluster.nodes.has(cluster.scenario.services[guest]?.node ?? "");
+    return !isHome && this.#sites.record(cluster, guest) === undefined && boundNode(cluster, guest) === undefined;
   }
 
   #isDown({ guests, scenario, invariants, dataRules }: World, guest: string): boolean {
