@@ -166,6 +166,15 @@ describe("a forced Migration of a guest under HA", () => {
     assert.equal(await force(), "Arrived n3");
   });
 
+  it("still recovers a guest whose ordinary Migration has given up waiting", async () => {
+    const { world, lose, force, seen } = await cluster({ maxDataAgeSeconds: 60 });
+    await lose();
+    const spec = { guestName: "web", targetNodeName: "n3" };
+    await world.apply([{ kind: "Migration", metadata: { name: "m" }, spec }]);
+    assert.deepEqual([await seen(120), await seen(70)], ["GuestBusy n1", "MoveFailed n1"]);
+    assert.equal(await force(), "Arrived n3");
+  });
+
   it("takes it from a living node that has lost its pool, once the start there was refused", async () => {
     const { world, force, seen } = await cluster({ maxDataAgeSeconds: 60 });
     const { client } = world;

@@ -31,7 +31,11 @@ export interface MigrationFacts {
   readonly refused: readonly RefusedRequest[];
   /** The error that the agent reported for this move, if this leader has seen one. */
   readonly failure: string | undefined;
+  readonly wallMs: number;
 }
+
+/** A longer recovery needs a user or a lost host. A Migration that waited for it would move the guest unexpectedly. */
+const LONGEST_RECOVERY_MS = 180_000;
 
 export function uidOf({ metadata }: Migration): string {
   return metadata.uid ?? metadata.name;
@@ -90,7 +94,7 @@ export function objection({ spec }: Migration, objects: ClusterObjects): Migrati
 function atItsTurn(
   migration: Migration,
   record: GuestRecord | undefined,
-  { objects, state, refused }: MigrationFacts,
+  { objects, state, refused, wallMs }: MigrationFacts,
 ): MigrationVerdict {
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const answer = refused.find(({ id }) => id === uidOf(migration));
@@ -105,10 +109,17 @@ function atItsTurn(
   const isSettled = record.state === "Started" || record.state === "Stopped";
   if (isSettled && record.node === target) return atTarget(migration, record);
   if (state.disarm !== undefined) return waits("Disarmed", "HA is disarmed; it begins when HA is armed again");
+  if (record.state === "Recovery" && wallMs - recoveryBeganMs(guest, objects) > LONGEST_RECOVERY_MS)
+    return failed("MoveFailed", `"${guest}" is stuck in Recovery; see kubectl quorate why ${guest}, then migrate again`);
   if (!isSettled) return waits("GuestBusy", `"${guest}" is in state ${record.state}; it begins when that is over`);
   if (awaitsStart(migration, record, objects))
     return waits("GuestBusy", `"${guest}" is starting; it begins when it runs`);
   return waits("SourceNotReady", `it begins when the cluster is quorate and ${record.node} is online`);
+}
+
+function recoveryBeganMs(guest: string, objects: ClusterObjects): number {
+  const { status } = resourcesOf(objects).find(({ metadata }) => metadata.name === guest) ?? {};
+  return status?.state === "Recovery" ? Date.parse(status.lastTransitionTime ?? "") : Infinity;
 }
 
 /** Whether a Migration that must be live has to wait for its virtual machine to start. A failed start ends the wait. */
