@@ -3,6 +3,7 @@
  * it, and how far into that run it reaches. Drivers store stamps, and never interpret them.
  */
 import { rfc3339 } from "../../../lib/kube/index.ts";
+import { isUserId, type JobId } from "./names.ts";
 
 export interface Stamp {
   /** The guest run that wrote the data: `Guest.status.run.number`, which counts the guest's starts. */
@@ -83,8 +84,12 @@ interface Stamped {
 }
 
 /** Whether a copy with these snapshots still lacks the end of its first transfer. */
-export function isInterim(snapshots: readonly Stamped[]): boolean {
-  return snapshots.findLast(({ stamp }) => stamp)?.stamp?.interim === true;
+export function isInterim(snapshots: readonly (Stamped & { readonly job?: JobId | undefined })[]): boolean {
+  const { stamp } = snapshots.findLast((snapshot) => snapshot.stamp) ?? {};
+  if (stamp !== undefined) return stamp.interim === true;
+  // A GuestSnapshot may have no stamp to carry the mark, but no run ends with one.
+  const owners = snapshots.flatMap(({ job }) => job ?? []);
+  return owners.length > 0 && owners.every(isUserId);
 }
 
 export function withoutInterim({ interim: _, ...stamp }: Stamp): Stamp {

@@ -50,3 +50,13 @@ test("without a Guest, a run that reached only one volume is not reported", () =
   const runs = diskReports(held, undefined).map(({ run }) => run);
   assert.deepEqual(runs, [1, 1]);
 });
+
+test("a first copy that has only GuestSnapshots is incomplete, even without their stamps", () => {
+  const role = (...jobs) => {
+    const versions = jobs.map((job, i) => ({ ...snapshot(i + 1), job, stamp: undefined }));
+    const state = { id: { vmid: 100, volume: "root" }, exists: true, replicaOf: "100-2", versions };
+    return diskReports([{ storageName: "tank", state }], undefined)[0].role;
+  };
+  assert.deepEqual([role("100-user"), role(undefined, "100-user", "100-user")], ["Incomplete", "Incomplete"]);
+  assert.deepEqual([role("100-2"), role("100-user", "100-2"), role("100-2", "100-user")], ["Copy", "Copy", "Copy"]);
+});
