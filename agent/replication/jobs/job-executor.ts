@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { bytesOf, type Guest, nodeOfDisk, REPLICATION_JOBS, type ReplicationJob } from "../../../crds/index.ts";
+import { backoffMs } from "../../../lib/backoff.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { type KubeClient, objectCounter, rfc3339 } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
@@ -59,7 +60,14 @@ interface RunMode {
 /** Jobs with a shorter interval than this do not freeze the guest's file systems. */
 export const FREEZES_FROM_SECONDS = 60;
 /** The delay before a job runs again if the outcome of its last run never appears in its status. */
-const UNWRITTEN_MS = 300_000;
+const UNWRITTEN = { baseMs: 30_000, maxMs: 300_000 };
+
+interface EndedRun {
+  readonly startTime: string;
+  readonly endedMs: number;
+  /** How many runs in a row the job's status does not show, including this one. */
+  readonly unwritten: number;
+}
 
 /** Performs the replication runs that `JobRunner` starts, and records their outcome in the job's status. */
 export class JobExecutor {
@@ -68,9 +76,9 @@ export class JobExecutor {
   readonly #firstCopies: FirstCopies;
   /**
    * Each job's last finished replication run, by job uid. The job does not start again until the watch cache shows that
-   * run or `until` has passed, because its stale status could make it appear due.
+   * run or a backoff has passed, because its stale status could make it appear due.
    */
-  readonly #ended = new RecentMap<string | undefined, { readonly startTime: string; readonly until: number }>();
+  readonly #ended = new RecentMap<string | undefined, EndedRun>();
 
   constructor(options: JobExecutorOptions, intervals: IntervalScheduler, firstCopies: FirstCopies) {
     this.#options = options;
@@ -83,9 +91,8 @@ export class JobExecutor {
     const ended = this.#ended.get(metadata.uid);
     if (ended === undefined) return false;
     const isShown = Date.parse(status?.lastAttemptTime ?? "") >= Date.parse(ended.startTime);
-    if (!isShown && this.#options.clock.elapsedMs() < ended.until) return true;
-    this.#ended.delete(metadata.uid);
-    return false;
+    if (isShown) this.#ended.delete(metadata.uid);
+    return !isShown && this.#options.clock.elapsedMs() - ended.endedMs < backoffMs(ended.unwritten, UNWRITTEN);
   }
 
   async run(job: ReplicationJob, guest: Guest, signal: AbortSignal, mode: RunMode): Promise<void> {
@@ -143,7 +150,8 @@ export class JobExecutor {
     runs.inc({ namespace, replicationjob: name, outcome: result.outcome, reason });
     if (result.outcome === "Succeeded") sentBytes.inc({ namespace, replicationjob: name }, result.bytes);
     if (result.outcome === "Succeeded" && written === undefined) return;
-    this.#ended.set(uid, { startTime: rfc3339(startedMs), until: clock.elapsedMs() + UNWRITTEN_MS });
+    const unwritten = (this.#ended.get(uid)?.unwritten ?? 0) + 1;
+    this.#ended.set(uid, { startTime: rfc3339(startedMs), endedMs: clock.elapsedMs(), unwritten });
     let outcome = written ?? base;
     if (result.outcome === "Succeeded") {
       log.info({ ...run, bytes: result.bytes, snapshot: result.snapshot }, "replicated");

@@ -204,6 +204,19 @@ describe("the status writes of a run", () => {
     assert.equal(lab.written.length, 2, "a run that never was written is made up for");
   });
 
+  test("a run whose outcome was not written is repeated after 30 s, and then less often", async (t) => {
+    await due();
+    lab.isApiAway = true;
+    const runs = t.mock.method(lab, "parts");
+    const counts = [];
+    for (const seconds of [0, 29, 1, 59, 1]) {
+      await lab.clock.advance(seconds * 1000);
+      await lab.tick();
+      counts.push(runs.mock.callCount());
+    }
+    assert.deepEqual(counts, [1, 1, 2, 2, 3]);
+  });
+
   test("a first or requested run also writes its start", async () => {
     await lab.run();
     await lab.run();
