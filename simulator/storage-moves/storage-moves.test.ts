@@ -77,6 +77,13 @@ if (LONG)
     assert.deepEqual(moved(of), ["node3 fast", "node3 fast"]);
   });
 
+for (const second of LONG ? [15, 18] : [])
+  test(`a move that is cancelled at ${second} s leaves no copy until the next daily run`, async () => {
+    const jobs = { node2: { schedule: "daily" }, node3: { schedule: "daily" } };
+    const of = await play({ 12: move(), [second]: op("volume.revert") }, 50, { jobs });
+    assert.deepEqual(starts(of), ["node1"]);
+  });
+
 test("a host that returns destroys its half-copied disks, although the move was completed elsewhere", async () => {
   const steps = { 8: [at("seed", power("$source", false)), move()], 45: op("job.delete", { target: "node3" }) };
   const of = await play({ ...steps, 65: power("node1", true) }, 100);

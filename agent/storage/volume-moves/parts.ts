@@ -22,7 +22,7 @@ export interface MoveParts
   readonly guestRecords: GuestRecords;
   readonly inventory: Pick<Inventory, "disksOf">;
   readonly slots: TransferSlots;
-  readonly replication: Pick<NodeReplication, "mayBeOutdated" | "sendMoved">;
+  readonly replication: Pick<NodeReplication, "mayBeOutdated" | "requestRun" | "sendMoved">;
   readonly copier: DiskCopier;
   readonly moveReports: MoveReports;
   /** Called when a disk has become a recovery point, so that its RecoveryPoint object is created. */

@@ -1,8 +1,11 @@
 /** Completes or rolls back a storage move from its journal, after each attempt or an agent restart. Idempotent. */
 import { GUESTS, type Guest } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
+import { targetOf } from "../../replication/jobs/index.ts";
 import type { Journal, Journals } from "./journal.ts";
+import { copyingJobs } from "./obstacles.ts";
 import { driverOf, type MoveParts, retire, storageInStatus } from "./parts.ts";
+import { viewOf } from "./view.ts";
 
 /**
  * After an attempt to move volumes, determines whether the guest uses the old or the new disks, and records that in the
@@ -35,7 +38,11 @@ export async function finish(parts: MoveParts, journals: Journals, journal: Jour
   const { client, namespace, caches, guests, log } = parts;
   const { name } = journal.process;
   if (journal.phase === "Copying") {
-    await destroyNewDisks(parts, journal, await client.get(GUESTS, { namespace, name }));
+    const guest = await client.get(GUESTS, { namespace, name });
+    await destroyNewDisks(parts, journal, guest);
+    // A target keeps its copy of the new disks until that of the old ones is as recent.
+    if (guest?.status?.nodeName === parts.node)
+      for (const job of copyingJobs(viewOf(parts, guest))) parts.replication.requestRun(guest, targetOf(job));
     return journals.remove(name);
   }
   const isShown = (guest: Guest | undefined) =>
