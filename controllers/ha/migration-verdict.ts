@@ -110,7 +110,10 @@ function atItsTurn(
   if (isSettled && record.node === target) return atTarget(migration, record);
   if (state.disarm !== undefined) return waits("Disarmed", "HA is disarmed; it begins when HA is armed again");
   if (record.state === "Recovery" && wallMs - recoveryBeganMs(guest, objects) > LONGEST_RECOVERY_MS)
-    return failed("MoveFailed", `"${guest}" is stuck in Recovery; see kubectl quorate why ${guest}, then migrate again`);
+    return failed(
+      "MoveFailed",
+      `"${guest}" is stuck in Recovery; see kubectl quorate why ${guest}, then migrate again`,
+    );
   if (!isSettled) return waits("GuestBusy", `"${guest}" is in state ${record.state}; it begins when that is over`);
   if (awaitsStart(migration, record, objects))
     return waits("GuestBusy", `"${guest}" is starting; it begins when it runs`);

@@ -127,8 +127,7 @@ export class Migrations {
         const verdict =
           forced.get(migration)?.recovers && (record?.state === "Recovery" || record?.withoutHa)
             ? barred(migration)
-            : (forced.get(migration) ??
-              verdictOf(migration, queue[0] ?? migration, { ...facts, refused, failure }));
+            : (forced.get(migration) ?? verdictOf(migration, queue[0] ?? migration, { ...facts, refused, failure }));
         const status = withMode(statusOf(migration, verdict, node, rfc3339(facts.wallMs)), migration, facts);
         found.set(uidOf(migration), status);
         if (isEnded({ status })) this.#ended.set(uidOf(migration), status);

@@ -170,7 +170,9 @@ export class Progress {
       .map((finding) => ({ ...finding, needsPeer: !finding.cluster.isPrimary(finding.guest) }))
       .filter(({ cluster, guest, needsPeer }) => needsPeer || this.#isDown(cluster, guest))
       // After a restore of etcd from before the mirror, only the guest's home site has its definition.
-      .map((finding) => (this.#isUnknownAt(finding.cluster, finding.guest) ? { ...finding, needsPeer: true } : finding));
+      .map((finding) =>
+        this.#isUnknownAt(finding.cluster, finding.guest) ? { ...finding, needsPeer: true } : finding,
+      );
     const behind = this.#copies.behind().map(({ guest, needsPeer, ...shown }) => ({
       needsPeer,
       kind: "progress.copy-behind",
