@@ -3,7 +3,7 @@
  * guest, and names its section of the manual. Try to fix the product before widening one.
  */
 
-import { CLUSTER_NODES, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../crds/index.ts";
+import { GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../crds/index.ts";
 import { NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import { eligibleNodes } from "./eligible-nodes.ts";
@@ -77,9 +77,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.unused/,
     because: "only its fence device may fence the guest's host, and that device does not work",
     see: "concepts/fencing.md#fence-devices",
-    applies: (failure) =>
-      failure.world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: String(failure.details.unfenced) })?.spec
-        .fencing.mode === "Hardware" && !hasOtherProof(failure),
+    applies: (failure) => failure.health.needsDevice(String(failure.details.unfenced)) && !hasOtherProof(failure),
   },
   "isolated-running": {
     rules: /^late-fence/,
@@ -121,7 +119,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "written-without-reset": {
     rules: /^data\.(too-old|loss-not-shown)/,
     because: "the watchdog of its lost host did not fire, so the guest wrote until that host was powered off",
-    see: "reference/ha.md#which-data-a-guest-starts-from",
+    see: "concepts/fencing.md#assumptions",
     isHarmful: true,
     applies: (failure) => wasWrittenUntilReset(failure, Number(failure.details.overdueMs)),
   },

@@ -107,7 +107,13 @@ export class LeaseObserver {
     const votes = { votes: input.votes.byNode, totalVotes: leastTotal(input.votes, observations) };
     const { leases, quorumOverride } = input;
     const { fenceDelay } = parameters;
-    this.runTimes.record({ membership, observations, leases, ...votes, quorumOverride, fenceDelay }, now);
+    const awaitingDevice = input.nodes
+      .flatMap(({ metadata, spec }) => (spec.fencing.mode === "Hardware" ? metadata.name : []))
+      .filter((name) => samples.some(({ node, holder }) => node === name && holder === "agent"));
+    this.runTimes.record(
+      { membership, observations, leases, ...votes, quorumOverride, fenceDelay, awaitingDevice },
+      now,
+    );
     for (const member of members) this.#lastMember.set(member, now);
     this.#detectRestore(input.leases, spokeAt, now);
     const vacated = input.leases.filter(vacatedIn).map(({ metadata }) => nodeOfLease(metadata.name));

@@ -33,7 +33,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
     sameRound: false,
     observations: new Map(objects.nodes.map((node) => [node.metadata.name, observationOf(node)])),
     requests: [],
-    ranUntil: (node) => lostAt(node, stored.guests) ?? wallMs,
+    ranUntil: (node) => endedAt(node, stored) ?? wallMs,
     wallMs,
     withIncomplete: true,
   });
@@ -50,6 +50,15 @@ function observationOf(node: ClusterNode): NodeObservation {
   const member = node.status?.state === "Online" || node.status?.state === "Maintenance";
   const agentAlive = member && findCondition(node, "AgentReady")?.status !== "False";
   return { member, agentAlive, fence: { proven: false, reasons: [] } };
+}
+
+/** When the node's guests stopped writing, if that is known. Without a trusted watchdog, only a fence shows it. */
+function endedAt(node: string, { nodes, guests }: Pick<ClusterObjects, "nodes" | "guests">): number | undefined {
+  const lost = lostAt(node, guests);
+  const { spec, status } = nodes.find(({ metadata }) => metadata.name === node) ?? {};
+  if (lost === undefined || spec?.fencing.mode !== "Hardware") return lost;
+  const fenced = Date.parse(status?.fence?.lastFence?.fenceTime ?? "");
+  return fenced >= lost ? fenced : undefined;
 }
 
 /** When the CRM lost contact with the node, according to the condition Ready of one of its guests. */

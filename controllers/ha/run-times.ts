@@ -29,6 +29,8 @@ export interface Seen {
   readonly totalVotes: number;
   readonly quorumOverride: boolean;
   readonly fenceDelay: Milliseconds;
+  /** The nodes whose watchdog is not trusted, until they are fenced or release their Lease. */
+  readonly awaitingDevice: readonly string[];
 }
 
 export class RunTimes {
@@ -56,6 +58,9 @@ export class RunTimes {
         times.outSince = undefined;
         times.until = now;
       }
+      // Such a host may write for as long as its device fails. As with a watchdog, only the fence delay is not counted.
+      if (!alive.has(node) && seen.awaitingDevice.includes(node))
+        times.until = Math.max(times.until, now - seen.fenceDelay);
     }
   }
 

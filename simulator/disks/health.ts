@@ -1,6 +1,7 @@
-import { CLUSTER_NODES, CLUSTERS, GUEST_MIRRORS } from "../../crds/index.ts";
+import { CLUSTER_NODES, CLUSTERS, GUEST_MIRRORS, nodeLeaseName } from "../../crds/index.ts";
+import { LEASES, leaseHolder } from "../../lib/kube/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
-import { isAdopted } from "../cluster-objects.ts";
+import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
 import type { Stage } from "../stage.ts";
 
@@ -85,12 +86,22 @@ export class Health {
         !disks.transfers.reaches(name, other);
       note(`cable ${name}`, !disks.transfers.cut.has(name) && !this.#world.names.some(isApart));
       note(`off ${name}`, !host.power);
-      note(`dropped ${name}`, !host.power && !this.#world.isMember(name));
+      note(`dropped ${name}`, !host.power && !this.#world.isMember(name) && !this.#awaitsDevice(name));
     }
     const decides = this.controls(0) && !this.isRestoreUnsettled && isAdopted(this.#world.api);
     this.guards.check((node) => decides && this.isOnline(node, 0));
     if (decides) this.#noteWitnesses();
     note("membership", decides && this.#isMembershipReported);
+  }
+
+  /** Whether only a fence device or a user may prove the host off. */
+  needsDevice(name: string): boolean {
+    return this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name })?.spec.fencing.mode === "Hardware";
+  }
+
+  #awaitsDevice(node: string): boolean {
+    const lease = this.#world.api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) });
+    return this.needsDevice(node) && lease !== undefined && leaseHolder(lease).startsWith(`${node}/`);
   }
 
   get #isMembershipReported(): boolean {

@@ -17,7 +17,7 @@ interface Run {
 export interface LateWrites {
   /** For how long the guest kept writing after its host was lost. Zero after a power cut. */
   readonly cutOffMs: number;
-  /** The part of that time in which the host's watchdog should already have fired. */
+  /** The part of that time in which a trusted watchdog should already have fired. */
   readonly overdueMs: number;
 }
 
@@ -42,7 +42,8 @@ export class LastRuns {
     const { disks, names, nodes, time } = this.#world;
     const run = this.#runs.get(guest);
     if (run?.node !== node) return;
-    run.overdueMs = Math.max(run.overdueMs, nodes.get(node)?.device.overdueMs ?? 0);
+    if (!this.#health.needsDevice(node))
+      run.overdueMs = Math.max(run.overdueMs, nodes.get(node)?.device.overdueMs ?? 0);
     // The controllers can miss a short return of the host.
     if (this.#health.isOnline(node, Math.min(KNOWN_MS, time.now - run.onlineAt))) run.onlineAt = time.now;
     for (const other of names.filter((name) => name !== node)) {
