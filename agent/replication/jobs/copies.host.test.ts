@@ -473,3 +473,22 @@ for (const sender of ["n1", "n3"])
       [],
     );
   });
+
+test("a forwarded first copy is complete, even if it ends with a user's snapshot without a stamp", {
+  skip,
+}, async () => {
+  await run(2, "n1", "n3");
+  const owner = `${vmid}-user`;
+  await lab.node("n1").storage.replication.snapshot([root], `quorate-${owner}-20260101T000000Z`, owner);
+  await lab.node("n1").storage.replication.hold(root, owner, [`quorate-${owner}-20260101T000000Z`]);
+  const cut = lab.parts(lab.node("n1"), lab.node("n3"));
+  const receive = cut.target.receive.bind(cut.target);
+  cut.target.receive = (stream) =>
+    stream.step.to.name.includes(owner) ? receive(stream) : Promise.reject(new QuorateError("Aborted", "cut"));
+  failed(await replicate({ job: `${vmid}-2`, source: "n1", target: "n3", volumes: [root], nodes }, cut));
+  const request = { job: `${vmid}-1`, source: "n3", target: "n2", volumes: [root], nodes };
+  await forward(request, lab.parts(lab.node("n3"), lab.node("n2")), new AbortController().signal);
+  const [state] = await lab.node("n2").storage.inspect([root]);
+  const [{ role, snapshotName }] = diskReports([{ storageName: "tank", state }], undefined);
+  assert.deepEqual([role, snapshotName.includes(owner)], ["Copy", true]);
+});

@@ -3,6 +3,7 @@ import { systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import {
   inspectVolumes,
+  isInterim,
   isUserId,
   jobOfSnapshot,
   jobVmid,
@@ -66,7 +67,9 @@ export function forward(
         // Include users' GuestSnapshots now: a copy cannot receive a snapshot that is older than its newest one.
         const isCarried = (snapshot: Snapshot) =>
           snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
-        const carried = isStandby ? disk.versions.filter(isCarried) : alwaysSent(disk, others);
+        const carried = isStandby
+          ? disk.versions.filter(isCarried)
+          : withLastRun(alwaysSent(disk, others), disk, newest);
         const earlier = carried.filter(({ order }) => order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
@@ -96,6 +99,13 @@ export function forward(
     for (const step of tidy) await step();
     return bytes;
   }, signal);
+}
+
+/** Adds the snapshot of the copy's last run, if `newest` alone would look like the beginning of a first transfer. */
+function withLastRun(carried: readonly Snapshot[], { versions }: VolumeState, newest: Snapshot): readonly Snapshot[] {
+  if (!isInterim([newest])) return carried;
+  const last = versions.findLast((each) => each.order < newest.order && each.job !== undefined && !isInterim([each]));
+  return versions.filter((each) => each === last || carried.includes(each));
 }
 
 /**

@@ -3,7 +3,7 @@
  * it, and how far into that run it reaches. Drivers store stamps, and never interpret them.
  */
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import { isUserId, type JobId } from "./names.ts";
+import type { JobId } from "./names.ts";
 
 export interface Stamp {
   /** The guest run that wrote the data: `Guest.status.run.number`, which counts the guest's starts. */
@@ -87,9 +87,9 @@ interface Stamped {
 export function isInterim(snapshots: readonly (Stamped & { readonly job?: JobId | undefined })[]): boolean {
   const { stamp } = snapshots.findLast((snapshot) => snapshot.stamp) ?? {};
   if (stamp !== undefined) return stamp.interim === true;
-  // A GuestSnapshot may have no stamp to carry the mark, but no run ends with one.
+  // A user's or a Backup's snapshot may have no stamp to carry the mark, but a complete copy also has others.
   const owners = snapshots.flatMap(({ job }) => job ?? []);
-  return owners.length > 0 && owners.every(isUserId);
+  return owners.length > 0 && owners.every((owner) => /-(user|backup)$/.test(owner));
 }
 
 export function withoutInterim({ interim: _, ...stamp }: Stamp): Stamp {

@@ -57,6 +57,6 @@ test("a first copy that has only GuestSnapshots is incomplete, even without thei
     const state = { id: { vmid: 100, volume: "root" }, exists: true, replicaOf: "100-2", versions };
     return diskReports([{ storageName: "tank", state }], undefined)[0].role;
   };
-  assert.deepEqual([role("100-user"), role(undefined, "100-user", "100-user")], ["Incomplete", "Incomplete"]);
+  assert.deepEqual([role("100-user"), role(undefined, "100-user", "100-backup")], ["Incomplete", "Incomplete"]);
   assert.deepEqual([role("100-2"), role("100-user", "100-2"), role("100-2", "100-user")], ["Copy", "Copy", "Copy"]);
 });
