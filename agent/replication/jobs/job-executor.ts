@@ -1,8 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { bytesOf, type Guest, nodeOfDisk, REPLICATION_JOBS, type ReplicationJob } from "../../../crds/index.ts";
-import { backoffMs } from "../../../lib/backoff.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { type KubeClient, objectCounter, rfc3339 } from "../../../lib/kube/index.ts";
+import { backoffMs, type KubeClient, objectCounter, rfc3339 } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
 import { patchStatus, writeStatus } from "../../runtime/index.ts";
 import type { Retention } from "./cleanup-plan.ts";

@@ -1,11 +1,10 @@
 /** Completes or rolls back a storage move from its journal, after each attempt or an agent restart. Idempotent. */
-import { GUESTS, type Guest } from "../../../crds/index.ts";
+import { GUESTS, type Guest, jobsByGuest } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { targetOf } from "../../replication/jobs/index.ts";
 import type { Journal, Journals } from "./journal.ts";
 import { copyingJobs } from "./obstacles.ts";
 import { driverOf, type MoveParts, retire, storageInStatus } from "./parts.ts";
-import { viewOf } from "./view.ts";
 
 /**
  * After an attempt to move volumes, determines whether the guest uses the old or the new disks, and records that in the
@@ -40,10 +39,12 @@ export async function finish(parts: MoveParts, journals: Journals, journal: Jour
   if (journal.phase === "Copying") {
     const guest = await client.get(GUESTS, { namespace, name });
     await destroyNewDisks(parts, journal, guest);
-    // A target keeps its copy of the new disks until that of the old ones is as recent.
+    await journals.remove(name);
+    // Targets delete the abandoned copy only after the one in use has caught up.
     if (guest?.status?.nodeName === parts.node)
-      for (const job of copyingJobs(viewOf(parts, guest))) parts.replication.requestRun(guest, targetOf(job));
-    return journals.remove(name);
+      for (const job of copyingJobs({ node: parts.node, jobs: jobsByGuest(caches.jobs()).get(name) ?? [] }))
+        parts.replication.requestRun(guest, targetOf(job));
+    return;
   }
   const isShown = (guest: Guest | undefined) =>
     guest !== undefined && journal.pairs.every(({ to }) => storageInStatus(guest, to.volume) === to.storage);
