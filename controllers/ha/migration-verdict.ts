@@ -34,7 +34,7 @@ export interface MigrationFacts {
   readonly wallMs: number;
 }
 
-/** A longer recovery needs a user or a lost host. A Migration that waited for it would move the guest unexpectedly. */
+/** A longer recovery waits for a user or a lost host. A Migration that outlasted it would move the guest unexpectedly. */
 const LONGEST_RECOVERY_MS = 180_000;
 
 export function uidOf({ metadata }: Migration): string {
@@ -109,7 +109,11 @@ function atItsTurn(
   const isSettled = record.state === "Started" || record.state === "Stopped";
   if (isSettled && record.node === target) return atTarget(migration, record);
   if (state.disarm !== undefined) return waits("Disarmed", "HA is disarmed; it begins when HA is armed again");
-  if (record.state === "Recovery" && wallMs - recoveryBeganMs(guest, objects) > LONGEST_RECOVERY_MS)
+  if (
+    record.state === "Recovery" &&
+    !state.storeWentBack &&
+    wallMs - recoveryBeganMs(guest, objects) > LONGEST_RECOVERY_MS
+  )
     return failed(
       "MoveFailed",
       `"${guest}" is stuck in Recovery; see kubectl quorate why ${guest}, then migrate again`,
