@@ -123,17 +123,17 @@ export function wasWrittenUntilReset({ details: { excessMs, cutOffMs }, world }:
   return Number(excessMs) <= Math.min(Number(cutOffMs), Math.max(20_000, world.recoveryBound) + lateMs);
 }
 
-/** Whether a host reset itself after a shutdown, which its agent never received, had powered off half of the hosts. */
-export function missedShutdown({ subject, details, world, health, ops }: Case): boolean {
-  if (details.by !== "node.self-fenced" || ops.every(({ op }) => op !== "cluster.shutdown")) return false;
-  const joined = world.names.filter((node) => world.scenario.nodes[node]?.joined);
-  const left = joined.filter((node) => node === subject || world.host(node).power);
-  const wasAsked = world.recorder.events.some(({ kind, at }) => kind === "shutdown.requested" && at === subject);
-  return 2 * left.length <= joined.length && !wasAsked && !health.hasAgent(subject, KNOWN_MS);
+/** Whether a host reset itself without quorum, and has had no agent since the others began a cluster shutdown. */
+export function missedShutdown({ subject, details, world, health }: Case): boolean {
+  const bootedAt = world.nodes.get(subject)?.poweredAt ?? Infinity;
+  const requests = world.recorder.events.filter(({ kind, t }) => kind === "shutdown.requested" && t * 1000 >= bootedAt);
+  const [first] = requests;
+  if (details.by !== "node.self-fenced" || !first || requests.some(({ at }) => at === subject)) return false;
+  return health.lacksAgent(subject, world.time.now - first.t * 1000 - 1000) && !health.hasQuorum(subject, 1000);
 }
 
 /** Whether a shutdown aborted this target's final sync after at least 2 s, when another target had all writes. */
-export function isSlowerTarget({ subject, details: { node, target }, world, health }: Case): boolean {
+export function isSlowerTarget({ subject, details: { node, target, stoppedMsAgo }, world, health }: Case): boolean {
   const { volumes = [], newest } = world.disks.writers.get(subject) ?? {};
   const hasAll = (other: string) =>
     other !== node && health.isKnown(other, 0) && world.disks.at(other).startable(volumes)?.content === newest;
@@ -141,6 +141,8 @@ export function isSlowerTarget({ subject, details: { node, target }, world, heal
     .all(REPLICATION_JOBS)
     .find(({ spec, status }) => spec.guestName === subject && status?.targetNodeName === target);
   const { reason, startTime = "", completionTime = "" } = job?.status?.lastRun ?? {};
-  const wasCutShort = reason === "Aborted" && Date.parse(completionTime) - Date.parse(startTime) >= 2000;
+  // The status counts whole seconds.
+  const isFinalSync = world.clock.wallMs() - Date.parse(startTime) < Number(stoppedMsAgo) + 1000;
+  const wasCutShort = isFinalSync && reason === "Aborted" && Date.parse(completionTime) - Date.parse(startTime) >= 2000;
   return world.host(String(node)).goesDown && wasCutShort && world.names.some(hasAll);
 }

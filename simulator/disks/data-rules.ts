@@ -21,6 +21,7 @@ import {
   type AnyResource,
   CLUSTERS,
   DATA_LOSS_ANNOTATION,
+  GUEST_MIRRORS,
   GUESTS,
   type Guest,
   HA_RESOURCES,
@@ -106,8 +107,9 @@ export class DataRules implements DiskObserver {
       for (const wrong of this.#reports.compare(guest)) this.#judge.check("data.wrong-report", guest.name, wrong);
       for (const late of heldBack(guest, this.#world, this.health))
         this.#judge.check("data.held-back", guest.name, late);
-      // The next primary has the last writes. A quick failback must not revive the deadline.
-      if (this.#world.isAtPeer(guest.name)) this.#ends.delete(guest);
+      // A standby runs no jobs, and a quick failback must not revive their deadline.
+      const mirror = this.#world.api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guest.name });
+      if (mirror?.status?.role === "Standby" && this.#world.isAtPeer(guest.name)) this.#ends.delete(guest);
       const end = this.#ends.get(guest);
       if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
@@ -369,7 +371,14 @@ export class DataRules implements DiskObserver {
       );
       if (!hasJob) continue;
       const has = disks.at(target).startable(guest.volumes)?.content;
-      const shown = { node, target, has: numberOf(has), newest: numberOf(content), withinMs };
+      const shown = {
+        node,
+        target,
+        has: numberOf(has),
+        newest: numberOf(content),
+        withinMs,
+        stoppedMsAgo: time.now - at,
+      };
       // The copy must hold the guest's data as of its stop, or the snapshot or backup that was restored since then.
       this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
     }

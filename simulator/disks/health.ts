@@ -71,6 +71,7 @@ export class Health {
     for (const host of nodes.values()) {
       const { name, agentRuns, link, life, goesDown } = host;
       note(`agent ${name}`, agentRuns && isQuick(link), life);
+      note(`silent ${name}`, !agentRuns || link.state.cut);
       note(`member ${name}`, !goesDown && !network.isUneven && this.#world.isMember(name));
       note(
         `pool ${name}`,
@@ -161,9 +162,13 @@ export class Health {
     return !this.#isWell("view", ms);
   }
 
-  /** Whether the node's agent and its API connection have worked for the last `ms`. */
-  hasAgent(node: string, ms: number): boolean {
-    return this.#isWell(`agent ${node}`, ms);
+  /** Whether the node's agent has been down, or cut off from the API server, throughout the last `ms`. */
+  lacksAgent(node: string, ms: number): boolean {
+    return this.#isWell(`silent ${node}`, ms);
+  }
+
+  hasQuorum(node: string, ms: number): boolean {
+    return this.#isWell(`member ${node}`, ms);
   }
 
   hasPool(node: string, ms: number): boolean {
@@ -182,12 +187,12 @@ export class Health {
 
   /** Whether the node's agent, API connection and pool have worked for the last `ms`. */
   serves(node: string, ms: number): boolean {
-    return this.hasAgent(node, ms) && this.hasPool(node, ms);
+    return this.#isWell(`agent ${node}`, ms) && this.hasPool(node, ms);
   }
 
   /** Whether the node has had a working agent and quorum for the last `ms`. */
   isOnline(node: string, ms: number): boolean {
-    return this.hasAgent(node, ms) && this.#isWell(`member ${node}`, ms);
+    return this.#isWell(`agent ${node}`, ms) && this.hasQuorum(node, ms);
   }
 
   /** Whether the node's replication network has worked at full speed for the last `ms`. */

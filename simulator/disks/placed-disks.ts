@@ -23,7 +23,6 @@ export class PlacedDisks {
     const [first] = volumes;
     if (first === undefined || volumes.length < ids.length) return undefined;
     if (volumes.every(({ replicaOf }) => replicaOf === undefined)) return isOneMoment(volumes) ? first : undefined;
-    if (volumes.some(hasOnlyUnstampedGuestSnapshots)) return undefined;
     const named = (name: string) =>
       volumes.flatMap(({ snapshots }) => snapshots.find((each) => each.name === name) ?? []);
     const newest = first.snapshots.findLast(({ name }) => named(name).length === volumes.length);
@@ -31,9 +30,4 @@ export class PlacedDisks {
       ? newest
       : undefined;
   }
-}
-
-/** Such a copy is at the beginning of its first transfer. */
-function hasOnlyUnstampedGuestSnapshots({ replicaOf, snapshots }: Volume): boolean {
-  return replicaOf !== undefined && snapshots.every(({ name, stamp }) => name.includes("-user-") && !stamp);
 }

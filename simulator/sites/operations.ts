@@ -136,12 +136,12 @@ function repair(op: Op, sites: Sites): void {
 function startIfNeeded(sites: Sites, guest: string): void {
   const cluster = sites.primaryOf(guest);
   const former = sites.peerOf(cluster);
-  if (needsStart(cluster, guest) || (needsStart(former, guest) && wasHandedOverStopped(former, guest)))
+  if (needsStart(cluster, guest) || (needsStart(former, guest) && wasHandedOverStopped(sites, guest)))
     cluster.inject({ op: "service.want", service: guest, state: "started" });
 }
 
-/** Whether the guest was already off when a planned promotion took it from this site, which leaves it off. */
-function wasHandedOverStopped({ recorder }: World, guest: string): boolean {
+/** Whether the guest was already off when a planned promotion began, and neither site has started it since. */
+function wasHandedOverStopped({ recorder }: Sites, guest: string): boolean {
   const last = recorder.events.findLast(
     ({ kind, subject, phase }) => subject === guest && (phase === "Stopping" || /^(start|stop)\.begin$/.test(kind)),
   );

@@ -15,6 +15,7 @@ import {
   CLUSTERS,
   findCondition,
   GUEST_SNAPSHOTS,
+  GUESTS,
   type GuestSnapshot,
   HA_RESOURCES,
   isErased,
@@ -185,7 +186,11 @@ export class Progress {
 
   #isUnknownAt(cluster: World, guest: string): boolean {
     const isHome = cluster.nodes.has(cluster.scenario.services[guest]?.node ?? "");
-    return !isHome && this.#sites.record(cluster, guest) === undefined && boundNode(cluster, guest) === undefined;
+    return (
+      !isHome &&
+      this.#sites.record(cluster, guest) === undefined &&
+      !cluster.api.peek(GUESTS, { namespace: NAMESPACE, name: guest })
+    );
   }
 
   #isDown({ guests, scenario, invariants, dataRules }: World, guest: string): boolean {

@@ -3,6 +3,7 @@ import { GUESTS, type GuestMirror, PROMOTIONS, type Promotion } from "../../crds
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Disks } from "../disks/disks.ts";
 import type { Guests } from "../guests.ts";
+import type { Recorder } from "../recorder.ts";
 import type { Op, Scenario } from "../scenario.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import type { World } from "../world.ts";
@@ -11,6 +12,8 @@ import type { SiteLink } from "./link.ts";
 export interface Sites {
   readonly scenario: Scenario;
   readonly time: VirtualTime;
+  /** The events of both sites. */
+  readonly recorder: Recorder;
   readonly guests: Guests;
   readonly disks: Disks;
   readonly link: SiteLink;

@@ -61,7 +61,10 @@ export class UsableCopies {
       const key = `${metadata.uid} ${node} ${disks.emptied.get(node)}`;
       const volumes = writer.volumes.map(({ volume }) => volume).join();
       const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
-      if (disks.at(node).startable(writer.volumes) !== undefined) {
+      const data = disks.at(node).startable(writer.volumes);
+      // A first transfer passes through the snapshots of users and Backups. Only its end makes the copy usable.
+      if (known === undefined && /-(user|backup)-/.test(data?.name ?? "")) return [];
+      if (data !== undefined) {
         const blank = writer.volumes
           .flatMap((id) => disks.at(node).find(id) ?? [])
           .flatMap(({ id, content, snapshots }) =>
