@@ -485,7 +485,7 @@ test("a forwarded first copy is complete, even if it ends with a user's snapshot
   const receive = cut.target.receive.bind(cut.target);
   cut.target.receive = (stream) =>
     stream.step.to.name.includes(owner) ? receive(stream) : Promise.reject(new QuorateError("Aborted", "cut"));
-  failed(await replicate({ job: `${vmid}-2`, source: "n1", target: "n3", volumes: [root], nodes }, cut));
+  failed(await replicate({ job: `${vmid}-2`, source: "n1", target: "n3", volumes: [root], nodes }, cut), "Aborted");
   const request = { job: `${vmid}-1`, source: "n3", target: "n2", volumes: [root], nodes };
   await forward(request, lab.parts(lab.node("n3"), lab.node("n2")), new AbortController().signal);
   const [state] = await lab.node("n2").storage.inspect([root]);
