@@ -105,15 +105,9 @@ export class LeaseObserver {
     const { quorate, members, confirmed, alive, spokeAt } = membership;
     const observations = this.#observations;
     const votes = { votes: input.votes.byNode, totalVotes: leastTotal(input.votes, observations) };
-    const { leases, quorumOverride } = input;
+    const { quorumOverride } = input;
     const { fenceDelay } = parameters;
-    const awaitingDevice = input.nodes
-      .flatMap(({ metadata, spec }) => (spec.fencing.mode === "Hardware" ? metadata.name : []))
-      .filter((name) => samples.some(({ node, holder }) => node === name && holder === "agent"));
-    this.runTimes.record(
-      { membership, observations, leases, ...votes, quorumOverride, fenceDelay, awaitingDevice },
-      now,
-    );
+    this.runTimes.record({ ...input, membership, observations, ...votes, fenceDelay }, now);
     for (const member of members) this.#lastMember.set(member, now);
     this.#detectRestore(input.leases, spokeAt, now);
     const vacated = input.leases.filter(vacatedIn).map(({ metadata }) => nodeOfLease(metadata.name));

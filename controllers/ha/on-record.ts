@@ -10,6 +10,7 @@ import {
 } from "../../crds/index.ts";
 import { stateOnRecord } from "./beginning.ts";
 import type { ClusterObjects } from "./objects.ts";
+import { mayOutliveReset } from "./run-times.ts";
 import type { CrmState, CrmView } from "./step/index.ts";
 import { crmView, type NodeObservation } from "./view.ts";
 
@@ -33,7 +34,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
     sameRound: false,
     observations: new Map(objects.nodes.map((node) => [node.metadata.name, observationOf(node)])),
     requests: [],
-    ranUntil: (node) => endedAt(node, stored) ?? wallMs,
+    ranUntil: (node, guest) => endedAt(node, guest, stored) ?? wallMs,
     wallMs,
     withIncomplete: true,
   });
@@ -52,11 +53,11 @@ function observationOf(node: ClusterNode): NodeObservation {
   return { member, agentAlive, fence: { proven: false, reasons: [] } };
 }
 
-/** When the node's guests stopped writing, if that is known. Without a trusted watchdog, only a fence shows it. */
-function endedAt(node: string, { nodes, guests }: Pick<ClusterObjects, "nodes" | "guests">): number | undefined {
-  const lost = lostAt(node, guests);
-  const { spec, status } = nodes.find(({ metadata }) => metadata.name === node) ?? {};
-  if (lost === undefined || spec?.fencing.mode !== "Hardware") return lost;
+/** When the guest stopped writing on a lost node, if that is known. */
+function endedAt(node: string, guest: string, stored: ClusterObjects): number | undefined {
+  const lost = lostAt(node, stored.guests);
+  if (lost === undefined || !mayOutliveReset(node, guest, stored)) return lost;
+  const { status } = stored.nodes.find(({ metadata }) => metadata.name === node) ?? {};
   const fenced = Date.parse(status?.fence?.lastFence?.fenceTime ?? "");
   return fenced >= lost ? fenced : undefined;
 }

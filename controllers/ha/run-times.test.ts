@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { GUESTS_ANNOTATION, nodeLeaseName } from "../../crds/index.ts";
 import { RunTimes } from "./run-times.ts";
 import { currentMembership, observeLeases } from "./step/index.ts";
 
@@ -9,10 +10,15 @@ const TIMINGS = { fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_
  * The second until which a guest may have run on node a, whose last report is fresh until second 16.
  * @param phases after 10 s in which all are members: seconds, and the members that each live agent reports
  */
-function ranUntil(names, phases, { qdevice = 0, hadOverride = false, awaitingDevice = [] } = {}) {
+function ranUntil(names, phases, { qdevice = 0, hadOverride = false, mode = "Watchdog", guarded = true } = {}) {
   const nodes = [...names];
   const votes = Object.fromEntries(nodes.map((node) => [node, 1]));
   const totalVotes = nodes.length + qdevice;
+  const objects = {
+    nodes: [{ metadata: { name: "a" }, spec: { fencing: { mode } } }],
+    resources: [{ metadata: { name: "web" }, status: { guarded } }],
+    leases: [{ metadata: { name: nodeLeaseName("a"), annotations: { [GUESTS_ANNOTATION]: '{"web":""}' } } }],
+  };
   const times = new RunTimes();
   const samples = new Map();
   let observations = {};
@@ -27,10 +33,7 @@ function ranUntil(names, phases, { qdevice = 0, hadOverride = false, awaitingDev
       observations = observeLeases(observations, [...samples.values()], nodes, now, TIMINGS);
       const membership = currentMembership(observations, now, TIMINGS);
       const quorumOverride = hadOverride && membership.members.has("a");
-      times.record(
-        { membership, observations, leases: [], awaitingDevice, votes, totalVotes, quorumOverride, ...TIMINGS },
-        now,
-      );
+      times.record({ membership, observations, ...objects, votes, totalVotes, quorumOverride, ...TIMINGS }, now);
     }
   return times.until("a", "web") / 1000;
 }
@@ -39,8 +42,9 @@ const QUORATE = { b: "bc", c: "bc" };
 
 for (const [name, until, names, phases, options] of [
   ["a quorate report without the node", 16, "abc", [[90, QUORATE]]],
-  ["a short wait for its fence device", 16, "abc", [[20, QUORATE]], { awaitingDevice: ["a"] }],
-  ["a long wait for its fence device", 80, "abc", [[90, QUORATE]], { awaitingDevice: ["a"] }],
+  ["a short wait for its fence device", 16, "abc", [[20, QUORATE]], { mode: "Hardware" }],
+  ["a long wait for its fence device", 80, "abc", [[90, QUORATE]], { mode: "Hardware" }],
+  ["a long wait without an armed watchdog", 80, "abc", [[90, QUORATE]], { guarded: false }],
   ["reports of a minority", 100, "abc", [[90, { c: "c" }]]],
   ["reports of a majority without quorum", 16, "abc", [[90, { b: "b", c: "c" }]]],
   ["the other of two hosts", 16, "ab", [[90, { b: "b" }]]],

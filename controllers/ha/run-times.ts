@@ -4,6 +4,8 @@
  */
 import { nodeOfLease } from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
+import { onceForEach } from "../../lib/memo.ts";
+import type { ClusterObjects } from "./objects.ts";
 import { guestsIn } from "./running.ts";
 import type { FenceObservations, MembershipView, Milliseconds } from "./step/index.ts";
 
@@ -16,11 +18,11 @@ interface NodeTimes {
   isDown?: boolean;
   /** The node was last seen while `spec.quorumOverride` was active, so it may be quorate alone. */
   readonly hadOverride: boolean;
-  /** Guest -> when the node's Lease last listed it while the host was isolated. */
+  /** Guest -> until when it may have run after the node left the membership. */
   readonly guests: Map<string, Milliseconds>;
 }
 
-export interface Seen {
+export interface Seen extends Guarding {
   readonly membership: MembershipView;
   readonly observations: FenceObservations;
   readonly leases: readonly Lease[];
@@ -29,8 +31,19 @@ export interface Seen {
   readonly totalVotes: number;
   readonly quorumOverride: boolean;
   readonly fenceDelay: Milliseconds;
-  /** The nodes whose watchdog is not trusted, until they are fenced or release their Lease. */
-  readonly awaitingDevice: readonly string[];
+}
+
+type Guarding = Pick<ClusterObjects, "nodes" | "resources">;
+
+const unguardedIn = onceForEach(
+  (resources: Guarding["resources"]) =>
+    new Set(resources.flatMap(({ metadata, status }) => (status?.guarded ? [] : metadata.name))),
+);
+
+/** Whether no trusted watchdog ends this HA guest on a lost node, so that it may write until the node is proven off. */
+export function mayOutliveReset(node: string, guest: string, { nodes, resources }: Guarding): boolean {
+  const { spec } = nodes.find(({ metadata }) => metadata.name === node) ?? {};
+  return spec?.fencing.mode === "Hardware" || unguardedIn(resources).has(guest);
 }
 
 export class RunTimes {
@@ -48,8 +61,6 @@ export class RunTimes {
       if (alive.has(node)) {
         times.outSince = undefined;
         times.isDown = false;
-        const lease = seen.leases.find(({ metadata }) => nodeOfLease(metadata.name) === node);
-        for (const guest of guestsIn(lease) ?? []) times.guests.set(guest, spokeAt.get(node) ?? now);
       } else if (hasQuorum || (blocksQuorum && !times.hadOverride)) {
         times.outSince ??= now;
         times.isDown ||= now - times.outSince >= seen.fenceDelay;
@@ -58,9 +69,13 @@ export class RunTimes {
         times.outSince = undefined;
         times.until = now;
       }
-      // Such a host may write for as long as its device fails. As with a watchdog, only the fence delay is not counted.
-      if (!alive.has(node) && seen.awaitingDevice.includes(node))
-        times.until = Math.max(times.until, now - seen.fenceDelay);
+      const lease = seen.leases.find(({ metadata }) => nodeOfLease(metadata.name) === node);
+      for (const guest of guestsIn(lease) ?? []) {
+        if (alive.has(node)) times.guests.set(guest, spokeAt.get(node) ?? now);
+        // The fence delay is left out, as it is with a watchdog.
+        else if (mayOutliveReset(node, guest, seen))
+          times.guests.set(guest, Math.max(times.guests.get(guest) ?? -Infinity, now - seen.fenceDelay));
+      }
     }
   }
 

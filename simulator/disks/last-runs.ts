@@ -1,3 +1,5 @@
+import { HA_RESOURCES } from "../../crds/index.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
 import { KNOWN_MS } from "../exemption-causes.ts";
 import type { Stage } from "../stage.ts";
 import type { Writer } from "./disks.ts";
@@ -62,6 +64,9 @@ export class LastRuns {
    * writes do not count.
    */
   ageAtLoss(guest: Writer, lostNode: string, node: string, content: Content): number {
+    const { status } = this.#world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: guest.name }) ?? {};
+    // Without a watchdog, the guest may have written until its host was confirmed off.
+    if (!this.#health.guards.has(guest.name) && status?.guarded !== true) return Infinity;
     const copied = this.#runs.get(guest)?.copies.get(node);
     return copied && includes(content, copied) ? this.#health.seenOffAt(lostNode) - copied.at : Infinity;
   }
