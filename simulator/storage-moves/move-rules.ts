@@ -12,6 +12,7 @@ import {
 } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
+import type { Volume } from "../disks/pool.ts";
 import { isTorn, numberOf } from "../disks/records.ts";
 import type { Stage } from "../stage.ts";
 
@@ -61,10 +62,8 @@ export class UsableCopies {
       const key = `${metadata.uid} ${node} ${disks.emptied.get(node)}`;
       const volumes = writer.volumes.map(({ volume }) => volume).join();
       const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
-      const data = disks.at(node).startable(writer.volumes);
-      // A first transfer passes through the snapshots of users and Backups. Only its end makes the copy usable.
-      if (known === undefined && /-(user|backup)-/.test(data?.name ?? "")) return [];
-      if (data !== undefined) {
+      if (known === undefined && writer.volumes.some((id) => hasJustBegun(disks.at(node).find(id)))) return [];
+      if (disks.at(node).startable(writer.volumes) !== undefined) {
         const blank = writer.volumes
           .flatMap((id) => disks.at(node).find(id) ?? [])
           .flatMap(({ id, content, snapshots }) =>
@@ -82,6 +81,13 @@ export class UsableCopies {
       return { guest, node, hasOtherStorage: known.storages !== storages, lacksOnlyBlank };
     });
   }
+}
+
+/** A first transfer passes through the snapshots of users and Backups, which may have no stamp that shows it. */
+function hasJustBegun(copy: Volume | undefined): boolean {
+  return (
+    copy?.replicaOf !== undefined && copy.snapshots.every(({ name, stamp }) => !stamp && /-(user|backup)-/.test(name))
+  );
 }
 
 export function isMoving(guest: Guest): boolean {

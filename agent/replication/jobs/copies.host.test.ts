@@ -477,6 +477,7 @@ for (const sender of ["n1", "n3"])
 test("a forwarded first copy is complete, even if it ends with a user's snapshot without a stamp", {
   skip,
 }, async () => {
+  await lab.node("n1").storage.replication.stamp(root, stampOfRun(1, systemClock.wallMs()));
   await run(2, "n1", "n3");
   const owner = `${vmid}-user`;
   await lab.node("n1").storage.replication.snapshot([root], `quorate-${owner}-20260101T000000Z`, owner);
@@ -487,6 +488,11 @@ test("a forwarded first copy is complete, even if it ends with a user's snapshot
     stream.step.to.name.includes(owner) ? receive(stream) : Promise.reject(new QuorateError("Aborted", "cut"));
   failed(await replicate({ job: `${vmid}-2`, source: "n1", target: "n3", volumes: [root], nodes }, cut), "Aborted");
   const request = { job: `${vmid}-1`, source: "n3", target: "n2", volumes: [root], nodes };
+  // The job's snapshot is no node's base, and the first attempt ends after its last stream.
+  await lab.node("n3").storage.replication.mark(root, [{ node: "n1" }]);
+  const first = lab.parts(lab.node("n3"), lab.node("n2"));
+  first.target.confirm = () => Promise.reject(new QuorateError("Aborted", "cut"));
+  await assert.rejects(forward(request, first, new AbortController().signal), { reason: "Aborted" });
   await forward(request, lab.parts(lab.node("n3"), lab.node("n2")), new AbortController().signal);
   const [state] = await lab.node("n2").storage.inspect([root]);
   const [{ role, snapshotName }] = diskReports([{ storageName: "tank", state }], undefined);

@@ -20,7 +20,7 @@ import { alwaysSent, newestCompleteSet, planVolume } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SnapshotMutex } from "./snapshot-mutex.ts";
-import { VolumeRun } from "./volume-run.ts";
+import { completeCopy, VolumeRun } from "./volume-run.ts";
 
 type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes">;
 
@@ -84,7 +84,8 @@ export function forward(
         const run = new VolumeRun(context, { ref, storage, source: disk, target: copy, plan: upTo(newest, plan) });
         await run.made(disk, name, newestCompleteSet(there)?.name);
         bytes += (await run.send()).bytes;
-      } else if (newest.stamp !== undefined && (had.stamp?.interim || had.stamp?.dataTime !== newest.stamp.dataTime))
+      } else if (newest.stamp === undefined) await completeCopy(parts.target, job, ref, copy.versions);
+      else if (had.stamp?.interim || had.stamp?.dataTime !== newest.stamp.dataTime)
         await parts.target.confirm(job, ref, had, newest.stamp);
       const old = copy.versions.filter(
         (one) =>

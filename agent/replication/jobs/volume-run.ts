@@ -23,6 +23,7 @@ import { ProgressMeter } from "./progress.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 import type { RunLog } from "./run-log.ts";
 import type { SnapshotMutex } from "./snapshot-mutex.ts";
+import type { ReplicationTarget } from "./target.ts";
 
 /** Data that all volumes of a replication run share. */
 export interface RunContext {
@@ -161,9 +162,7 @@ export class VolumeRun {
     ];
     if (!stamps.some((stamp) => stamp?.interim)) return;
     const [copy] = await parts.target.describe([this.ref]);
-    for (const snapshot of copy?.versions ?? [])
-      if (snapshot.stamp?.interim)
-        await parts.target.confirm(request.job, this.ref, snapshot, withoutInterim(snapshot.stamp));
+    await completeCopy(parts.target, request.job, this.ref, copy?.versions ?? []);
   }
 
   /** Sends a volume's first stream. Resumes an interrupted receive, or rolls back a copy that has diverged. */
@@ -389,3 +388,14 @@ function bytesAfter(base: Snapshot | undefined, { versions, referencedBytes }: V
 }
 
 type Sent = ReplicationSuccess["volumes"][number] & Pick<Snapshot, "createdAt">;
+
+/** Removes the marks of an unfinished first transfer from a copy's snapshots. */
+export async function completeCopy(
+  target: ReplicationTarget,
+  job: string,
+  ref: GuestVolume,
+  snapshots: readonly Snapshot[],
+): Promise<void> {
+  for (const snapshot of snapshots)
+    if (snapshot.stamp?.interim) await target.confirm(job, ref, snapshot, withoutInterim(snapshot.stamp));
+}
