@@ -149,7 +149,8 @@ export class ClusterCrm {
   observe(): void {
     const { clock } = this.#options;
     const objects = this.#options.objects();
-    if (objects !== undefined) this.#watch.observe(objects, clock.elapsedMs(), clock.wallMs());
+    if (objects === undefined) return;
+    this.#watch.observe(objects, clock.elapsedMs(), clock.wallMs(), this.#fenceOrders.confirmed(objects.nodes));
   }
 
   /** Discards the leader's state when leadership ends. The next term rebuilds it from the API objects. */

@@ -4,6 +4,7 @@ import { type TimingsInput, timingsToFenceBy } from "../timings-in-force.ts";
 import { timingsOfNode } from "../timings-of-node.ts";
 import { votesInForce } from "../votes-in-force.ts";
 import { CopyTimes } from "./copy-times.ts";
+import type { ConfirmedOff } from "./device-proof.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { LeaseObserver, type ObserverInput, type OwnTimings } from "./observer.ts";
 import {
@@ -43,12 +44,17 @@ export class ClusterWatch {
     return this.#awaitedWatchdog;
   }
 
-  observe(objects: ClusterObjects, now: Milliseconds, wallMs: number): void {
+  observe(
+    objects: ClusterObjects,
+    now: Milliseconds,
+    wallMs: number,
+    confirmedOff: ReadonlyMap<string, ConfirmedOff>,
+  ): void {
     this.takeTimings(objects.cluster, objects.nodes);
     const showsReturn = storeWentBackOf(objects.cluster, 0) !== undefined;
     if (this.#showsReturn && !showsReturn) this.observer.forgetEtcdRestore();
     this.#showsReturn = showsReturn;
-    this.observer.observe(observerInput(objects, wallMs), now);
+    this.observer.observe({ ...observerInput(objects, wallMs), confirmedOff }, now);
     this.copyTimes.observe(objects, { elapsedMs: now, wallMs });
   }
 

@@ -34,7 +34,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
     sameRound: false,
     observations: new Map(objects.nodes.map((node) => [node.metadata.name, observationOf(node)])),
     requests: [],
-    ranUntil: (node, guest) => endedAt(node, guest, stored) ?? wallMs,
+    ranUntil: (node, guest) => ranUntil(node, guest, stored, wallMs),
     wallMs,
     withIncomplete: true,
   });
@@ -53,13 +53,16 @@ function observationOf(node: ClusterNode): NodeObservation {
   return { member, agentAlive, fence: { proven: false, reasons: [] } };
 }
 
-/** When the guest stopped writing on a lost node, if that is known. */
-function endedAt(node: string, guest: string, stored: ClusterObjects): number | undefined {
+/** Estimates the result of the CRM's `RunTimes` from statuses. */
+function ranUntil(node: string, guest: string, stored: ClusterObjects, wallMs: number): number {
   const lost = lostAt(node, stored.guests);
-  if (lost === undefined || !mayOutliveReset(node, guest, stored)) return lost;
-  const { status } = stored.nodes.find(({ metadata }) => metadata.name === node) ?? {};
-  const fenced = Date.parse(status?.fence?.lastFence?.fenceTime ?? "");
-  return fenced >= lost ? fenced : undefined;
+  if (lost === undefined) return wallMs;
+  const { state, startTime = "" } = stored.guests.find(({ metadata }) => metadata.name === guest)?.status ?? {};
+  if (state === "Stopped" || !mayOutliveReset(node, guest, stored)) return lost;
+  const { fence } = stored.nodes.find(({ metadata }) => metadata.name === node)?.status ?? {};
+  const fenced = Date.parse(fence?.lastFence?.fenceTime ?? "");
+  const delay = stored.cluster.status?.timings?.fenceDelay?.milliseconds ?? 0;
+  return Math.max(lost, (fenced >= Date.parse(startTime) ? fenced : wallMs) - delay);
 }
 
 /** When the CRM lost contact with the node, according to the condition Ready of one of its guests. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GUESTS_ANNOTATION, nodeLeaseName } from "../../crds/index.ts";
+import { leaseTerm } from "../../lib/kube/index.ts";
 import { RunTimes } from "./run-times.ts";
 import { currentMembership, observeLeases } from "./step/index.ts";
 
@@ -10,15 +11,25 @@ const TIMINGS = { fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_
  * The second until which a guest may have run on node a, whose last report is fresh until second 16.
  * @param phases after 10 s in which all are members: seconds, and the members that each live agent reports
  */
-function ranUntil(names, phases, { qdevice = 0, hadOverride = false, mode = "Watchdog", guarded = true } = {}) {
+function ranUntil(
+  names,
+  phases,
+  { qdevice = 0, hadOverride = false, mode = "Watchdog", status = { guarded: true }, isOff = false } = {},
+) {
   const nodes = [...names];
   const votes = Object.fromEntries(nodes.map((node) => [node, 1]));
   const totalVotes = nodes.length + qdevice;
   const objects = {
     nodes: [{ metadata: { name: "a" }, spec: { fencing: { mode } } }],
-    resources: [{ metadata: { name: "web" }, status: { guarded } }],
-    leases: [{ metadata: { name: nodeLeaseName("a"), annotations: { [GUESTS_ANNOTATION]: '{"web":""}' } } }],
+    resources: [{ metadata: { name: "web" }, status }],
+    leases: [
+      {
+        metadata: { name: nodeLeaseName("a"), annotations: { [GUESTS_ANNOTATION]: '{"web":""}' } },
+        spec: { renewTime: "last" },
+      },
+    ],
   };
+  const confirmedOff = new Map(isOff ? [["a", { boot: leaseTerm(objects.leases[0]), renewTime: "last" }]] : []);
   const times = new RunTimes();
   const samples = new Map();
   let observations = {};
@@ -33,7 +44,10 @@ function ranUntil(names, phases, { qdevice = 0, hadOverride = false, mode = "Wat
       observations = observeLeases(observations, [...samples.values()], nodes, now, TIMINGS);
       const membership = currentMembership(observations, now, TIMINGS);
       const quorumOverride = hadOverride && membership.members.has("a");
-      times.record({ membership, observations, ...objects, votes, totalVotes, quorumOverride, ...TIMINGS }, now);
+      times.record(
+        { membership, observations, ...objects, confirmedOff, votes, totalVotes, quorumOverride, ...TIMINGS },
+        now,
+      );
     }
   return times.until("a", "web") / 1000;
 }
@@ -44,7 +58,10 @@ for (const [name, until, names, phases, options] of [
   ["a quorate report without the node", 16, "abc", [[90, QUORATE]]],
   ["a short wait for its fence device", 16, "abc", [[20, QUORATE]], { mode: "Hardware" }],
   ["a long wait for its fence device", 80, "abc", [[90, QUORATE]], { mode: "Hardware" }],
-  ["a long wait without an armed watchdog", 80, "abc", [[90, QUORATE]], { guarded: false }],
+  ["a long wait without an armed watchdog", 80, "abc", [[90, QUORATE]], { status: { guarded: false } }],
+  ["a long wait of a frozen guest", 80, "abc", [[90, QUORATE]], { status: { guarded: true, state: "Freeze" } }],
+  ["a long wait after a quorum override", 80, "abc", [[90, QUORATE]], { hadOverride: true }],
+  ["a long wait after its power-off", 16, "abc", [[90, QUORATE]], { mode: "Hardware", isOff: true }],
   ["reports of a minority", 100, "abc", [[90, { c: "c" }]]],
   ["reports of a majority without quorum", 16, "abc", [[90, { b: "b", c: "c" }]]],
   ["the other of two hosts", 16, "ab", [[90, { b: "b" }]]],

@@ -2,10 +2,9 @@
  * Tracks until when a guest may have run on a lost node. A failover loses the writes between the guest's last
  * replication and that time.
  */
-import { nodeOfLease } from "../../crds/index.ts";
-import type { Lease } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
-import type { ClusterObjects } from "./objects.ts";
+import { type ConfirmedOff, fencingInForce, isStillOff } from "./device-proof.ts";
+import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { guestsIn } from "./running.ts";
 import type { FenceObservations, MembershipView, Milliseconds } from "./step/index.ts";
 
@@ -25,7 +24,7 @@ interface NodeTimes {
 export interface Seen extends Guarding {
   readonly membership: MembershipView;
   readonly observations: FenceObservations;
-  readonly leases: readonly Lease[];
+  readonly confirmedOff?: ReadonlyMap<string, ConfirmedOff> | undefined;
   readonly votes: Readonly<Record<string, number>>;
   /** The corosync votes of all nodes and the QDevice. */
   readonly totalVotes: number;
@@ -33,24 +32,27 @@ export interface Seen extends Guarding {
   readonly fenceDelay: Milliseconds;
 }
 
-type Guarding = Pick<ClusterObjects, "nodes" | "resources">;
+type Guarding = Pick<ClusterObjects, "nodes" | "resources" | "leases">;
 
-const unguardedIn = onceForEach(
+/** An agent may close its watchdog once its guests are frozen. */
+const guardedIn = onceForEach(
   (resources: Guarding["resources"]) =>
-    new Set(resources.flatMap(({ metadata, status }) => (status?.guarded ? [] : metadata.name))),
+    new Set(
+      resources.flatMap(({ metadata, status }) => (status?.guarded && status.state !== "Freeze" ? metadata.name : [])),
+    ),
 );
 
-/** Whether no trusted watchdog ends this HA guest on a lost node, so that it may write until the node is proven off. */
-export function mayOutliveReset(node: string, guest: string, { nodes, resources }: Guarding): boolean {
-  const { spec } = nodes.find(({ metadata }) => metadata.name === node) ?? {};
-  return spec?.fencing.mode === "Hardware" || unguardedIn(resources).has(guest);
+/** Whether no trusted watchdog ends the guest on a lost node, so that it may write until the node is proven off. */
+export function mayOutliveReset(name: string, guest: string, { nodes, resources, leases }: Guarding): boolean {
+  const node = nodes.find(({ metadata }) => metadata.name === name);
+  return !guardedIn(resources).has(guest) || (node && fencingInForce(node, leaseOf(name, leases))) === "Hardware";
 }
 
 export class RunTimes {
   readonly #nodes = new Map<string, NodeTimes>();
 
   record(seen: Seen, now: Milliseconds): void {
-    const { members, alive, spokeAt } = seen.membership;
+    const { members, alive } = seen.membership;
     const { hasQuorum, blocksQuorum } = reported(seen);
     // Assume that a node that this controller replica has never observed ran its guests until now.
     const unseen = Object.keys(seen.votes).filter((node) => !this.#nodes.has(node));
@@ -69,13 +71,7 @@ export class RunTimes {
         times.outSince = undefined;
         times.until = now;
       }
-      const lease = seen.leases.find(({ metadata }) => nodeOfLease(metadata.name) === node);
-      for (const guest of guestsIn(lease) ?? []) {
-        if (alive.has(node)) times.guests.set(guest, spokeAt.get(node) ?? now);
-        // The fence delay is left out, as it is with a watchdog.
-        else if (mayOutliveReset(node, guest, seen))
-          times.guests.set(guest, Math.max(times.guests.get(guest) ?? -Infinity, now - seen.fenceDelay));
-      }
+      recordGuests(node, times, seen, now);
     }
   }
 
@@ -83,6 +79,19 @@ export class RunTimes {
   until(node: string, guest: string): Milliseconds | undefined {
     const times = this.#nodes.get(node);
     return times && Math.max(times.until, times.guests.get(guest) ?? times.until);
+  }
+}
+
+/** Advances the times of the guests that the Lease of a node outside the membership still lists. */
+function recordGuests(node: string, { guests, hadOverride }: NodeTimes, seen: Seen, now: Milliseconds): void {
+  const { alive, spokeAt } = seen.membership;
+  const [lease, confirmed] = [leaseOf(node, seen.leases), seen.confirmedOff?.get(node)];
+  if (confirmed !== undefined && isStillOff(confirmed, lease, false)) return;
+  for (const guest of guestsIn(lease) ?? []) {
+    if (alive.has(node)) guests.set(guest, spokeAt.get(node) ?? now);
+    // The fence delay is left out, as it is with a watchdog.
+    else if (hadOverride || mayOutliveReset(node, guest, seen))
+      guests.set(guest, Math.max(guests.get(guest) ?? -Infinity, now - seen.fenceDelay));
   }
 }
 

@@ -1,5 +1,13 @@
-import { CLUSTER_NODES, CLUSTERS, GUEST_MIRRORS, nodeLeaseName } from "../../crds/index.ts";
-import { LEASES, leaseHolder } from "../../lib/kube/index.ts";
+import {
+  CLUSTER_NODES,
+  CLUSTERS,
+  GUEST_MIRRORS,
+  GUESTS_ANNOTATION,
+  HA_RESOURCES,
+  nodeLeaseName,
+  parseRunningGuests,
+} from "../../crds/index.ts";
+import { LEASES } from "../../lib/kube/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
@@ -87,7 +95,9 @@ export class Health {
         !disks.transfers.reaches(name, other);
       note(`cable ${name}`, !disks.transfers.cut.has(name) && !this.#world.names.some(isApart));
       note(`off ${name}`, !host.power);
-      note(`dropped ${name}`, !host.power && !this.#world.isMember(name) && !this.#awaitsDevice(name));
+      note(`dropped ${name}`, !host.power && !this.#world.isMember(name));
+      for (const guest of this.#listedBy(name))
+        if (!this.hasWatchdog(guest, name)) note(`ended ${guest} ${name}`, false);
     }
     const decides = this.controls(0) && !this.isRestoreUnsettled && isAdopted(this.#world.api);
     this.guards.check((node) => decides && this.isOnline(node, 0));
@@ -100,9 +110,16 @@ export class Health {
     return this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name })?.spec.fencing.mode === "Hardware";
   }
 
-  #awaitsDevice(node: string): boolean {
+  /** Whether the controllers can rely on a watchdog to end the guest, if its host is lost. */
+  hasWatchdog(name: string, node: string): boolean {
+    const { guarded, state } = this.#world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status ?? {};
+    const isGuarded = (this.guards.has(name) || guarded === true) && state !== "Freeze";
+    return isGuarded && !this.needsDevice(node) && !this.overridden.has(node);
+  }
+
+  #listedBy(node: string): string[] {
     const lease = this.#world.api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) });
-    return this.needsDevice(node) && lease !== undefined && leaseHolder(lease).startsWith(`${node}/`);
+    return [...(parseRunningGuests(lease?.metadata.annotations?.[GUESTS_ANNOTATION])?.keys() ?? [])];
   }
 
   get #isMembershipReported(): boolean {
@@ -111,10 +128,12 @@ export class Health {
   }
 
   /** The latest time that the controllers may take for the loss of a host. Any gap in their view postpones it. */
-  seenOffAt(node: string): number {
+  seenOffAt(node: string, guest: string): number {
     const { now } = this.#world.time;
     const doubts = [`dropped ${node}`, "membership", "view"].map((part) => this.#faultAt.get(part) ?? now);
-    return Math.min(now, Math.max(...doubts) + NOTICED_MS);
+    // Without a watchdog, the guest counts as running until its fence.
+    const unfencedAt = this.#faultAt.get(`ended ${guest} ${node}`) ?? 0;
+    return Math.min(now, Math.max(Math.max(...doubts) + NOTICED_MS, unfencedAt));
   }
 
   #noteWitnesses(): void {

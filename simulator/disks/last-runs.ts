@@ -1,5 +1,3 @@
-import { HA_RESOURCES } from "../../crds/index.ts";
-import { NAMESPACE } from "../cluster-objects.ts";
 import { KNOWN_MS } from "../exemption-causes.ts";
 import type { Stage } from "../stage.ts";
 import type { Writer } from "./disks.ts";
@@ -44,7 +42,7 @@ export class LastRuns {
     const { disks, names, nodes, time } = this.#world;
     const run = this.#runs.get(guest);
     if (run?.node !== node) return;
-    if (!this.#health.needsDevice(node))
+    if (this.#health.hasWatchdog(guest.name, node))
       run.overdueMs = Math.max(run.overdueMs, nodes.get(node)?.device.overdueMs ?? 0);
     // The controllers can miss a short return of the host.
     if (this.#health.isOnline(node, Math.min(KNOWN_MS, time.now - run.onlineAt))) run.onlineAt = time.now;
@@ -64,10 +62,7 @@ export class LastRuns {
    * writes do not count.
    */
   ageAtLoss(guest: Writer, lostNode: string, node: string, content: Content): number {
-    const { status } = this.#world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: guest.name }) ?? {};
-    // Without a watchdog, the guest may have written until its host was confirmed off.
-    if (!this.#health.guards.has(guest.name) && status?.guarded !== true) return Infinity;
     const copied = this.#runs.get(guest)?.copies.get(node);
-    return copied && includes(content, copied) ? this.#health.seenOffAt(lostNode) - copied.at : Infinity;
+    return copied && includes(content, copied) ? this.#health.seenOffAt(lostNode, guest.name) - copied.at : Infinity;
   }
 }

@@ -1,4 +1,5 @@
 /** Generators of random faults and administrator actions that need neither local disks nor a second site. */
+import type { Op } from "../scenario.ts";
 import {
   between,
   down,
@@ -26,6 +27,14 @@ const network = down("node.network");
 const ring = down("node.ring");
 const ofHost = (op: string) => once(op, ({ node }) => ({ node }));
 const another = ({ random, nodes, node }: Scene) => random.pick(nodes.filter((other) => other !== node));
+
+const WITHOUT_WATCHDOG: readonly (readonly Op[])[] = [
+  [{ op: "disarm", mode: "freeze" }],
+  [
+    { op: "fence.device", node: "$host", works: false, only: true },
+    { op: "watchdog.break", node: "$host" },
+  ],
+];
 
 export const powerCycle = outage(power, 120);
 export const isolation = outage(ring, 120);
@@ -162,6 +171,13 @@ export const FENCING: readonly Motif[] = [
     [15, { op: "watchdog.gone", node: "$host" }, { op: "arm" }],
     [25, pair("$copy")("$host", false), { op: "service.move", target: "$copy", mode: "restart" }],
     [40, network("$host", false)],
+  ],
+  // Scenario: no timeout proves a cut-off host off, and its guests write until a user powers it off and confirms that.
+  ({ random }) => [
+    [0, ...random.pick(WITHOUT_WATCHDOG)],
+    [10, network("$host", false)],
+    [20, { op: "arm" }],
+    [random.between(40, 90), power("$host", false), { op: "node.confirm-off", node: "$host" }],
   ],
 ];
 
