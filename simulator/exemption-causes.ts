@@ -146,3 +146,12 @@ export function isSlowerTarget({ subject, details: { node, target, stoppedMsAgo 
   const wasCutShort = isFinalSync && reason === "Aborted" && Date.parse(completionTime) - Date.parse(startTime) >= 2000;
   return world.host(String(node)).goesDown && wasCutShort && world.names.some(hasAll);
 }
+
+/** Whether the guest's last Error came from the report of a host with a broken watchdog, on which it did run twice. */
+export function wasReportedTwice({ subject, world: { recorder }, ops }: Case): boolean {
+  const events = recorder.events.filter((event) => event.subject === subject);
+  const error = events.findLast(({ kind, to }) => kind === "service.state" && to === "Error");
+  const host = events.find(({ kind, t }) => kind === "service.runs-elsewhere" && t === error?.t)?.elsewhere;
+  const ranTwice = events.some(({ kind, nodes }) => kind === "guest.runs-twice" && (nodes as unknown[]).includes(host));
+  return ranTwice && ops.some(({ op, node }) => op === "watchdog.break" && node === host);
+}

@@ -22,6 +22,7 @@ import {
   KNOWN_MS,
   missedShutdown,
   waitsInStartOrder,
+  wasReportedTwice,
   wasWrittenUntilReset,
 } from "./exemption-causes.ts";
 import { START_MS } from "./host/guest-units.ts";
@@ -136,6 +137,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     isHarmful: true,
     applies: ({ subject, details, world, ops }) =>
       [...world.guests.nodesOf(subject), String(details.node)].some((node) => hasOutlivedFence(node, world, ops)),
+  },
+  "error-after-double-run": {
+    rules: /^guest\.in-error/,
+    because: "it also ran on a fenced host whose watchdog did not fire, and that host's report put it into Error",
+    see: "concepts/fencing.md#assumptions",
+    applies: wasReportedTwice,
   },
   "reset-failed": {
     rules: /^data\.unused/,
