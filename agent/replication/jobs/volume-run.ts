@@ -23,7 +23,6 @@ import { ProgressMeter } from "./progress.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 import type { RunLog } from "./run-log.ts";
 import type { SnapshotMutex } from "./snapshot-mutex.ts";
-import type { ReplicationTarget } from "./target.ts";
 
 /** Data that all volumes of a replication run share. */
 export interface RunContext {
@@ -391,7 +390,7 @@ type Sent = ReplicationSuccess["volumes"][number] & Pick<Snapshot, "createdAt">;
 
 /** Removes the marks of an unfinished first transfer from a copy's snapshots. */
 export async function completeCopy(
-  target: ReplicationTarget,
+  target: ReplicationParts["target"],
   job: string,
   ref: GuestVolume,
   snapshots: readonly Snapshot[],
