@@ -67,9 +67,7 @@ export function forward(
         // Include users' GuestSnapshots now: a copy cannot receive a snapshot that is older than its newest one.
         const isCarried = (snapshot: Snapshot) =>
           snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
-        const carried = isStandby
-          ? disk.versions.filter(isCarried)
-          : withLastRun(alwaysSent(disk, others), disk, newest);
+        const carried = isStandby ? disk.versions.filter(isCarried) : sentWith(newest, disk, others);
         const earlier = carried.filter(({ order }) => order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
@@ -102,8 +100,9 @@ export function forward(
   }, signal);
 }
 
-/** Adds the snapshot of the copy's last run, if `newest` alone would look like the beginning of a first transfer. */
-function withLastRun(carried: readonly Snapshot[], { versions }: VolumeState, newest: Snapshot): readonly Snapshot[] {
+/** The usual snapshots, plus that of the last run if `newest` would look like the beginning of a first transfer. */
+function sentWith(newest: Snapshot, disk: VolumeState, others: OtherNodes): Snapshot[] {
+  const [{ versions }, carried] = [disk, alwaysSent(disk, others)];
   if (!isInterim([newest])) return carried;
   const last = versions.findLast((each) => each.order < newest.order && each.job !== undefined && !isInterim([each]));
   return versions.filter((each) => each === last || carried.includes(each));
