@@ -26,7 +26,7 @@ function adopted(disks, wanted = "tank") {
     client: { get: async () => guest },
     guestRecords: { complete: async () => guest },
     storages: { of: (name) => driverOf(disks[name]) },
-    caches: { cluster: () => ({ spec: { storages } }) },
+    caches: { jobs: () => [], cluster: () => ({ spec: { storages } }) },
     inventory: { disksOf: () => [] },
     copier: { cleanUp() {} },
     clock: { wallMs: () => 0 },
