@@ -32,6 +32,7 @@ const VARIANTS = Object.values({
   "never-joined": ["never-joined-votes-counted"],
   "quorum-override-ends": ["quorum-override-expires", "quorum-override-then-restart"],
   "host-frozen": ["host-frozen-briefly"],
+  "override-end-missed": ["override-before-new-leader"],
 }).flat();
 
 const folder = fileURLToPath(new URL("./scenarios", import.meta.url));

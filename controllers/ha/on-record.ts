@@ -11,7 +11,7 @@ import {
 import { stateOnRecord } from "./beginning.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { mayOutliveReset } from "./run-times.ts";
-import type { CrmState, CrmView } from "./step/index.ts";
+import { type CrmState, type CrmView, confirmsOff } from "./step/index.ts";
 import { crmView, type NodeObservation } from "./view.ts";
 
 /** Derives the arguments of `crmStep` from stored statuses. Includes guests without a node or an HAResource. */
@@ -58,11 +58,13 @@ function ranUntil(node: string, guest: string, stored: ClusterObjects, wallMs: n
   const lost = lostAt(node, stored.guests);
   if (lost === undefined) return wallMs;
   const { state, startTime = "" } = stored.guests.find(({ metadata }) => metadata.name === guest)?.status ?? {};
-  if (state === "Stopped" || !mayOutliveReset(node, guest, stored)) return lost;
-  const { fence } = stored.nodes.find(({ metadata }) => metadata.name === node)?.status ?? {};
-  const fenced = Date.parse(fence?.lastFence?.fenceTime ?? "");
-  const delay = stored.cluster.status?.timings?.fenceDelay?.milliseconds ?? 0;
-  return Math.max(lost, (fenced >= Date.parse(startTime) ? fenced : wallMs) - delay);
+  const { config, timings } = stored.cluster.status ?? {};
+  const mayRunOn = config?.overrideRisk?.nodeNames?.includes(node) || mayOutliveReset(node, guest, stored);
+  if (state === "Stopped" || !mayRunOn) return lost;
+  const { lastFence } = stored.nodes.find(({ metadata }) => metadata.name === node)?.status?.fence ?? {};
+  const fenced = Date.parse(lastFence?.fenceTime ?? "");
+  const isOff = confirmsOff(lastFence?.by) && fenced >= Date.parse(startTime);
+  return Math.max(lost, (isOff ? fenced : wallMs) - (timings?.fenceDelay?.milliseconds ?? 0));
 }
 
 /** When the CRM lost contact with the node, according to the condition Ready of one of its guests. */

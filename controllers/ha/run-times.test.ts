@@ -9,12 +9,20 @@ const TIMINGS = { fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_
 
 /**
  * The second until which a guest may have run on node a, whose last report is fresh until second 16.
+ * `override` is the first and last second of a quorum override, and node a may still apply it until `missedUntil`.
  * @param phases after 10 s in which all are members: seconds, and the members that each live agent reports
  */
 function ranUntil(
   names,
   phases,
-  { qdevice = 0, hadOverride = false, mode = "Watchdog", status = { guarded: true }, isOff = false } = {},
+  {
+    qdevice = 0,
+    override = [0, 0],
+    missedUntil = 0,
+    mode = "Watchdog",
+    status = { guarded: true },
+    isOff = false,
+  } = {},
 ) {
   const nodes = [...names];
   const votes = Object.fromEntries(nodes.map((node) => [node, 1]));
@@ -43,9 +51,12 @@ function ranUntil(
       }
       observations = observeLeases(observations, [...samples.values()], nodes, now, TIMINGS);
       const membership = currentMembership(observations, now, TIMINGS);
-      const quorumOverride = hadOverride && membership.members.has("a");
+      const overrides = {
+        quorumOverride: now >= override[0] * 1000 && now <= override[1] * 1000,
+        mayRunOverride: now >= override[0] * 1000 && now <= missedUntil * 1000 ? ["a"] : [],
+      };
       times.record(
-        { membership, observations, ...objects, confirmedOff, votes, totalVotes, quorumOverride, ...TIMINGS },
+        { membership, observations, ...objects, confirmedOff, votes, totalVotes, ...overrides, ...TIMINGS },
         now,
       );
     }
@@ -60,13 +71,22 @@ for (const [name, until, names, phases, options] of [
   ["a long wait for its fence device", 80, "abc", [[90, QUORATE]], { mode: "Hardware" }],
   ["a long wait without an armed watchdog", 80, "abc", [[90, QUORATE]], { status: { guarded: false } }],
   ["a long wait of a frozen guest", 80, "abc", [[90, QUORATE]], { status: { guarded: true, state: "Freeze" } }],
-  ["a long wait after a quorum override", 80, "abc", [[90, QUORATE]], { hadOverride: true }],
+  ["a long wait after a quorum override", 80, "abc", [[90, QUORATE]], { override: [5, 16], missedUntil: 100 }],
+  ["an override whose end it missed", 80, "abc", [[90, QUORATE]], { override: [2, 8], missedUntil: 100 }],
+  ["an override that began before its reset", 80, "abc", [[90, QUORATE]], { override: [20, 100] }],
+  ["an override that began after its reset", 16, "ab", [[90, { b: "b" }]], { override: [50, 100], missedUntil: 100 }],
   ["a long wait after its power-off", 16, "abc", [[90, QUORATE]], { mode: "Hardware", isOff: true }],
   ["reports of a minority", 100, "abc", [[90, { c: "c" }]]],
   ["reports of a majority without quorum", 16, "abc", [[90, { b: "b", c: "c" }]]],
   ["the other of two hosts", 16, "ab", [[90, { b: "b" }]]],
   ["the other of two hosts without the QDevice's vote", 100, "ab", [[90, { b: "b" }]], { qdevice: 1 }],
-  ["the other of two hosts after a quorum override", 100, "ab", [[90, { b: "b" }]], { hadOverride: true }],
+  [
+    "the other of two hosts after a quorum override",
+    100,
+    "ab",
+    [[90, { b: "b" }]],
+    { override: [5, 16], missedUntil: 100 },
+  ],
   [
     "an outage after the fence delay",
     16,

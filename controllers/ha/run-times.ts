@@ -15,8 +15,6 @@ interface NodeTimes {
   outSince?: Milliseconds | undefined;
   /** Whether the node has lacked quorum long enough for a watchdog reset. Cleared when its agent is alive again. */
   isDown?: boolean;
-  /** The node was last seen while `spec.quorumOverride` was active, so it may be quorate alone. */
-  readonly hadOverride: boolean;
   /** Guest -> until when it may have run after the node left the membership. */
   readonly guests: Map<string, Milliseconds>;
 }
@@ -29,6 +27,8 @@ export interface Seen extends Guarding {
   /** The corosync votes of all nodes and the QDevice. */
   readonly totalVotes: number;
   readonly quorumOverride: boolean;
+  /** Nodes that may still apply an ended `spec.quorumOverride`. */
+  readonly mayRunOverride?: readonly string[] | undefined;
   readonly fenceDelay: Milliseconds;
 }
 
@@ -56,22 +56,23 @@ export class RunTimes {
     const { hasQuorum, blocksQuorum } = reported(seen);
     // Assume that a node that this controller replica has never observed ran its guests until now.
     const unseen = Object.keys(seen.votes).filter((node) => !this.#nodes.has(node));
-    for (const node of [...members, ...unseen])
-      this.#nodes.set(node, { until: now, hadOverride: seen.quorumOverride, guests: new Map() });
+    for (const node of [...members, ...unseen]) this.#nodes.set(node, { until: now, guests: new Map() });
     for (const [node, times] of this.#nodes) {
       if (members.has(node)) continue;
+      // An override keeps a cut-off node quorate, unless its watchdog had already reset it.
+      const mayBeQuorate = !times.isDown && (seen.quorumOverride || seen.mayRunOverride?.includes(node) === true);
       if (alive.has(node)) {
         times.outSince = undefined;
         times.isDown = false;
-      } else if (hasQuorum || (blocksQuorum && !times.hadOverride)) {
-        times.outSince ??= now;
+      } else if (hasQuorum || (blocksQuorum && !mayBeQuorate)) {
+        if (times.outSince === undefined || mayBeQuorate) times.outSince = now;
         times.isDown ||= now - times.outSince >= seen.fenceDelay;
       } else if (!times.isDown) {
         // Assume that the unreachable node still runs its guests: it may have lost the API server, but kept quorum.
         times.outSince = undefined;
         times.until = now;
       }
-      recordGuests(node, times, seen, now);
+      recordGuests(node, times.guests, mayBeQuorate, seen, now);
     }
   }
 
@@ -83,14 +84,20 @@ export class RunTimes {
 }
 
 /** Advances the times of the guests that the Lease of a node outside the membership still lists. */
-function recordGuests(node: string, { guests, hadOverride }: NodeTimes, seen: Seen, now: Milliseconds): void {
+function recordGuests(
+  node: string,
+  guests: NodeTimes["guests"],
+  mayBeQuorate: boolean,
+  seen: Seen,
+  now: Milliseconds,
+): void {
   const { alive, spokeAt } = seen.membership;
   const [lease, confirmed] = [leaseOf(node, seen.leases), seen.confirmedOff?.get(node)];
   if (confirmed !== undefined && isStillOff(confirmed, lease, false)) return;
   for (const guest of guestsIn(lease) ?? []) {
     if (alive.has(node)) guests.set(guest, spokeAt.get(node) ?? now);
     // The fence delay is left out, as it is with a watchdog.
-    else if (hadOverride || mayOutliveReset(node, guest, seen))
+    else if (mayBeQuorate || mayOutliveReset(node, guest, seen))
       guests.set(guest, Math.max(guests.get(guest) ?? -Infinity, now - seen.fenceDelay));
   }
 }

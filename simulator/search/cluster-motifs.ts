@@ -271,6 +271,14 @@ export const SETTINGS: readonly Motif[] = [
     [random.between(0, 20), ...random.some([network(node, false)], 0.7)],
     [random.between(5, 60), { op: "quorum.override" }],
   ],
+  // Scenario: a host misses the end of an override while it is still a member, and is confirmed off much later.
+  ({ random }) => [
+    [0, { op: "quorum.override", expected_votes: 1 }],
+    [10, { op: "api.reach", nodes: ["$host"], controllers: false, up: false, alone: true }],
+    [12, { op: "quorum.override" }],
+    [random.between(12, 30), network("$host", false)],
+    [random.between(60, 110), power("$host", false), { op: "node.confirm-off", node: "$host" }],
+  ],
 ];
 
 /**
