@@ -34,6 +34,8 @@ export interface Case {
 export const KNOWN_MS = 15_000;
 /** How long a guest waits for an earlier one in the start order, or for its synchronous target. */
 export const GRACE_MS = 120_000;
+/** Statuses count whole seconds. */
+const ROUNDED_MS = 1000;
 
 export function erasesStatus(op: Op, guest: string): boolean {
   const isOfGuest = deletes(op, "HAResource", guest) || deletes(op, "Guest", guest);
@@ -132,26 +134,33 @@ export function missedShutdown({ subject, details, world, health }: Case): boole
   return health.lacksAgent(subject, world.time.now - first.t * 1000 - 1000) && !health.hasQuorum(subject, 1000);
 }
 
-/** Whether a shutdown aborted this target's final sync after at least 2 s, when another target had all writes. */
+/** Whether a shutdown aborted this target's final sync, after it had as long again as a target with all writes. */
 export function isSlowerTarget({ subject, details: { node, target, stoppedMsAgo }, world, health }: Case): boolean {
   const { volumes = [], newest } = world.disks.writers.get(subject) ?? {};
-  const hasAll = (other: string) =>
-    other !== node && health.isKnown(other, 0) && world.disks.at(other).startable(volumes)?.content === newest;
-  const job = world.api
-    .all(REPLICATION_JOBS)
-    .find(({ spec, status }) => spec.guestName === subject && status?.targetNodeName === target);
-  const { reason, startTime = "", completionTime = "" } = job?.status?.lastRun ?? {};
-  // The status counts whole seconds.
-  const isFinalSync = world.clock.wallMs() - Date.parse(startTime) < Number(stoppedMsAgo) + 1000;
-  const wasCutShort = isFinalSync && reason === "Aborted" && Date.parse(completionTime) - Date.parse(startTime) >= 2000;
-  return world.host(String(node)).goesDown && wasCutShort && world.names.some(hasAll);
+  const finalSync = (to: unknown) => {
+    const job = world.api
+      .all(REPLICATION_JOBS)
+      .find(({ spec, status }) => spec.guestName === subject && status?.targetNodeName === to);
+    const { reason, startTime = "", completionTime = "" } = job?.status?.lastRun ?? {};
+    const [start, end] = [Date.parse(startTime), Date.parse(completionTime)];
+    return world.clock.wallMs() - start < Number(stoppedMsAgo) + ROUNDED_MS ? { reason, start, end } : undefined;
+  };
+  const own = finalSync(target);
+  if (!world.host(String(node)).goesDown || own?.reason !== "Aborted" || own.end - own.start < 2000) return false;
+  return world.names.some((other) => {
+    if (other === node || !health.isKnown(other, 0)) return false;
+    const { start, end } = finalSync(other) ?? { start: own.start, end: own.start };
+    const hadAsLongAgain = own.end - end >= end - start - 2 * ROUNDED_MS;
+    return hadAsLongAgain && world.disks.at(other).startable(volumes)?.content === newest;
+  });
 }
 
 /** Whether the guest's last Error came from the report of a host with a broken watchdog, on which it did run twice. */
-export function wasReportedTwice({ subject, world: { recorder }, ops }: Case): boolean {
+export function wasReportedTwice({ subject, world: { guests, recorder }, ops }: Case): boolean {
   const events = recorder.events.filter((event) => event.subject === subject);
   const error = events.findLast(({ kind, to }) => kind === "service.state" && to === "Error");
   const host = events.find(({ kind, t }) => kind === "service.runs-elsewhere" && t === error?.t)?.elsewhere;
   const ranTwice = events.some(({ kind, nodes }) => kind === "guest.runs-twice" && (nodes as unknown[]).includes(host));
-  return ranTwice && ops.some(({ op, node }) => op === "watchdog.break" && node === host);
+  const wasCurrent = guests.lastRanAt(subject, String(host)) >= Number(error?.t) * 1000 - KNOWN_MS;
+  return ranTwice && wasCurrent && ops.some(({ op, node }) => op === "watchdog.break" && node === host);
 }

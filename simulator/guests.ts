@@ -21,6 +21,8 @@ export class Guests {
   readonly #unstopped = new Set<string>();
   /** The unresponsive guest processes, as `guest@node`. */
   readonly #hanging = new Set<string>();
+  /** By `guest@node`: when the guest last stopped running there. */
+  readonly #endedAt = new Map<string, number>();
   readonly #copies = new Map<string, number>();
   /** Guests that run on more than one host. */
   readonly onSeveral = new Set<string>();
@@ -42,6 +44,11 @@ export class Guests {
     return this.#running.get(node)?.get(id);
   }
 
+  /** When the guest last ran on the node, in virtual milliseconds. */
+  lastRanAt(id: string, node: string): number {
+    return this.runsOn(id, node) ? this.#now() : (this.#endedAt.get(`${id}@${node}`) ?? -Infinity);
+  }
+
   /** The sorted names of the nodes on which the guest runs. */
   nodesOf(id: string): string[] {
     return [...this.#running]
@@ -60,14 +67,13 @@ export class Guests {
     if (running === ids.has(id)) return;
     this.#hanging.delete(`${id}@${node}`);
     if (running) ids.set(id, this.#now());
-    else ids.delete(id);
+    else if (ids.delete(id)) this.#endedAt.set(`${id}@${node}`, this.#now());
     this.#count(id, running ? 1 : -1);
   }
 
   /** Ends all guest processes on a host that lost power. */
   lose(node: string): void {
-    for (const id of this.#running.get(node)?.keys() ?? []) this.#count(id, -1);
-    this.#running.delete(node);
+    for (const id of this.runningOn(node)) this.setRunning(id, node, false);
     this.#held.delete(node);
   }
 
