@@ -289,7 +289,7 @@ export class LeaseObserver {
     const byDevice = confirmed !== undefined && isStillOff(confirmed, lease, isMember) ? confirmed.by : undefined;
     const device = this.#isConfirmedOff(node, leases, now) ? BY_HAND : byDevice;
     if (mayRunOverride?.includes(name) && observations[name]?.released !== true && device === undefined)
-      return overriddenAway(name);
+      return overriddenAway(node);
     const from = this.#overriddenUntil.get(name);
     const rebooted = this.#abandoned(name, leases, now) !== undefined && this.#isVacant(name, observations, now);
     const input = {
@@ -312,8 +312,8 @@ export interface Judgement extends FenceVerdict {
   readonly question?: GateQuestion;
 }
 
-function overriddenAway(node: string): FenceVerdict {
-  const why = `node ${node} may have loaded a quorum override and has not reported its end, so it may be quorate alone: time cannot prove it off. Bring it back, or make sure that it is off and confirm that: kubectl quorate confirm-off ${node}`;
+function overriddenAway({ metadata: { name, namespace } }: ClusterNode): FenceVerdict {
+  const why = `node ${name} may have loaded a quorum override and has not reported its end, so it may be quorate alone: time cannot prove it off. Bring it back, or make sure that it is off and confirm that: kubectl quorate confirm-off ${name} -n ${namespace}`;
   return { proven: false, reasons: [why] };
 }
 

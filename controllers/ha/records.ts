@@ -305,7 +305,7 @@ function describe(resource: HAResource, record: GuestRecord): string {
     case "Error":
       return "retries are exhausted; the condition Error has the cause and the remedy";
     case "Freeze":
-      return "left as it is while its node restarts or the cluster is disarmed";
+      return "left as it is while its node restarts, or the cluster is shut down or disarmed";
     default:
       return resource.status?.result?.outcome === "Failed" ? (resource.status.result.message ?? "") : "";
   }

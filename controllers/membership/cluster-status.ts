@@ -272,7 +272,7 @@ function overridden({ cluster, override }: ClusterStatusInput): Finding {
       message: `the override expired at ${requested.expirationTime}; remove spec.quorumOverride`,
     };
   }
-  const message = `${counted(requested.expectedVotes, "vote")} ${requested.expectedVotes === 1 ? "is" : "are"} expected until ${requested.expirationTime}, because: ${requested.reason}; nothing recovers by itself and other changes wait`;
+  const message = `${counted(requested.expectedVotes, "vote")} ${requested.expectedVotes === 1 ? "is" : "are"} expected until ${requested.expirationTime}, because: ${requested.reason}; nothing recovers by itself and other changes wait. Remove spec.quorumOverride when a majority is back`;
   return { type, status: "True", reason: "Overridden", message };
 }
 

@@ -108,7 +108,7 @@ async function createGuest({ client, namespace }: Connection, name: string, flag
     print(`${object.kind} ${object.metadata.name} ${flags.dryRun ? "would be created" : "created"}\n`);
   if (!starts)
     print(
-      `${name} stays stopped: start it with kubectl quorate start ${name}, or put it under HA (docs/how-to/ha.md).\n`,
+      `${name} stays stopped: start it with kubectl quorate start ${name} -n ${namespace}, or put it under HA (docs/how-to/ha.md).\n`,
     );
   if (needsInstalling(request)) print(`To use its installer: kubectl quorate vnc ${name} -n ${namespace}\n`);
   if (flags.dryRun || !flags.wait || !starts) return;

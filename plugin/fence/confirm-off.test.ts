@@ -24,7 +24,10 @@ test("the confirmation is for the boot that holds the Lease", async () => {
   const { clock, say, told } = await lab();
   const said = say(true);
   await clock.advance(6_000);
-  assert.match(await said, /start elsewhere/);
+  assert.match(
+    await said,
+    /last heartbeat was at 2026-01-01T00:00:00Z.* start elsewhere, unless they need your consent/,
+  );
   assert.deepEqual(await told(), { "quorate.dev/host-off": "n1/boot-1@3" });
 });
 

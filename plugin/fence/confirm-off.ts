@@ -1,7 +1,7 @@
 import { CLUSTER_NODES, HOST_OFF_ANNOTATION, nodeLeaseName } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { type KubeApi, LEASES, leaseTerm } from "../../lib/kube/index.ts";
+import { type KubeApi, LEASES, leaseTerm, rfc3339 } from "../../lib/kube/index.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 
@@ -44,5 +44,7 @@ export async function confirmOff(
     { metadata: { uid, annotations: { [HOST_OFF_ANNOTATION]: leaseTerm(before) } } },
     AS_PLUGIN,
   );
-  return `${node}: confirmed as off; its guests under HA start elsewhere. See kubectl quorate status -n ${namespace}`;
+  const renewed = Date.parse(before.spec?.renewTime ?? "");
+  const heartbeat = Number.isNaN(renewed) ? "" : `; its last heartbeat was at ${rfc3339(renewed)}`;
+  return `${node}: confirmed as off${heartbeat}. Its guests under HA start elsewhere, unless they need your consent to a loss of data. See kubectl quorate status -n ${namespace}`;
 }

@@ -1,4 +1,11 @@
-import { findCondition, findProblems, mayBeRunning, type Problem, parseShutdownRequest } from "../../crds/index.ts";
+import {
+  findCondition,
+  findProblems,
+  type HAResource,
+  mayBeRunning,
+  type Problem,
+  parseShutdownRequest,
+} from "../../crds/index.ts";
 import { duration } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "../shared/cluster-view.ts";
 
@@ -13,6 +20,12 @@ export const SHUTDOWN_COMPLETE = "complete; power the hosts on to start the clus
 export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]): Problem[] {
   const { cluster, nodes, guests, resources, groups, rules, jobs, nowMs } = view;
   return findProblems([cluster, ...nodes, ...guests, ...resources, ...groups, ...rules, ...jobs, ...safeguards], nowMs);
+}
+
+/** The explanation of the data loss that a failover needs the user to accept. Undefined if it needs no consent. */
+export function consentRequest(resource: HAResource | undefined): string | undefined {
+  const fresh = findCondition(resource, "Fresh");
+  return fresh?.reason === "ConsentNeeded" ? fresh.message : undefined;
 }
 
 /** Describes the progress of `kubectl quorate shutdown`, until the first host returns. */
@@ -31,20 +44,25 @@ export function shutdownProgress(view: ClusterView): string | undefined {
     .filter((guest) => mayBeRunning(guest) && on.includes(guest.status?.nodeName ?? ""))
     .map(({ metadata }) => metadata.name);
   // Controllers that went down with the hosts leave the agents marked as ready.
-  if (on.length === 0 || (running.length === 0 && outOfDate(view) !== undefined)) return SHUTDOWN_COMPLETE;
+  if (on.length === 0 || (running.length === 0 && unnoticedSilences(view).size === on.length)) return SHUTDOWN_COMPLETE;
   return view.nowMs > endMs ? undefined : `in progress, waiting for ${(running.length > 0 ? running : on).join(", ")}`;
 }
 
-/**
- * Returns a warning if no agent that is marked as ready still renews its Lease. The controllers are then probably down
- * too, so the objects' statuses are stale.
- */
+/** Returns a warning if a silent agent is still marked as ready. The controllers are then probably down too. */
 export function outOfDate(view: ClusterView): string | undefined {
-  const silences = view.nodes
-    .filter((node) => findCondition(node, "AgentReady")?.status === "True")
-    .flatMap(({ metadata }) => leaseOfNode(view, metadata.name)?.spec?.renewTime ?? [])
-    .map((time) => view.nowMs - Date.parse(time));
-  const silence = Math.min(...silences);
-  if (silences.length === 0 || silence < UNNOTICED_MS) return undefined;
-  return `the status is out of date: no agent has reported for ${duration(silence)}, and no controller has noticed; check the hosts, the controllers and your clock`;
+  const silent = unnoticedSilences(view);
+  if (silent.size === 0) return undefined;
+  const silence = duration(Math.min(...silent.values()));
+  return `the status is out of date: no report from ${[...silent.keys()].join(", ")} for ${silence}, and no controller has noticed; check the hosts, the controllers and your clock`;
+}
+
+/** Node -> for how long its agent has been silent, if it should have been marked as not ready by now. */
+function unnoticedSilences(view: ClusterView): Map<string, number> {
+  return new Map(
+    view.nodes.flatMap((node) => {
+      const { name } = node.metadata;
+      const silence = view.nowMs - Date.parse(leaseOfNode(view, name)?.spec?.renewTime ?? "");
+      return findCondition(node, "AgentReady")?.status === "True" && silence >= UNNOTICED_MS ? [[name, silence]] : [];
+    }),
+  );
 }

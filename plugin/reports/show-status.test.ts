@@ -73,9 +73,17 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
 
   it("warns first when all hosts went silent, and no controller is left to say so", () => {
     const later = { ...labView(NOW), nowMs: NOW + 70_000 };
-    assert.match(statusOf(later, plain), /^WARNING: the status is out of date: no agent has reported for 71s/);
+    assert.match(statusOf(later, plain), /^WARNING: the status is out of date: no report from n1, n2, n3 for 71s/);
     assert.match(nodesOf(later), /out of date/);
     assert.doesNotMatch(statusOf({ ...later, leases: undefined }, plain), /out of date/);
+  });
+
+  it("warns when the controllers were lost with some hosts, while another still reports", () => {
+    const view = labView(NOW);
+    const old = labView(NOW - 70_000).leases.filter(({ metadata }) => !metadata.name.endsWith("n2"));
+    const leases = [...old, ...view.leases.filter(({ metadata }) => metadata.name.endsWith("n2"))];
+    assert.match(statusOf({ ...view, leases }, plain), /^WARNING: the status is out of date: no report from n1, n3 /);
+    assert.doesNotMatch(statusOf(view, plain), /out of date/);
   });
 
   it("reports what is wrong after a host was lost, with the messages of its conditions", () => {

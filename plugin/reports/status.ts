@@ -17,7 +17,7 @@ import {
 } from "../../crds/index.ts";
 import { progressText } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "../shared/cluster-view.ts";
-import { outOfDate, problemsIn, shutdownProgress } from "./attention.ts";
+import { consentRequest, outOfDate, problemsIn, shutdownProgress } from "./attention.ts";
 import { type GuestMirrorReport, mirrorReports, type PeerReport, peerReports, whyHeld } from "./mirrors.ts";
 
 /**
@@ -313,6 +313,7 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
   const owner = guest?.status?.nodeName ?? nodeName;
   const lock = manualLock(guest);
   const restart = findCondition(guest, "RestartRequired");
+  const consent = consentRequest(resource) && `needs your consent to a loss of data; see kubectl quorate why ${name}`;
   return {
     name,
     exists: guest !== undefined,
@@ -326,7 +327,8 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
     ha: resource && { requestedState: resource.spec.state, state, lastTransitionTime },
     runStrategy: guest?.spec.runStrategy,
     reason: unready?.reason,
-    message: message ?? guest?.status?.message ?? (lock && `blocked by status.lock "${lock}"`) ?? unready?.message,
+    message:
+      consent ?? message ?? guest?.status?.message ?? (lock && `blocked by status.lock "${lock}"`) ?? unready?.message,
     // The other reasons are hot-plugs that are under way, or problems.
     ...(restart?.status === "True" && restart.reason === "SpecChanged" && { pendingRestart: restart.message }),
   };

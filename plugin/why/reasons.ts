@@ -12,7 +12,7 @@ import {
   stopTimeoutOf,
   wantsMaintenance,
 } from "../../crds/index.ts";
-import { outOfDate } from "../reports/attention.ts";
+import { consentRequest, outOfDate } from "../reports/attention.ts";
 import { duration } from "../shared/age.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
 import { migrationText } from "../shared/migration-text.ts";
@@ -169,18 +169,19 @@ function nodeAway({ view, resource }: Case): string[] {
   if (node === undefined || state === "Fence" || state === "Recovery") return [];
   const { state: nodeState, fence } = node.status ?? {};
   if (nodeState !== "Unknown" && nodeState !== "Fence") return [];
+  const away = `its node ${node.metadata.name} is ${nodeState}: not a member, or not seen as one yet`;
+  const { proofReasons = [] } = fence ?? {};
+  if (proofReasons.length > 0) return [away, ...proofReasons.map((reason) => `not proven off yet: ${reason}`)];
   const needed = view.cluster.status?.timings?.fenceDelay?.milliseconds;
   const how = needed === undefined ? "long enough" : `for ${duration(needed)} without interruption`;
-  return [
-    `its node ${node.metadata.name} is ${nodeState}: not a member, or not seen as one yet; when a majority has reported it gone ${how}, the guest is started elsewhere`,
-    ...(fence?.proofReasons ?? []).map((reason) => `not proven off yet: ${reason}`),
-  ];
+  return [`${away}; when a majority has reported it gone ${how}, the guest is started elsewhere`];
 }
 
 function noPlace({ resource }: Case): string[] {
   if (resource.status?.state !== "Recovery") return [];
   return [
-    `its node ${resource.status.nodeName ?? "?"} is off, and no other node may take it now; see each node's verdict below`,
+    consentRequest(resource) ??
+      `its node ${resource.status.nodeName ?? "?"} is off, and no other node may take it now; see each node's verdict below`,
   ];
 }
 
@@ -224,10 +225,9 @@ function moveBlocked({ view, resource }: Case): string[] {
 function agentSilent({ view, resource }: Case): string[] {
   const node = view.nodes.find(({ metadata }) => metadata.name === resource.status?.nodeName);
   const ready = node === undefined ? undefined : findCondition(node, "AgentReady");
-  if (node === undefined || ready?.status !== "False" || resource.status?.state === "Fence") return [];
-  return [
-    `the agent of ${node.metadata.name} is not ready, so commands for the guest wait while it keeps running: ${ready.message}`,
-  ];
+  const { state } = resource.status ?? {};
+  if (node === undefined || ready?.status !== "False" || state === "Fence" || state === "Recovery") return [];
+  return [`the agent of ${node.metadata.name} is not ready, so commands for the guest wait: ${ready.message}`];
 }
 
 function failedStarts({ resource }: Case): string[] {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Event } from "../../lib/kube/index.ts";
+import { statusReport } from "../reports/status.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
 import { palette } from "../shared/palette.ts";
 import { changed, condition, labView } from "../testing/lab.ts";
@@ -113,6 +114,14 @@ n3     Online   -          none      only when no node of group first-two can ta
       why(view),
       /^- its node n1 is Unknown: .* reported it gone for 20s without interruption, the guest is/m,
     );
+  });
+
+  it("names the command that a recovery waits for, if it needs consent", () => {
+    const message = "It waits for n1, or for your consent: kubectl quorate consent web1 -n lab";
+    const view = webWith({ state: "Recovery", conditions: [condition("Fresh", "False", "ConsentNeeded", message)] });
+    assert.match(why(view), /^- It waits for n1, or for your consent: kubectl quorate consent web1 -n lab$/m);
+    assert.doesNotMatch(why(view), /no other node may take it/);
+    assert.match(statusReport(view).guests[0].message, /^needs your consent to a loss of data/);
   });
 
   it("explains how to leave the Error state", () => {

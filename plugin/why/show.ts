@@ -66,7 +66,7 @@ function conditionLines({ conditions }: HAFacts, colours: Palette): string {
   return conditions
     .map((condition) => {
       const { type, status, reason } = condition;
-      const message = condition.message.replace(/; see kubectl quorate why \S+( -n \S+)?$/, "");
+      const message = condition.message.replace(/; (for the cause, )?see kubectl quorate why \S+( -n \S+)?$/, "");
       const paint = isBad(condition) ? colours.bad : colours.good;
       return `${paint(`${type}=${status}`)} ${reason}${message === "" ? "" : `: ${message}`}`;
     })
