@@ -6,11 +6,10 @@ export interface FailoverFacts {
   /** The node that was lost. */
   readonly node: string;
   readonly namespace: string | undefined;
-  /**
-   * When the outage began: another node's last contact with the lost node, or else the lost node's last Lease renewal.
-   */
+  /** The start of the timeline: the best evidence of when the outage began. */
   readonly beganMs: number;
-  readonly wasHeard: boolean;
+  /** That evidence. Under a quorum override, the proof has no time but that of the fence. */
+  readonly origin: "LastContact" | "LastRenewal" | "Fence";
   /** When the controllers took the lost node's Lease. */
   readonly fencedMs: number;
   /** When the lost node last renewed its Lease. */
@@ -78,13 +77,15 @@ function failoverFacts(node: ClusterNode, objects: FailoverObjects): FailoverFac
   const fencedMs = Date.parse(proof.decisionTime);
   const witnesses = (proof.memberships ?? []).flatMap(({ reports }) => reports.map((each) => witness(each, fencedMs)));
   const silenceStarts = witnesses.flatMap(({ deafMs }) => deafMs ?? []);
-  const leaseMs = fencedMs - (proof.lease.unchangedMilliseconds ?? 0);
+  const { unchangedMilliseconds } = proof.lease;
+  const leaseMs = fencedMs - (unchangedMilliseconds ?? 0);
+  const withoutContact = unchangedMilliseconds === undefined ? "Fence" : "LastRenewal";
   const beganMs = silenceStarts.length > 0 ? Math.max(...silenceStarts) : leaseMs;
   return {
     node: name,
     namespace,
     beganMs,
-    wasHeard: silenceStarts.length > 0,
+    origin: silenceStarts.length > 0 ? "LastContact" : withoutContact,
     fencedMs,
     leaseMs,
     reset: resetOf(proof, witnesses, beganMs),

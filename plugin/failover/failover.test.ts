@@ -93,6 +93,17 @@ Times of the last pet and of the reset are the latest that are possible.
     assert.doesNotMatch(text, /certainly off/);
   });
 
+  it("counts from the fence if the proof has no other time, as under a quorum override", () => {
+    const objects = recorded();
+    const { lastFence } = objects.node.status.fence;
+    const { decisionTime, lease } = lastFence.proof;
+    lastFence.proof = { decisionTime, lease: { holder: lease.holder, epoch: lease.epoch } };
+    const text = shown(objects);
+    assert.match(text, /^n1 \(lab\) was lost, and web1 ran on n3 1 s after the fence\n/);
+    assert.match(text, /when n1 was fenced\. It was lost earlier/);
+    assert.doesNotMatch(text, /renew|last seen|may still run|runs on n1|member/);
+  });
+
   it("shows the host as alive from the last moment at which any witness reached it", () => {
     const objects = recorded();
     const [first] = objects.node.status?.fence?.lastFence?.proof?.memberships?.[0]?.reports ?? [];

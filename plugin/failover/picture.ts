@@ -6,6 +6,15 @@ const WIDTH = 960;
 /** The maximum number of surviving hosts that get a row in a failover's timeline. */
 const MOST_WITNESSES = 6;
 const MOST_GUESTS = 20;
+/** What happened to the lost node at 0 s: the label of the event, and the text of the note. */
+const ORIGINS = {
+  LastContact: { label: "is last seen", note: "was last seen" },
+  LastRenewal: {
+    label: "renews its Lease for the last time",
+    note: "renewed its Lease for the last time, at the latest",
+  },
+  Fence: { label: undefined, note: "was fenced. It was lost earlier, at a time that is not on record" },
+};
 
 export function failoverPicture(facts: FailoverFacts): Picture {
   const { witnesses, guests } = facts;
@@ -63,10 +72,9 @@ function more(count: number, what: string): { more?: string } {
   return count > 0 ? { more: `and ${count} more ${what}` } : {};
 }
 
-function notesOf({ node, beganMs, wasHeard, reset, guests }: FailoverFacts): string[] {
-  const sign = wasHeard ? "was last seen" : "renewed its Lease for the last time";
+function notesOf({ node, beganMs, origin, reset, guests }: FailoverFacts): string[] {
   return [
-    `0 s is ${new Date(beganMs).toISOString()}, when ${node} ${sign}.`,
+    `0 s is ${new Date(beganMs).toISOString()}, when ${node} ${ORIGINS[origin].note}.`,
     ...(reset === undefined ? [] : ["Times of the last pet and of the reset are the latest that are possible."]),
     ...(guests.every(({ isExact }) => isExact)
       ? []
@@ -74,7 +82,7 @@ function notesOf({ node, beganMs, wasHeard, reset, guests }: FailoverFacts): str
   ];
 }
 
-function titleOf({ node, namespace = "", guests }: FailoverFacts, at: Drawing["at"]): string {
+function titleOf({ node, namespace = "", origin, guests }: FailoverFacts, at: Drawing["at"]): string {
   const lost = `${node}${namespace === "" ? "" : ` (${namespace})`} was lost`;
   const [first] = guests;
   if (first === undefined) return `${lost} and fenced`;
@@ -83,24 +91,19 @@ function titleOf({ node, namespace = "", guests }: FailoverFacts, at: Drawing["a
   const waiting = guests.filter(({ runsMs }) => runsMs === undefined).map(({ name }) => name);
   if (waiting.length > 0)
     return `${lost}. Not yet running elsewhere: ${waiting.slice(0, 3).join(", ")}${waiting.length > 3 ? ", …" : ""}`;
-  return `${lost}, and ${who} ran ${where} after ${at(Math.max(...guests.map(({ runsMs = 0 }) => runsMs)))} s`;
+  const seconds = at(Math.max(...guests.map(({ runsMs = 0 }) => runsMs)));
+  return `${lost}, and ${who} ran ${where} ${origin === "Fence" ? `${seconds} s after the fence` : `after ${seconds} s`}`;
 }
 
-function linesOf({ node, wasHeard, reset, fencedMs }: FailoverFacts, at: Drawing["at"]): Mark[] {
+function linesOf({ node, origin, reset, fencedMs }: FailoverFacts, at: Drawing["at"]): Mark[] {
   const off: Mark[] =
     reset === undefined ? [] : [{ t: at(reset.offMs), label: `${node} is certainly off`, accent: "plain" }];
-  return [
-    {
-      t: 0,
-      label: `${node} ${wasHeard ? "is last seen" : "renews its Lease for the last time"}`,
-      accent: "bad",
-    },
-    ...off,
-    { t: at(fencedMs), label: `${node} is fenced`, accent: "plain" },
-  ];
+  const { label } = ORIGINS[origin];
+  const lost: Mark[] = label === undefined ? [] : [{ t: 0, label: `${node} ${label}`, accent: "bad" }];
+  return [...lost, ...off, { t: at(fencedMs), label: `${node} is fenced`, accent: "plain" }];
 }
 
-function lostLane({ facts: { node, reset, leaseMs, fencedMs }, from, to, at, span }: Drawing): Lane {
+function lostLane({ facts: { node, origin, reset, leaseMs, fencedMs }, from, to, at, span }: Drawing): Lane {
   const host =
     reset === undefined
       ? span(0, to, "no contact", "idle")
@@ -111,7 +114,7 @@ function lostLane({ facts: { node, reset, leaseMs, fencedMs }, from, to, at, spa
         ];
   return {
     name: node,
-    spans: [...span(from, 0, "member", "good"), ...host],
+    spans: [...(origin === "Fence" ? [] : span(from, 0, "member", "good")), ...host],
     below: [
       ...span(at(leaseMs), at(fencedMs), "its Lease does not change", "calm"),
       ...span(at(fencedMs), to, "Lease taken", "moves"),
@@ -139,15 +142,15 @@ function witnessLane({ node, deafMs, withoutMs }: Witness, { facts, from, at, sp
 }
 
 function guestLane({ name, target, orderedMs, runsMs }: MovedGuest, { facts, from, to, at, span }: Drawing): Lane {
-  const { node, reset } = facts;
+  const { node, origin, reset, fencedMs } = facts;
   const ordered = at(orderedMs);
-  const off = reset === undefined ? ordered : Math.min(at(reset.offMs), ordered);
+  const off = Math.min(at(reset?.offMs ?? fencedMs), ordered);
   const runs = runsMs === undefined ? to : at(runsMs);
   const started: Mark[] = runsMs === undefined ? [] : [{ t: runs, label: `runs on ${target}`, accent: "good" }];
   return {
     name,
     spans: [
-      ...span(from, 0, `runs on ${node}`, "good"),
+      ...(origin === "Fence" ? [] : span(from, 0, `runs on ${node}`, "good")),
       ...span(0, off, `may still run on ${node}`, "idle"),
       ...span(off, ordered, "down", "gap"),
       ...span(ordered, runs, `starts on ${target}`, "begins"),
