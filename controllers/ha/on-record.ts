@@ -11,7 +11,7 @@ import {
 import { stateOnRecord } from "./beginning.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { mayOutliveReset } from "./run-times.ts";
-import { type CrmState, type CrmView, confirmsOff } from "./step/index.ts";
+import type { CrmState, CrmView } from "./step/index.ts";
 import { crmView, type NodeObservation } from "./view.ts";
 
 /** Derives the arguments of `crmStep` from stored statuses. Includes guests without a node or an HAResource. */
@@ -53,7 +53,7 @@ function observationOf(node: ClusterNode): NodeObservation {
   return { member, agentAlive, fence: { proven: false, reasons: [] } };
 }
 
-/** Estimates the result of the CRM's `RunTimes` from statuses. */
+/** Estimates the result of the CRM's `RunTimes` from statuses. Too late for a node that was down before an override. */
 function ranUntil(node: string, guest: string, stored: ClusterObjects, wallMs: number): number {
   const lost = lostAt(node, stored.guests);
   if (lost === undefined) return wallMs;
@@ -63,7 +63,7 @@ function ranUntil(node: string, guest: string, stored: ClusterObjects, wallMs: n
   if (state === "Stopped" || !mayRunOn) return lost;
   const { lastFence } = stored.nodes.find(({ metadata }) => metadata.name === node)?.status?.fence ?? {};
   const fenced = Date.parse(lastFence?.fenceTime ?? "");
-  const isOff = confirmsOff(lastFence?.by) && fenced >= Date.parse(startTime);
+  const isOff = fenced >= Date.parse(startTime);
   return Math.max(lost, (isOff ? fenced : wallMs) - (timings?.fenceDelay?.milliseconds ?? 0));
 }
 

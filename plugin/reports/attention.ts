@@ -43,8 +43,9 @@ export function shutdownProgress(view: ClusterView): string | undefined {
   const running = view.guests
     .filter((guest) => mayBeRunning(guest) && on.includes(guest.status?.nodeName ?? ""))
     .map(({ metadata }) => metadata.name);
+  const silent = unnoticedSilences(view);
   // Controllers that went down with the hosts leave the agents marked as ready.
-  if (on.length === 0 || (running.length === 0 && unnoticedSilences(view).size === on.length)) return SHUTDOWN_COMPLETE;
+  if (running.length === 0 && on.every((name) => silent.has(name))) return SHUTDOWN_COMPLETE;
   return view.nowMs > endMs ? undefined : `in progress, waiting for ${(running.length > 0 ? running : on).join(", ")}`;
 }
 
@@ -53,7 +54,7 @@ export function outOfDate(view: ClusterView): string | undefined {
   const silent = unnoticedSilences(view);
   if (silent.size === 0) return undefined;
   const silence = duration(Math.min(...silent.values()));
-  return `the status is out of date: no report from ${[...silent.keys()].join(", ")} for ${silence}, and no controller has noticed; check the hosts, the controllers and your clock`;
+  return `the status is out of date: no report from ${[...silent.keys()].join(", ")} for ${silence}, and no controller has noticed; check the hosts, the controllers and the clocks`;
 }
 
 /** Node -> for how long its agent has been silent, if it should have been marked as not ready by now. */
