@@ -6,7 +6,8 @@ import { consent } from "./consent.ts";
 test("a consent to older data is given to a guest that waits for it, for this recovery", async () => {
   const patches: object[] = [];
   const clientFor = (reason: string) => {
-    const status = { nodeName: "n1", command: { uid: "c7" }, conditions: [{ type: "Fresh", status: "False", reason }] };
+    const conditions = [{ type: "Fresh", status: "False", reason, message: "the copy on n2 is 5m old" }];
+    const status = { nodeName: "n1", command: { uid: "c7" }, conditions };
     const resource = { metadata: { name: "web1", namespace: "lab", uid: "r1" }, status } as unknown as HAResource;
     const client = {
       get: async () => resource,

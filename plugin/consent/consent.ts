@@ -1,6 +1,7 @@
-import { DATA_LOSS_ANNOTATION, findCondition, HA_RESOURCES } from "../../crds/index.ts";
+import { DATA_LOSS_ANNOTATION, HA_RESOURCES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
+import { consentRequest } from "../reports/attention.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 
@@ -15,8 +16,7 @@ export async function consent(client: Api, namespace: string, name: string): Pro
   const resource = await client.get(HA_RESOURCES, { namespace, name });
   if (resource === undefined) throw notFound("HAResource", "haresources", name, namespace);
   const { metadata, status } = resource;
-  const fresh = findCondition(resource, "Fresh");
-  if (fresh?.reason !== "ConsentNeeded" || status?.command === undefined) {
+  if (consentRequest(resource) === undefined || status?.command === undefined) {
     const why = `see kubectl quorate why ${name} -n ${namespace}`;
     throw new QuorateError("NoConsentNeeded", `${name} does not wait for your consent to older data; ${why}`);
   }

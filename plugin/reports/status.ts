@@ -213,10 +213,11 @@ function clusterReport(view: ClusterView): ClusterReport {
 }
 
 export function nodeReports(view: ClusterView): NodeReport[] {
-  return view.nodes.map((node) => nodeReport(view, node));
+  const warning = outOfDate(view);
+  return view.nodes.map((node) => nodeReport(view, node, warning));
 }
 
-function nodeReport(view: ClusterView, node: ClusterNode): NodeReport {
+function nodeReport(view: ClusterView, node: ClusterNode, warning: string | undefined): NodeReport {
   const { metadata, spec, status } = node;
   return {
     name: metadata.name,
@@ -243,7 +244,7 @@ function nodeReport(view: ClusterView, node: ClusterNode): NodeReport {
       renewTime: renewTime(view, metadata.name),
     },
     watchdog: isLost(node) ? LOST_WATCHDOG : { armed: status?.watchdog?.armed, summary: status?.watchdog?.summary },
-    problems: [outOfDate(view) ?? [], problemsOf(node)].flat(),
+    problems: [warning ?? [], problemsOf(node)].flat(),
   };
 }
 
