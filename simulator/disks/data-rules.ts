@@ -339,7 +339,9 @@ export class DataRules implements DiskObserver {
     if (holders.length === 0) return void this.#down.delete(guest);
     const pools = disks.pools.map(({ state }) => state);
     const lives = [...nodes.values()].map(({ life }) => life);
-    const circumstances = JSON.stringify([pools, lives, this.health.erasedMirrors.has(guest.name)]);
+    // New timings restart the wait for a fence, and long ones make it exceed the usual deadline.
+    const { recoveryBound } = this.#world;
+    const circumstances = JSON.stringify([pools, lives, this.health.erasedMirrors.has(guest.name), recoveryBound]);
     const known = this.#down.get(guest) ?? { downSince: time.now, since: time.now, circumstances };
     const [cluster] = api.all(CLUSTERS);
     // A disarm waits for a failover that has begun, so that failover must still finish in time.
@@ -349,7 +351,8 @@ export class DataRules implements DiskObserver {
       Object.assign(known, { since: time.now, circumstances });
     this.#down.set(guest, known);
     const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
-    const limit = STARTS_WITHIN_MS + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
+    const deadline = Math.max(STARTS_WITHIN_MS, recoveryBound + KNOWN_MS);
+    const limit = deadline + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
     const unfenced = host?.power === false && status?.state !== "Recovery" ? host.name : undefined;
     const shown = { state: status?.state, has, newest: numberOf(guest.newest), isDisarmed, unfenced };
