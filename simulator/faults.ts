@@ -170,7 +170,7 @@ function correctNodes(world: Stage): void {
   for (const { type, object } of declaredObjects(world.scenario)) {
     if (type.kind !== "ClusterNode") continue;
     const { name } = object.metadata;
-    const isErased = world.isMember(name) && !world.api.peek(type, object.metadata);
+    const isErased = world.scenario.nodes[name]?.joined && !world.api.peek(type, object.metadata);
     if (isErased && message.includes("apply its ClusterNode")) create(world, type, object);
     const isAwaited = message.includes(`node ${name} `) && message.includes("delete its ClusterNode");
     if (isAwaited && mayHaveJoined && !world.scenario.nodes[name]?.joined) remove(world, type, name);

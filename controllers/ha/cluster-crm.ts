@@ -308,14 +308,13 @@ export class ClusterCrm {
   #view(objects: ClusterObjects, before: CrmState, sameRound: boolean, now: Now, leasesAt = now.elapsedMs) {
     const { observer } = this.#watch;
     const requests = sameRound ? [] : this.#migrations.requests(objects, before);
-    const membership = observer.membership(leasesAt);
     const declared = new Set(objects.nodes.map(({ metadata }) => metadata.name));
     return crmView({
       objects: { ...objects, inventories: this.#watch.copyTimes.corrected(objects, now) },
       incarnation: this.#beginning,
-      quorate: membership.quorate,
+      quorate: observer.membership(leasesAt).quorate,
       storeWentBack: observer.returns,
-      strangers: [...membership.members].filter((name) => !declared.has(name)),
+      strangers: [...observer.configuredNodes(leasesAt)].filter((name) => !declared.has(name)),
       overriddenAt: observer.overriddenAt,
       sameRound,
       observations: observer.observations(this.#observed(objects, now.wallMs), leasesAt),

@@ -100,6 +100,7 @@ function named(report: NodeMembership, names: ReadonlyMap<number, string>): Memb
     members,
     ageMilliseconds,
     ...(members.length === report.members.length ? {} : { hasUnnamed: true }),
+    ...(report.absent && { absent: report.absent }),
     ...(qdeviceVotes === undefined ? {} : { qdeviceVotes }),
     ...(contactMilliseconds === undefined ? {} : { contactMilliseconds }),
     ...(silences === undefined ? {} : { silences }),

@@ -201,6 +201,12 @@ export class LeaseObserver {
     return currentMembership(this.#observations, now, this.#parameters);
   }
 
+  /** The nodes in the corosync configuration of any member, including those that are outside the membership. */
+  configuredNodes(now: Milliseconds): Set<string> {
+    const members = [...this.membership(now).members];
+    return new Set([...members, ...members.flatMap((node) => this.#observations[node]?.report?.absent ?? [])]);
+  }
+
   /** When this controller replica last saw the node as a corosync member; undefined if never. */
   lastMemberAt(node: string): Milliseconds | undefined {
     return this.#lastMember.get(node);

@@ -99,6 +99,8 @@ export interface NodeMembership {
   readonly nodeId: number;
   /** The members' names in corosync's node list, in the order of `members`. Older agents omit it. */
   readonly names?: readonly string[];
+  /** The other names in corosync's node list. Omitted if there are none, and by older agents. */
+  readonly absent?: readonly string[];
   /** The time between querying corosync and writing this membership to the Lease. Older agents omit it. */
   readonly ageMilliseconds?: number;
   /** Votes that a quorum device gives to this membership; absent without one. */
@@ -150,6 +152,7 @@ export function parseNodeMembership(annotation: string | undefined): NodeMembers
     members,
     nodeId,
     ...(names === undefined ? {} : { names }),
+    ...(isNames(value.absent) ? { absent: value.absent } : {}),
     ...(isAge(ageMilliseconds) ? { ageMilliseconds } : {}),
     ...(isId(qdeviceVotes) ? { qdeviceVotes } : {}),
     ...(isId(contactMilliseconds) ? { contactMilliseconds } : {}),

@@ -199,6 +199,30 @@ describe("a guest that has moved since the backup of etcd", () => {
   }
 });
 
+describe("a guest on a host that joined after the backup of etcd and is cut off", () => {
+  const reapplyNode = (seconds) => ({ op: "objects.reapply", kind: "ClusterNode", name: "node4", seconds });
+  const KINDS = { "under HA": {}, ...(LONG && { "without HA": { run_strategy: "Always" } }) };
+  for (const [kind, strategy] of Object.entries(KINDS))
+    it(`waits for that host's ClusterNode, and then for the confirmation that it is off (${kind})`, async () => {
+      const steps = {
+        12: reapplyNode(20),
+        30: { op: "store.backup" },
+        55: { op: "service.move", service, target: "node4", mode: "restart" },
+        65: [{ op: "node.network", node: "node4", up: false }, restore],
+        80: reapplyNode(1),
+        95: [power(false, "node4"), { op: "node.confirm-off", node: "node4" }],
+      };
+      const guest = { machine: false, volumes: 0, ...strategy };
+      const world = await worldOf({ hosts: [...THREE, "node4"], guest, steps, until: 115 });
+      const waits = [];
+      for (const at of [79_000, 94_000])
+        world.time.at(at, () => waits.push(findCondition(world.api.all(CLUSTERS)[0], "StoreWentBack").message));
+      const final = (await world.run()).find(({ kind }) => kind === "final");
+      assert.deepEqual([world.recorder.violation, final.running_on], [undefined, "node1"]);
+      assert.match(waits.join("\n"), /node4 .* apply its ClusterNode again\n.* confirm-off node4$/);
+    });
+});
+
 it("a running guest's disk returns to the storage that the restored spec names", async () => {
   const steps = { 15: MOVED[20], 17: { op: "volume.move", service, storage: "fast" }, 35: restore };
   const { starts, status } = await play({ guest: { jobs: {} }, steps, until: 70 });

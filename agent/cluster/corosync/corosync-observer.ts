@@ -52,11 +52,6 @@ export class CorosyncObserver {
     return report === undefined ? undefined : this.#clock.elapsedMs() - report.askedAtMs;
   }
 
-  /** The node's name in corosync's own nodelist, as last refreshed; undefined where it has none. */
-  nodeName(nodeId: number): string | undefined {
-    return this.#status?.running?.nodeNames?.find((node) => node.nodeId === nodeId)?.name;
-  }
-
   /** Whether corosync recently reported quorum. False if the keeper finds that too few members answer pings. */
   quorate(): boolean {
     const report = this.#watch.last;
@@ -71,11 +66,10 @@ export class CorosyncObserver {
   /** Corosync's membership as JSON for the node's Lease. @param ownId this node's id, in case corosync is down */
   membership(ownId: number): string {
     const { quorum, quorumAgeMs: ageMilliseconds } = this;
-    const nameOf = (id: number) => this.nodeName(id);
     return JSON.stringify(
       membershipReport(quorum, {
         nodeId: ownId,
-        nameOf,
+        nodeNames: this.#status?.running?.nodeNames,
         ...(ageMilliseconds === undefined ? {} : { ageMilliseconds }),
       }),
     );

@@ -5,6 +5,7 @@ import { membershipReport } from "./membership-report.ts";
 import { parseQuorum } from "./quorum.ts";
 import { QUORATE, WITH_QDEVICE } from "./testing/recorded.ts";
 
+const nodeList = (...ids) => ids.map((nodeId) => ({ nodeId, name: `n${nodeId}` }));
 const report = (output: string) => membershipReport({ state: "Running", ...parseQuorum(output) }, { nodeId: 9 });
 
 test("a node reports the members, and QDevice votes only if corosync shows them", () => {
@@ -23,15 +24,15 @@ test("a node reports no membership when corosync does not answer", () => {
 
 test("a node reports the members' names if all have one, and the age of corosync's answer", () => {
   const quorum = { state: "Running", ...parseQuorum(QUORATE) } as const;
-  const names = new Map([
-    [1, "n1"],
-    [2, "n2"],
-    [3, "n3"],
-  ]);
-  const named = membershipReport(quorum, { nodeId: 1, nameOf: (id) => names.get(id), ageMilliseconds: 12.4 });
-  assert.deepEqual([named.names, named.ageMilliseconds], [["n1", "n2", "n3"], 12]);
-  names.delete(2);
-  assert.equal(membershipReport(quorum, { nodeId: 1, nameOf: (id) => names.get(id) }).names, undefined);
+  const named = membershipReport(quorum, { nodeId: 1, nodeNames: nodeList(1, 2, 3), ageMilliseconds: 12.4 });
+  assert.deepEqual([named.names, named.absent, named.ageMilliseconds], [["n1", "n2", "n3"], undefined, 12]);
+  assert.equal(membershipReport(quorum, { nodeId: 1, nodeNames: nodeList(1, 3) }).names, undefined);
+});
+
+test("a node reports the configured nodes that are not members", () => {
+  const quorum = { state: "Running", ...parseQuorum(QUORATE) } as const;
+  const text = JSON.stringify(membershipReport(quorum, { nodeId: 1, nodeNames: nodeList(1, 2, 3, 4) }));
+  assert.deepEqual(parseNodeMembership(text).absent, ["n4"]);
 });
 
 test("a node reports by name the peers that have long been unreachable, and that its host pets only while in contact", () => {
@@ -46,7 +47,7 @@ test("a node reports by name the peers that have long been unreachable, and that
   const quorum = { state: "Running", ...parseQuorum(QUORATE), contact } as const;
   const said = membershipReport(quorum, {
     nodeId: 1,
-    nameOf: (id) => (id === 4 ? undefined : `n${id}`),
+    nodeNames: nodeList(1, 2, 3),
     ageMilliseconds: 5,
   });
   assert.deepEqual([said.contactMilliseconds, said.silences], [3500, { n3: 12_345 }]);

@@ -4,8 +4,8 @@ import type { Contact, Quorum } from "./quorum.ts";
 export interface ReportFacts {
   /** This host's corosync node id, as a fallback for when corosync does not report it. */
   readonly nodeId: number;
-  /** The name of a node id in the node list of this host's corosync. */
-  readonly nameOf?: (nodeId: number) => string | undefined;
+  /** The node list of this host's corosync. */
+  readonly nodeNames?: readonly { readonly nodeId: number; readonly name: string }[] | undefined;
   /** The time since corosync was queried for its members. */
   readonly ageMilliseconds?: number;
 }
@@ -21,27 +21,30 @@ export function membershipReport(quorum: Quorum | undefined, facts: ReportFacts)
   if (quorum?.state !== "Running") return { ringId: "", quorate: false, members: [], nodeId: facts.nodeId };
   const { qdeviceVotes = 0 } = quorum;
   const members = quorum.members.map((member) => member.nodeId);
-  const names = members.map((id) => facts.nameOf?.(id));
-  const age = facts.ageMilliseconds;
+  const { nodeNames = [], ageMilliseconds: age } = facts;
+  const nameOf = (id: number) => nodeNames.find(({ nodeId }) => nodeId === id)?.name;
+  const names = members.map(nameOf);
+  const absent = nodeNames.flatMap(({ nodeId, name }) => (members.includes(nodeId) ? [] : name));
   return {
     ringId: quorum.ringId,
     quorate: quorum.quorate,
     members,
     nodeId: quorum.nodeId,
     ...(names.every((name) => name !== undefined) ? { names } : {}),
+    ...(absent.length > 0 && { absent }),
     ...(age === undefined ? {} : { ageMilliseconds: Math.max(0, Math.round(age)) }),
     ...(qdeviceVotes === 0 ? {} : { qdeviceVotes }),
-    ...(quorum.vacant && { vacant: quorum.vacant.flatMap((id) => facts.nameOf?.(id) ?? []).sort() }),
-    ...(quorum.contact === undefined ? {} : contactReport(quorum.contact, facts.nameOf)),
+    ...(quorum.vacant && { vacant: quorum.vacant.flatMap((id) => nameOf(id) ?? []).sort() }),
+    ...(quorum.contact === undefined ? {} : contactReport(quorum.contact, nameOf)),
   };
 }
 
 function contactReport(
   { maxAgeMs, silences }: Contact,
-  nameOf: ReportFacts["nameOf"],
+  nameOf: (nodeId: number) => string | undefined,
 ): Pick<NodeMembership, "contactMilliseconds" | "silences"> {
   const long = silences.flatMap(([nodeId, ms]): [string, number][] => {
-    const name = nameOf?.(nodeId);
+    const name = nameOf(nodeId);
     return name === undefined || ms < SHORTEST_SILENCE_MS ? [] : [[name, Math.floor(ms)]];
   });
   return { contactMilliseconds: maxAgeMs, ...(long.length === 0 ? {} : { silences: Object.fromEntries(long) }) };

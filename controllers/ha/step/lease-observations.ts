@@ -26,6 +26,8 @@ export interface MembershipReport {
   readonly quorate: boolean;
   /** The node names of the corosync members, as the reporting host sees them. */
   readonly members: readonly string[];
+  /** The other nodes in the reporting host's corosync configuration. */
+  readonly absent?: readonly string[];
   /** Whether some corosync member's node name is unknown. The report then cannot prove any node absent. */
   readonly hasUnnamed?: boolean;
   /** How long before writing its Lease the agent's host queried corosync for the membership. Default: 0. */

@@ -58,7 +58,7 @@ describe("after an etcd restore", () => {
       waitsFor({ nodes: spoken(2000, { n3: { agentAlive: false, spokeAt: 500 } }) }) ?? "",
       /n3 has not renewed/,
     );
-    assert.match(waitsFor({ nodes: spoken(2000), strangers: ["n9"] }) ?? "", /n9 is a member and has no ClusterNode/);
+    assert.match(waitsFor({ nodes: spoken(2000), strangers: ["n9"] }) ?? "", /n9 .* has no ClusterNode/);
     assert.equal(waitsFor({ nodes: spoken(2000) }), undefined);
   });
 

@@ -61,7 +61,7 @@ function leasesOfMembers({ view }: World): readonly CrmEffect[] {
 function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
   const [stranger] = world.view.strangers ?? [];
   if (stranger !== undefined)
-    return `node ${stranger} is a member and has no ClusterNode, so nobody knows what runs there: apply its ClusterNode again`;
+    return `node ${stranger} is in the hosts' corosync configuration and has no ClusterNode, so guests may run on it: apply its ClusterNode again`;
   for (const name of Object.keys(world.view.nodes).sort()) {
     const waitsFor = waitedForOf(name, since, world);
     if (waitsFor !== undefined) return waitsFor;
@@ -86,18 +86,19 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   const { overriddenAt = since } = world.view;
   const away = world.now - Math.max(since, overriddenAt, world.nodes.get(name)?.lastOnline ?? since);
   const { fenceTime } = node;
-  if (fenceTime === undefined || away < fenceTime)
-    return `node ${name} is not there, and is not proven off: guests may run on it`;
   const confirmation = `confirm that: kubectl quorate confirm-off ${name}`;
+  // Suggest `kubectl quorate confirm-off` only if the node has a Lease, because that command needs one.
+  const remedy = `Bring the node back, or make sure that it is off and ${node.joined ? "delete its ClusterNode" : confirmation}`;
+  if (fenceTime === undefined)
+    return `node ${name} is not there, and is not proven off by any timeout: guests may run on it. ${remedy}`;
+  if (away < fenceTime) return `node ${name} is not there, and is not proven off: guests may run on it`;
   if (node.lease === "agent" && !node.fence.proven)
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet. If this lasts, make sure that it is off and ${confirmation}`;
   if (node.joined === "Never") return undefined;
   const guest = unaccountedWithoutHa(world);
-  // Suggest `kubectl quorate confirm-off` only if the node has a Lease, because that command needs one.
-  const remedy = node.joined === "Unknown" ? "delete its ClusterNode" : confirmation;
   return (
     guest &&
-    `node ${name} is not there, and "${guest}", which no watchdog guards, may have moved to it after the backup. Bring the node back, or make sure that it is off and ${remedy}`
+    `node ${name} is not there, and "${guest}", which no watchdog guards, may have moved to it after the backup. ${remedy}`
   );
 }
 

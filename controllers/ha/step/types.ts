@@ -408,7 +408,7 @@ export interface CrmView {
   readonly sameRound: boolean;
   /** One message for each sign that etcd was restored from a backup. A new message indicates another restore. */
   readonly storeWentBack?: readonly string[];
-  /** Corosync members that have no ClusterNode. */
+  /** Nodes that have no ClusterNode, but are in the corosync configuration of a member. */
   readonly strangers?: readonly string[];
   /** When the CRM last saw `spec.quorumOverride` active, which lets a cut-off node keep quorum and run guests. */
   readonly overriddenAt?: Milliseconds;
