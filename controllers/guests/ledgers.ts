@@ -9,6 +9,7 @@ import {
   MIRROR_ANNOTATION,
   missingMirror,
   missingRun,
+  missingSuccessors,
   nodeOfLease,
   parseLedger,
   releasesOf,
@@ -49,11 +50,16 @@ function comparedFields(guest: Guest): string {
 }
 
 /**
- * Gives a Guest back the run number or mirror ID that an etcd restore erased, from the records (ledgers) that agents
+ * Gives a Guest the disks' UID, run number or mirror ID that an etcd restore erased, from the records (ledgers) that agents
  * keep on their hosts. A resourceVersion precondition keeps the write from replacing a newer value.
  */
 function repair(guest: Guest, entries: readonly LedgerEntry[]): Work | undefined {
   const { uid, resourceVersion } = guest.metadata;
+  const successors = missingSuccessors(guest, entries);
+  if (successors.length > 0) {
+    const status = { adoptedFrom: [...(guest.status?.adoptedFrom ?? []), ...successors] };
+    return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.guests, "status");
+  }
   const run = missingRun(guest, entries);
   if (run !== undefined) {
     // A guest that has run has disks. Record that first, or its next start could create empty ones on another node.

@@ -5,6 +5,7 @@
 import { findCondition } from "../conditions.ts";
 import { STORE_WENT_BACK } from "../names.ts";
 import type { Cluster, Guest, GuestVolumeStatus } from "../types.ts";
+import { MAX_UIDS } from "./adoption.ts";
 import { uidsOf } from "./guest-disks.ts";
 import { RELEASE_ANNOTATIONS } from "./mirror-releases.ts";
 import { MIRROR_ANNOTATION } from "./mirrors.ts";
@@ -25,6 +26,8 @@ export interface LedgerEntry {
   readonly uid: string;
   /** The guest's latest run: its number, the node with its disks, and the volumes moved to another storage. */
   readonly run?: { readonly number: number; readonly nodeName: string; readonly moved?: readonly MovedVolume[] };
+  /** The UIDs of the Guests that took over this one's disks, and relabelled them. `run` includes their runs. */
+  readonly successors?: readonly string[];
   /**
    * The `spec.id` of the guest's GuestMirror. It shows that the peer site may run the guest, even if an etcd restore
    * erased the mirror. Cleared when the Guest is released from its mirror by one of `RELEASE_ANNOTATIONS`.
@@ -82,8 +85,17 @@ export function missingMirror(guest: Guest, entries: readonly LedgerEntry[]): st
   )?.mirrorId;
 }
 
+/** The UIDs that the Guest's disks may carry since it was recreated, if an etcd restore brought the earlier Guest back. */
+export function missingSuccessors(guest: Guest, entries: readonly LedgerEntry[]): string[] {
+  const later = entries.flatMap(({ uid, successors = [] }) => (uid === guest.metadata.uid ? successors : []));
+  const room = MAX_UIDS - (guest.status?.adoptedFrom?.length ?? 0);
+  return [...new Set(later)].filter((uid) => !uidsOf(guest).includes(uid)).slice(0, room);
+}
+
 export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): boolean {
-  return missingRun(guest, entries) !== undefined || missingMirror(guest, entries) !== undefined;
+  return (
+    (missingRun(guest, entries) ?? missingSuccessors(guest, entries)[0] ?? missingMirror(guest, entries)) !== undefined
+  );
 }
 
 /** Whether a request of this time may have returned with an etcd restore, after it was carried out or cancelled. */
@@ -115,9 +127,10 @@ export function parseLedger(annotation = "[]"): LedgerEntry[] {
 }
 
 function isEntry(value: unknown): value is LedgerEntry {
-  const { uid, run, mirrorId = "", primaryEpoch = 0, spent = [] } = (value ?? {}) as LedgerEntry;
+  const { uid, run, successors = [], mirrorId = "", primaryEpoch = 0, spent = [] } = (value ?? {}) as LedgerEntry;
+  const hasValidUids = Array.isArray(successors) && [uid, ...successors].every((one) => isText(one, 64));
   const hasValidMirror = isText(mirrorId, 64) && isCount(primaryEpoch) && Array.isArray(spent);
-  return isText(uid, 64) && (run === undefined || isRun(run)) && hasValidMirror;
+  return hasValidUids && (run === undefined || isRun(run)) && hasValidMirror;
 }
 
 function isRun(run: LedgerEntry["run"]): boolean {

@@ -3,6 +3,7 @@ import {
   type Guest,
   type GuestMirror,
   type LedgerEntry,
+  MAX_UIDS,
   MIRROR_ANNOTATION,
   missingRun,
   RELEASE_ANNOTATIONS,
@@ -13,13 +14,21 @@ import {
 
 const LONGEST_MIRROR_ID = 64;
 
+/** @param entry the Guest's own, or that of a Guest whose disks it took over, which an etcd restore can bring back */
 export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
   const { run, lastNodeName: nodeName, volumes = [] } = guest.status ?? {};
-  if (run === undefined || nodeName === undefined || missingRun(guest, [entry])) return entry;
+  const isAhead = missingRun(guest, [{ ...entry, uid: guest.metadata.uid ?? "" }]) !== undefined;
+  if (run === undefined || nodeName === undefined || isAhead) return entry;
   const moved = volumes.flatMap(({ name, storageName, moveCount, movedInRun = 0 }) =>
     storageName && moveCount ? { name, storageName, moveCount, movedInRun } : [],
   );
   return { ...entry, run: { number: run.number, nodeName, ...(moved.length > 0 && { moved }) } };
+}
+
+export function withSuccessor(entry: LedgerEntry, uid: string): LedgerEntry {
+  const { successors = [] } = entry;
+  if (uid === entry.uid || successors.includes(uid)) return entry;
+  return { ...entry, successors: [uid, ...successors].slice(0, MAX_UIDS) };
 }
 
 export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {

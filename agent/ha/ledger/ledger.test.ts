@@ -61,6 +61,20 @@ describe("the ledger", () => {
     assert.deepEqual(publishedBy(await boot(files, guest())), [{ uid: "g1", run: { number: 2, nodeName: "n2" } }]);
   });
 
+  it("publishes the uids and the last run of a restored Guest's successors, until it has them", async () => {
+    const adopted = (uid, run, ...adoptedFrom) => {
+      const { metadata, status } = guest({ uid, run });
+      return { metadata, status: { ...status, adoptedFrom } };
+    };
+    const files = {};
+    const revisions = [guest({ run: 2 }), adopted("g2", 3, "g1"), adopted("g3", 4, "g2"), adopted("g4", 1, "g3")];
+    assert.deepEqual(publishedBy(await boot(files, ...revisions)), []);
+    assert.deepEqual(publishedBy(await boot(files, guest({ run: 2 }))), [
+      { uid: "g1", run: { number: 4, nodeName: "n4" }, successors: ["g4", "g3", "g2"] },
+    ]);
+    assert.deepEqual(publishedBy(await boot(files, adopted("g1", 4, "g2", "g3", "g4"))), []);
+  });
+
   it("remembers a mirror until a release that is not spent", async () => {
     const files = {};
     const ledger = await boot(files, released("1"), mirrored, released("1"));

@@ -21,7 +21,7 @@ import type { Lease } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import { sharedCall } from "../../runtime/index.ts";
-import { erasedPromotions, published, withMirror, withRun } from "./entries.ts";
+import { erasedPromotions, published, withMirror, withRun, withSuccessor } from "./entries.ts";
 import { readLedger, type StoredLedger, writeLedger } from "./file.ts";
 
 interface LedgerOptions extends Pick<NodeContext, "namespace" | "host" | "clock" | "log"> {
@@ -207,6 +207,12 @@ export class Ledger {
     return uidsOf(guest).flatMap((uid) => this.#entries.get(uid ?? "") ?? []);
   }
 
+  /** The UIDs of all earlier Guests with these disks. `status.adoptedFrom` may list only the last of several. */
+  #predecessorsOf({ status: { adoptedFrom = [] } = {} }: Guest): string[] {
+    const earlier = (uid: string) => [...this.#entries.values()].filter(({ successors }) => successors?.includes(uid));
+    return [...adoptedFrom, ...adoptedFrom.flatMap(earlier).map(({ uid }) => uid)];
+  }
+
   #entriesOfMirror(id: string): LedgerEntry[] {
     return [...this.#entries.values()].filter(({ mirrorId }) => mirrorId === id);
   }
@@ -223,7 +229,8 @@ export class Ledger {
       // Save the ledger whenever a guest moves, so that an etcd restore that undoes the move is detected. Run numbers
       // do not suffice for that: a guest without volumes has none.
       if (before.get(uid)?.status?.nodeName !== guest.status?.nodeName) this.recordChange();
-      this.#enter(withRun(this.#entries.get(uid) ?? { uid }, guest));
+      for (const each of [uid, ...this.#predecessorsOf(guest)])
+        this.#enter(withSuccessor(withRun(this.#entries.get(each) ?? { uid: each }, guest), uid));
       for (const entry of this.#entriesOf(guest)) this.#enter(withMirror(entry, guest));
     }
   }
