@@ -228,12 +228,13 @@ export class Receiver {
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
     // The received snapshot's run number must exceed the local Guest's, even if a snapshot of the same mirror epoch has
     // a lower one. Otherwise stale disks on another node of this site would count as the newest data.
-    const { guestOf, ledger } = this.#parts;
+    const { guestOf, ledger, clock } = this.#parts;
     const counted = Math.max(guestOf(grant.mirror)?.status?.run?.number ?? 0, ledger.lastRunOfMirror(sender.id));
     const isReused = last > counted && snapshots.some((one) => hasCome(one) && one.stamp?.run === last);
     const run = isReused ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = received;
-    const dataTime = rfc3339(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer));
+    // The peer's clock offset is unknown before the first exchange, but no data are newer than their arrival.
+    const dataTime = rfc3339(Math.min(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer), clock.wallMs()));
     const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, epoch: sender.epoch, volumes });
     if (stamp !== undefined && stamp.sequence > 0) return stamp;
     throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
