@@ -18,10 +18,12 @@ import {
   power,
   type Scene,
   type Step,
+  shifted,
   together,
   want,
   whileStopped,
 } from "./motif.ts";
+import { FIRST_FAULT } from "./plan.ts";
 
 const network = down("node.network");
 const ring = down("node.ring");
@@ -319,3 +321,12 @@ export const RESTORES = [
   later(followed(once("store.backup"), change), restore(), restore(), restore(), once("store.restore")),
   later(followed(once("store.backup"), failover), restore("$host")),
 ];
+
+/** Backs etcd up at any moment of a history that ends at `end`, and restores it at a later one, or soon after the end. */
+export function restoreWithin(end: number): Motif {
+  return (scene) => {
+    const backedUp = scene.random.between(FIRST_FAULT, end);
+    const restored = oneOf(restore(), once("store.restore"), later(failover, once("store.restore")))(scene);
+    return [[backedUp, { op: "store.backup" }], ...shifted(restored, scene.random.between(backedUp + 5, end + 30))];
+  };
+}

@@ -15,6 +15,7 @@ import {
   NETWORK,
   OBJECTS,
   RESTORES,
+  restoreWithin,
   SETTINGS,
 } from "./cluster-motifs.ts";
 import { COPIES, MIGRATIONS, PROTECTION, SESSIONS, STORAGE, STORAGE_MOVES } from "./disk-motifs.ts";
@@ -51,6 +52,8 @@ const UNRECORDED_MIRRORS = { lateMirrors: true, dailyJobs: true };
 const CHECKS_SKIPPED = 0.15;
 /** The share of scenarios with one of `INTERRUPTIONS`, at any moment. */
 const INTERRUPTED = 0.1;
+/** The share of scenarios in which an etcd restore undoes any part of the history. */
+const UNDONE = 0.15;
 
 /** Generates a random scenario. The same arguments always give the same one. */
 export function randomPlan(kind: Kind, seed: number, index: number): Plan {
@@ -85,6 +88,10 @@ export function randomPlan(kind: Kind, seed: number, index: number): Plan {
   if (random.chance(INTERRUPTED)) {
     const own = episodeOf(random.pick(INTERRUPTIONS), { random, setup, episode: episodes, atStandby: false });
     steps.push(...shifted(own, random.between(FIRST_FAULT, at)));
+  }
+  if (random.chance(UNDONE)) {
+    const own = episodeOf(restoreWithin(endOf(steps)), { random, setup, episode: episodes + 1, atStandby: false });
+    steps.push(...own);
   }
   return withHistory({ ...setup, cluster }, steps);
 }
