@@ -321,6 +321,7 @@ export class ClusterCrm {
       requests,
       // If this leader has not observed the node yet, assume that the guest ran until now: the worst-case data loss.
       ranUntil: (node, guest) => wallAt(now, Math.min(observer.runTimes.until(node, guest) ?? Infinity, now.elapsedMs)),
+      reportedUntil: (node) => wallAt(now, observer.lastAliveAt(node) ?? -Infinity),
       wallMs: now.wallMs,
       spentResults: this.#spentResults,
     });

@@ -103,7 +103,7 @@ describe("a volume whose disk is on another node than the guest ran on", () => {
 
 describe("a guest on a failed storage", () => {
   const time = (minute) => new Date(at(minute)).toISOString();
-  const oldest = (states, ready = { status: "True", lastTransitionTime: time(10) }) => {
+  const oldest = (states, ready = { status: "True", lastTransitionTime: time(10) }, others = {}) => {
     const storages = states.map((state, i) => ({
       name: `s${i}`,
       state,
@@ -115,7 +115,8 @@ describe("a guest on a failed storage", () => {
       status: { lastNodeName: "n1", startTime: time(10), conditions: [{ type: "Ready", ...ready }] },
     };
     const inventories = [{ metadata: { name: "n1" }, status: { storages } }];
-    const places = { cluster, inventories, nodes, ranUntil: () => at(55), wallMs: at(55) };
+    const times = { ranUntil: () => at(55), reportedUntil: () => at(55) - 10_000, wallMs: at(55) };
+    const places = { cluster, inventories, nodes, ...times, ...others };
     return dataOf(web1({ limit: 60 }).resource, guest, [], places).oldestData;
   };
   const downSince = (minute, reason = "NoSpace") => ({ status: "False", reason, lastTransitionTime: time(minute) });
@@ -124,6 +125,12 @@ describe("a guest on a failed storage", () => {
     assert.equal(oldest(["Suspended"]), at(49));
     assert.equal(oldest(["Full"], downSince(52)), at(51));
     assert.equal(oldest(["Missing", "Available"], downSince(51, "IOError")), at(50));
+  });
+
+  it("may have resumed writing if the report of the failure is outdated", () => {
+    const status = { conditions: [{ type: "StoreWentBack", lastTransitionTime: time(54) }] };
+    for (const outdated of [{ reportedUntil: () => at(54) }, { cluster: { ...cluster, status } }])
+      for (const ready of [undefined, downSince(52)]) assert.equal(oldest(["Suspended"], ready, outdated), at(54));
   });
 
   it("may still write otherwise", () => {

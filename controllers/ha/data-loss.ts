@@ -41,6 +41,8 @@ export interface DataPlaces extends Omit<DataSources, "jobs"> {
   readonly nodes: readonly string[];
   /** Until when the guest may have run on the node, in milliseconds since the epoch. */
   readonly ranUntil: (node: string, guest: string) => number;
+  /** Until when the node's agent is known to have reached the API server, in milliseconds since the epoch. */
+  readonly reportedUntil: (node: string) => number;
 }
 
 /**
@@ -60,7 +62,7 @@ export function dataOf(
   const found = dataLocator(sources)(guest, jobs);
   const isShared = (volume: GuestVolume) => isOnSharedStorage(sources.cluster, volume);
   if (volumesOf(guest).every(isShared) && Object.values(found).every(({ is }) => is === "Newest")) return {};
-  const wroteUntil = haltedAt(guest, sources.inventories);
+  const wroteUntil = haltedAt(guest, sources);
   const { nodeName, lastNodeName: ranOn, synchronous } = guest.status ?? {};
   const known = {
     data: found,
@@ -150,16 +152,22 @@ export function updatedNodes(jobs: readonly ReplicationJob[]): string[] {
   return jobs.filter(isActiveJob).map(({ spec, status }) => status?.targetNodeName ?? spec.targetNodeName);
 }
 
+/** How long a lost node may still count as a corosync member after its agent's last report. */
+const UNREPORTED_MS = 30_000;
+
 /**
  * The time at which a storage failure stopped all of the guest's writes, and so the end of a failover's data loss.
  * Undefined if the guest may still write: to a healthy storage, or to a file that stayed open after an unmount.
  */
-function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number | undefined {
-  const { storages = [] } =
-    inventories.find(({ metadata }) => metadata.name === guest.status?.lastNodeName)?.status ?? {};
+function haltedAt(guest: Guest, { cluster, inventories, ranUntil, reportedUntil }: DataPlaces): number | undefined {
+  const node = guest.status?.lastNodeName ?? "";
+  const { storages = [] } = inventories.find(({ metadata }) => metadata.name === node)?.status ?? {};
   if (storages.every(({ failureTime }) => failureTime === undefined)) return undefined;
   const used = volumesOf(guest).map(({ storageName }) => storages.find(({ name }) => name === storageName));
   if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
+  // The storage may have been repaired after the backup of etcd, or while its agent was silent.
+  if (used.some((storage) => predatesRestore(cluster, storage?.failureTime))) return undefined;
+  if (ranUntil(node, guest.metadata.name) - reportedUntil(node) > UNREPORTED_MS) return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");
   // A guest that was halted by a storage failure stopped writing when its condition Ready last changed.
@@ -189,7 +197,8 @@ export function freshness(
 ): Finding | undefined {
   const { data, oldestData = 0, leftBehind, isLimitedByPause, ranOn = bound } = limits;
   if (data === undefined) return undefined;
-  const node = forwarding ? ranOn : bound;
+  const isLost = state === "Recovery";
+  const node = forwarding || isLost ? ranOn : bound;
   const isOther = (other: string) => other !== node && isOnline(other);
   const receives = (other: string) => other !== ranOn && isOther(other) && hasStorages(data[other]);
   const forwards = (other: string, time: number) =>
@@ -200,7 +209,6 @@ export function freshness(
   const finding = (status: Finding["status"], reason: string, message: string): Finding => {
     return { type: FRESH, status, reason, message };
   };
-  const isLost = state === "Recovery";
   if (leftBehind !== undefined && !Object.values(data).some(({ is }) => is === "Newest")) {
     const { volume, node: holder } = leftBehind;
     const message = `volume "${volume}" was added again, but its disk is on ${holder}, and the guest has run on ${node} since. Remove it from the spec, move the guest to ${holder}, and add it there`;

@@ -65,6 +65,7 @@ export class LeaseObserver {
   #gate: FenceObservations = {};
   /** Node -> when this controller replica last saw it as a corosync member. */
   readonly #lastMember = new Map<string, Milliseconds>();
+  readonly #lastAlive = new Map<string, Milliseconds>();
   /** Node -> since when it is known to have rebooted and rejoined corosync without its agent starting. */
   #vacantSince = new Map<string, Milliseconds>();
   #overriddenAt: Milliseconds | undefined;
@@ -109,6 +110,7 @@ export class LeaseObserver {
     const { fenceDelay } = parameters;
     this.runTimes.record({ ...input, membership, observations, ...votes, fenceDelay }, now);
     for (const member of members) this.#lastMember.set(member, now);
+    for (const node of alive) this.#lastAlive.set(node, now);
     this.#detectRestore(input.leases, spokeAt, now);
     const vacated = input.leases.filter(vacatedIn).map(({ metadata }) => nodeOfLease(metadata.name));
     const vacant = [...members].filter((node) => vacated.includes(node) || this.#isVacant(node, this.#gate, now));
@@ -210,6 +212,11 @@ export class LeaseObserver {
   /** When this controller replica last saw the node as a corosync member; undefined if never. */
   lastMemberAt(node: string): Milliseconds | undefined {
     return this.#lastMember.get(node);
+  }
+
+  /** When this controller replica last saw that the node's agent renews its Lease; undefined if never. */
+  lastAliveAt(node: string): Milliseconds | undefined {
+    return this.#lastAlive.get(node);
   }
 
   /** Checks with uncached Leases, since watches can lag, whether the node is proven off. Changes no state. */

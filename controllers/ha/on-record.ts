@@ -35,6 +35,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
     observations: new Map(objects.nodes.map((node) => [node.metadata.name, observationOf(node)])),
     requests: [],
     ranUntil: (node, guest) => ranUntil(node, guest, stored, wallMs),
+    reportedUntil: (node) => reportedUntil(node, stored, wallMs),
     wallMs,
     withIncomplete: true,
   });
@@ -65,6 +66,14 @@ function ranUntil(node: string, guest: string, stored: ClusterObjects, wallMs: n
   const fenced = Date.parse(lastFence?.fenceTime ?? "");
   const isOff = fenced >= Date.parse(startTime);
   return Math.max(lost, (isOff ? fenced : wallMs) - (timings?.fenceDelay?.milliseconds ?? 0));
+}
+
+function reportedUntil(name: string, { nodes }: ClusterObjects, wallMs: number): number {
+  const ready = findCondition(
+    nodes.find(({ metadata }) => metadata.name === name),
+    "AgentReady",
+  );
+  return ready?.status === "False" ? Date.parse(ready.lastTransitionTime) : wallMs;
 }
 
 /** When the CRM lost contact with the node, according to the condition Ready of one of its guests. */

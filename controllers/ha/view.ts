@@ -61,15 +61,13 @@ export interface NodeObservation {
   readonly abandoned?: readonly string[];
 }
 
-export interface ViewInput {
+export interface ViewInput extends Pick<DataPlaces, "ranUntil" | "reportedUntil"> {
   readonly objects: ClusterObjects;
   readonly incarnation: string;
   readonly quorate: boolean;
   readonly sameRound: boolean;
   readonly observations: ReadonlyMap<string, NodeObservation>;
   readonly requests: readonly GuestRequest[];
-  /** Until when a guest may have run on a node, in milliseconds since the Unix epoch. */
-  readonly ranUntil: DataPlaces["ranUntil"];
   readonly wallMs: number;
   /** HAResource name -> the UID of a `status.result` to ignore, because it was already stale when this leader began. */
   readonly spentResults?: ReadonlyMap<string, string>;
@@ -189,7 +187,7 @@ const nodeOffers = new Memo<object>();
  * stays under HA if they are deleted later.
  */
 function guestViews(
-  { objects, spentResults, ranUntil, wallMs, withIncomplete }: ViewInput,
+  { objects, spentResults, ranUntil, reportedUntil, wallMs, withIncomplete }: ViewInput,
   running: ReadonlyMap<string, readonly string[]>,
   moves: LiveMigrationView,
 ): Record<string, GuestView> {
@@ -197,7 +195,8 @@ function guestViews(
   const measured = measuredLoads(objects);
   const jobs = jobsByGuest(objects.jobs);
   const nodes = objects.nodes.map(({ metadata }) => metadata.name);
-  const places = Object.freeze({ cluster: objects.cluster, inventories: objects.inventories, nodes, ranUntil, wallMs });
+  const { cluster, inventories } = objects;
+  const places = Object.freeze({ cluster, inventories, nodes, ranUntil, reportedUntil, wallMs });
   const incomplete = new Set(
     (withIncomplete ? [] : complaints(objects)).map((complaint) => complaint.resource.metadata.name),
   );

@@ -177,6 +177,13 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.deepEqual(starts.slice(1), [["node2", 0]]);
     });
 
+    it("asks for consent to its old disk if its new host stays off", async () => {
+      const { resource } = await play({ guest: { ...DAILY, max_data_age: 30 }, steps: LOST, until: 125 });
+      const { reason, message } = findCondition(resource, "Fresh");
+      assert.equal(reason, "ConsentNeeded");
+      assert.match(message, /It waits for node2/);
+    });
+
     it("finds a disk that has also changed its storage", async () => {
       const steps = {
         15: MOVED[20],
@@ -198,6 +205,64 @@ describe("a guest that has moved since the backup of etcd", () => {
     });
   }
 });
+
+describe("a Guest that was recreated after the backup of etcd", () => {
+  const recreate = { op: "objects.reapply", kind: "Guest", name: service, seconds: 2, adopt_after: 5 };
+
+  it("starts from its relabelled disks after a power cut", async () => {
+    const steps = {
+      15: MOVED[20],
+      17: recreate,
+      32: MOVED[22],
+      45: [power(false, ...THREE), controllersDie(5)],
+      47: restore,
+      50: power(true, ...THREE),
+    };
+    assert.deepEqual((await play({ steps, until: 85 })).starts, [["node2", 0]]);
+  });
+
+  if (LONG)
+    it("needs consent to the last copy of the earlier Guest", async () => {
+      const want = (state) => ({ op: "service.want", service, state });
+      const steps = {
+        20: MOVED[20],
+        22: want("stopped"),
+        35: power(false, "node2"),
+        70: recreate,
+        90: want("started"),
+        130: [power(false, "node1"), controllersDie(10)],
+        135: [restore, power(true, "node2")],
+        190: { op: "node.confirm-off", node: "node1" },
+      };
+      const guest = { jobs: { node2: { interval: 10 } }, max_data_age: 20 };
+      const { starts, resource } = await play({ guest, steps, until: 205 });
+      assert.deepEqual([starts, findCondition(resource, "Fresh").reason], [[["node1", 0]], "ConsentNeeded"]);
+    });
+});
+
+if (LONG)
+  describe("a pool that was suspended, and repaired before its host was lost", () => {
+    const UNREPORTED = {
+      "etcd is restored": { 100: MOVED[20], 200: [power(false, "node1"), restore] },
+      "its agent is cut off": {
+        100: { op: "api.reach", nodes: ["node1"], controllers: false, up: false, alone: true },
+        200: power(false, "node1"),
+      },
+    };
+    for (const [when, cause] of Object.entries(UNREPORTED))
+      it(`does not hide the later writes if ${when}`, async () => {
+        const steps = {
+          ...cause,
+          19: { op: "transfer.link", node: "node1", up: false },
+          20: { op: "pool.suspend", node: "node1" },
+          105: { op: "pool.mend", node: "node1" },
+          230: { op: "node.confirm-off", node: "node1" },
+        };
+        const { starts, resource } = await play({ guest: { ...DAILY, max_data_age: 60 }, steps, until: 245 });
+        const failovers = starts.filter(([node]) => node !== "node1");
+        assert.deepEqual([failovers, findCondition(resource, "Fresh").reason], [[], "ConsentNeeded"]);
+      });
+  });
 
 describe("a guest on a host that joined after the backup of etcd and is cut off", () => {
   const reapplyNode = (seconds) => ({ op: "objects.reapply", kind: "ClusterNode", name: "node4", seconds });
