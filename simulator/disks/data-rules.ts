@@ -111,7 +111,9 @@ export class DataRules implements DiskObserver {
       const mirror = this.#world.api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guest.name });
       if (mirror?.status?.role === "Standby" && this.#world.isAtPeer(guest.name)) this.#ends.delete(guest);
       const end = this.#ends.get(guest);
-      if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
+      // Stopped guests are replicated only once an etcd restore is settled.
+      const isDue = end !== undefined && this.#world.time.now - end.at >= SOON_MS && !this.health.isRestoreUnsettled;
+      if (isDue) this.#requireSent(guest, end);
     }
   }
 
