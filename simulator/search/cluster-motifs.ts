@@ -274,12 +274,12 @@ export const SETTINGS: readonly Motif[] = [
     [random.between(5, 60), { op: "quorum.override" }],
   ],
   // Scenario: a host misses the end of an override while it is still a member, and is confirmed off much later.
-  ({ random }) => [
+  ({ random, nodes: [node = ""] }) => [
     [0, { op: "quorum.override", expected_votes: 1 }],
-    [10, { op: "api.reach", nodes: ["$host"], controllers: false, up: false, alone: true }],
+    [10, { op: "api.reach", nodes: [node], controllers: false, up: false, alone: true }],
     [12, { op: "quorum.override" }],
-    [random.between(12, 30), network("$host", false)],
-    [random.between(60, 110), power("$host", false), { op: "node.confirm-off", node: "$host" }],
+    [random.between(12, 30), network(node, false)],
+    [random.between(60, 110), power(node, false), { op: "node.confirm-off", node }],
   ],
 ];
 
