@@ -171,9 +171,10 @@ function correctNodes(world: Stage): void {
     if (type.kind !== "ClusterNode") continue;
     const { name } = object.metadata;
     const isErased = world.scenario.nodes[name]?.joined && !world.api.peek(type, object.metadata);
-    if (isErased && message.includes("apply its ClusterNode")) create(world, type, object);
-    const isAwaited = message.includes(`node ${name} `) && message.includes("delete its ClusterNode");
-    if (isAwaited && mayHaveJoined && !world.scenario.nodes[name]?.joined) remove(world, type, name);
+    const asks = (remedy: string) => message.includes(`node ${name} `) && message.includes(remedy);
+    if (isErased && asks("apply its ClusterNode")) create(world, type, object);
+    if (asks("delete its ClusterNode") && mayHaveJoined && !world.scenario.nodes[name]?.joined)
+      remove(world, type, name);
   }
 }
 

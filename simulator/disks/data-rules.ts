@@ -111,9 +111,10 @@ export class DataRules implements DiskObserver {
       const mirror = this.#world.api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guest.name });
       if (mirror?.status?.role === "Standby" && this.#world.isAtPeer(guest.name)) this.#ends.delete(guest);
       const end = this.#ends.get(guest);
+      if (end === undefined) continue;
       // Stopped guests are replicated only once an etcd restore is settled.
-      const isDue = end !== undefined && this.#world.time.now - end.at >= SOON_MS && !this.health.isRestoreUnsettled;
-      if (isDue) this.#requireSent(guest, end);
+      if (this.health.reportsRestore(end.node)) this.#ends.set(guest, { ...end, at: this.#world.time.now });
+      else if (this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
   }
 

@@ -1,11 +1,14 @@
 import {
   CLUSTER_NODES,
   CLUSTERS,
+  findCondition,
   GUEST_MIRRORS,
   GUESTS_ANNOTATION,
   HA_RESOURCES,
   nodeLeaseName,
   parseRunningGuests,
+  STORE_WENT_BACK,
+  STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
 import { LEASES } from "../../lib/kube/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
@@ -174,6 +177,16 @@ export class Health {
 
   get isRestoreUnsettled(): boolean {
     return this.#unreported.size > 0 || this.#world.time.now < this.#settlesAt;
+  }
+
+  /** Whether the Cluster or the node's Lease shows an etcd restore that is still being handled. */
+  reportsRestore(node: string): boolean {
+    const { api } = this.#world;
+    const { annotations = {} } = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) })?.metadata ?? {};
+    return (
+      STORE_WENT_BACK_ANNOTATION in annotations ||
+      findCondition(api.all(CLUSTERS)[0], STORE_WENT_BACK)?.status === "True"
+    );
   }
 
   /** Whether the controllers' API connection had a fault in the last `ms`. */
