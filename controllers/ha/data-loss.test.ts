@@ -128,9 +128,12 @@ describe("a guest on a failed storage", () => {
   });
 
   it("may have resumed writing if the report of the failure is outdated", () => {
-    const status = { conditions: [{ type: "StoreWentBack", lastTransitionTime: time(54) }] };
-    for (const outdated of [{ reportedUntil: () => at(54) }, { cluster: { ...cluster, status } }])
+    const restored = (minute) => ({
+      cluster: { ...cluster, status: { conditions: [{ type: "StoreWentBack", lastTransitionTime: time(minute) }] } },
+    });
+    for (const outdated of [{ reportedUntil: () => at(54) }, { reportedUntil: () => -Infinity }, restored(55)])
       for (const ready of [undefined, downSince(52)]) assert.equal(oldest(["Suspended"], ready, outdated), at(54));
+    assert.equal(oldest(["Suspended"], undefined, restored(54)), at(49));
   });
 
   it("may still write otherwise", () => {

@@ -165,9 +165,10 @@ function haltedAt(guest: Guest, { cluster, inventories, ranUntil, reportedUntil 
   if (storages.every(({ failureTime }) => failureTime === undefined)) return undefined;
   const used = volumesOf(guest).map(({ storageName }) => storages.find(({ name }) => name === storageName));
   if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
-  // The storage may have been repaired after the backup of etcd, or while its agent was silent.
-  if (used.some((storage) => predatesRestore(cluster, storage?.failureTime))) return undefined;
-  if (ranUntil(node, guest.metadata.name) - reportedUntil(node) > UNREPORTED_MS) return undefined;
+  // The storage may have been repaired while its agent was silent, or after the backup of etcd.
+  const reported = reportedUntil(node);
+  if (ranUntil(node, guest.metadata.name) - reported > UNREPORTED_MS || predatesRestore(cluster, rfc3339(reported)))
+    return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");
   // A guest that was halted by a storage failure stopped writing when its condition Ready last changed.
