@@ -3802,7 +3802,7 @@ export interface GuestStatus {
   pid?: number;
   /**
    * Uids of Guest objects that were this guest before its objects were deleted or restored. Disks that name one of them
-   * are its own. Written by the controllers, by consent.
+   * are its own. Written by the controllers, by consent or after an etcd restore.
    */
   adoptedFrom?: string[];
   /**

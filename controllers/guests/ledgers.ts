@@ -13,6 +13,7 @@ import {
   nodeOfLease,
   parseLedger,
   releasesOf,
+  uidsOf,
   volumesOf,
 } from "../../crds/index.ts";
 import { type Lease, patch } from "../../lib/kube/index.ts";
@@ -33,7 +34,9 @@ export function ledgersController(): Controller<never, Record<never, never>> {
     gather: {},
     plan: ({ guests, leases }) => {
       const entries = leases.flatMap(entriesIn);
-      return { work: apart(...(entries.length === 0 ? [] : guests.flatMap((guest) => repair(guest, entries) ?? []))) };
+      return {
+        work: apart(...(entries.length === 0 ? [] : guests.flatMap((guest) => repair(guest, entries, guests) ?? []))),
+      };
     },
   };
 }
@@ -53,9 +56,11 @@ function comparedFields(guest: Guest): string {
  * Gives a Guest the disks' UID, run number or mirror ID that an etcd restore erased, from the records (ledgers) that agents
  * keep on their hosts. A resourceVersion precondition keeps the write from replacing a newer value.
  */
-function repair(guest: Guest, entries: readonly LedgerEntry[]): Work | undefined {
+function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly Guest[]): Work | undefined {
   const { uid, resourceVersion } = guest.metadata;
-  const successors = missingSuccessors(guest, entries);
+  // A faulty agent must not give a Guest the disks and recovery points of another.
+  const isFree = (claimed: string) => guests.every((other) => !uidsOf(other).includes(claimed));
+  const successors = missingSuccessors(guest, entries).filter(isFree);
   if (successors.length > 0) {
     const status = { adoptedFrom: [...(guest.status?.adoptedFrom ?? []), ...successors] };
     return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.guests, "status");

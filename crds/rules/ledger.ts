@@ -26,8 +26,8 @@ export interface LedgerEntry {
   readonly uid: string;
   /** The guest's latest run: its number, the node with its disks, and the volumes moved to another storage. */
   readonly run?: { readonly number: number; readonly nodeName: string; readonly moved?: readonly MovedVolume[] };
-  /** The UIDs of the Guests that took over this one's disks, and relabelled them. `run` includes their runs. */
-  readonly successors?: readonly string[];
+  /** The Guests that took over this one's disks, and relabelled them. `run` includes their runs. */
+  readonly successors?: readonly { readonly uid: string; readonly name: string }[];
   /**
    * The `spec.id` of the guest's GuestMirror. It shows that the peer site may run the guest, even if an etcd restore
    * erased the mirror. Cleared when the Guest is released from its mirror by one of `RELEASE_ANNOTATIONS`.
@@ -85,11 +85,15 @@ export function missingMirror(guest: Guest, entries: readonly LedgerEntry[]): st
   )?.mirrorId;
 }
 
-/** The UIDs that the Guest's disks may carry since it was recreated, if an etcd restore brought the earlier Guest back. */
+/**
+ * The UIDs that the Guest's disks may carry since it was recreated, if an etcd restore brought the earlier Guest back.
+ * A renamed successor keeps the disks: processes are matched by name, so it may still run on them.
+ */
 export function missingSuccessors(guest: Guest, entries: readonly LedgerEntry[]): string[] {
-  const later = entries.flatMap(({ uid, successors = [] }) => (uid === guest.metadata.uid ? successors : []));
-  const room = MAX_UIDS - (guest.status?.adoptedFrom?.length ?? 0);
-  return [...new Set(later)].filter((uid) => !uidsOf(guest).includes(uid)).slice(0, room);
+  const later = entries
+    .flatMap(({ uid, successors = [] }) => (uid === guest.metadata.uid ? successors : []))
+    .flatMap(({ uid, name }) => (name === guest.metadata.name && !uidsOf(guest).includes(uid) ? uid : []));
+  return [...new Set(later)].slice(0, MAX_UIDS - (guest.status?.adoptedFrom?.length ?? 0));
 }
 
 export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): boolean {
@@ -128,7 +132,8 @@ export function parseLedger(annotation = "[]"): LedgerEntry[] {
 
 function isEntry(value: unknown): value is LedgerEntry {
   const { uid, run, successors = [], mirrorId = "", primaryEpoch = 0, spent = [] } = (value ?? {}) as LedgerEntry;
-  const hasValidUids = Array.isArray(successors) && [uid, ...successors].every((one) => isText(one, 64));
+  const hasValidUids =
+    Array.isArray(successors) && [uid, ...successors.map((one) => one?.uid)].every((one) => isText(one, 64));
   const hasValidMirror = isText(mirrorId, 64) && isCount(primaryEpoch) && Array.isArray(spent);
   return hasValidUids && (run === undefined || isRun(run)) && hasValidMirror;
 }

@@ -25,10 +25,10 @@ export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
   return { ...entry, run: { number: run.number, nodeName, ...(moved.length > 0 && { moved }) } };
 }
 
-export function withSuccessor(entry: LedgerEntry, uid: string): LedgerEntry {
+export function withSuccessor(entry: LedgerEntry, { metadata: { uid = "", name } }: Guest): LedgerEntry {
   const { successors = [] } = entry;
-  if (uid === entry.uid || successors.includes(uid)) return entry;
-  return { ...entry, successors: [uid, ...successors].slice(0, MAX_UIDS) };
+  if (uid === entry.uid || successors.some((one) => one.uid === uid)) return entry;
+  return { ...entry, successors: [{ uid, name }, ...successors].slice(0, MAX_UIDS) };
 }
 
 export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {

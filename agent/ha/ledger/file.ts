@@ -21,7 +21,7 @@ const MOVED = record({ name: text, storageName: text, moveCount: count, movedInR
 const ENTRY = record({
   uid: text,
   run: optional(record({ number: count, nodeName: text, moved: optional(list(MOVED)) })),
-  successors: optional(list(text)),
+  successors: optional(list(record({ uid: text, name: text }))),
   mirrorId: optional(text),
   primaryEpoch: optional(count),
   isMirrorDeleted: optional(boolean),

@@ -5,6 +5,8 @@ import {
   HOST_OFF_ANNOTATION,
   LEDGER_ANNOTATION,
   MIRROR_ANNOTATION,
+  missingRun,
+  missingSuccessors,
   parseLedger,
   WITHOUT_PEER_ANNOTATION,
 } from "../../../crds/index.ts";
@@ -14,7 +16,7 @@ import { Ledger, Witnesses } from "./index.ts";
 const PATH = "/var/lib/quorate/ledger/lab.json";
 const FORMER_PATH = "/var/lib/quorate/mirrored/lab.releases.json";
 const guest = ({ uid = "g1", run = 1, annotations = {} } = {}) => ({
-  metadata: { uid, annotations },
+  metadata: { uid, name: "web1", annotations },
   status: { lastNodeName: `n${run}`, run: { number: run } },
 });
 const mirrored = guest({ annotations: { [MIRROR_ANNOTATION]: "m" } });
@@ -70,9 +72,20 @@ describe("the ledger", () => {
     const revisions = [guest({ run: 2 }), adopted("g2", 3, "g1"), adopted("g3", 4, "g2"), adopted("g4", 1, "g3")];
     assert.deepEqual(publishedBy(await boot(files, ...revisions)), []);
     assert.deepEqual(publishedBy(await boot(files, guest({ run: 2 }))), [
-      { uid: "g1", run: { number: 4, nodeName: "n4" }, successors: ["g4", "g3", "g2"] },
+      {
+        uid: "g1",
+        run: { number: 4, nodeName: "n4" },
+        successors: ["g4", "g3", "g2"].map((uid) => ({ uid, name: "web1" })),
+      },
     ]);
     assert.deepEqual(publishedBy(await boot(files, adopted("g1", 4, "g2", "g3", "g4"))), []);
+  });
+
+  it("gives a restored Guest the last run of a renamed successor, but not the disks on which that may still run", async () => {
+    const { status } = guest({ run: 2 });
+    const renamed = { metadata: { uid: "g2", name: "web2" }, status: { ...status, adoptedFrom: ["g1"] } };
+    const entries = publishedBy(await boot({}, guest(), renamed, guest()));
+    assert.deepEqual([missingRun(guest(), entries).number, missingSuccessors(guest(), entries)], [2, []]);
   });
 
   it("remembers a mirror until a release that is not spent", async () => {

@@ -209,8 +209,9 @@ export class Ledger {
 
   /** The UIDs of all earlier Guests with these disks. `status.adoptedFrom` may list only the last of several. */
   #predecessorsOf({ status: { adoptedFrom = [] } = {} }: Guest): string[] {
-    const earlier = (uid: string) => [...this.#entries.values()].filter(({ successors }) => successors?.includes(uid));
-    return [...adoptedFrom, ...adoptedFrom.flatMap(earlier).map(({ uid }) => uid)];
+    if (adoptedFrom.length === 0) return [];
+    const precedes = ({ successors = [] }: LedgerEntry) => successors.some(({ uid }) => adoptedFrom.includes(uid));
+    return [...adoptedFrom, ...[...this.#entries.values()].filter(precedes).map(({ uid }) => uid)];
   }
 
   #entriesOfMirror(id: string): LedgerEntry[] {
@@ -230,7 +231,7 @@ export class Ledger {
       // do not suffice for that: a guest without volumes has none.
       if (before.get(uid)?.status?.nodeName !== guest.status?.nodeName) this.recordChange();
       for (const each of [uid, ...this.#predecessorsOf(guest)])
-        this.#enter(withSuccessor(withRun(this.#entries.get(each) ?? { uid: each }, guest), uid));
+        this.#enter(withSuccessor(withRun(this.#entries.get(each) ?? { uid: each }, guest), guest));
       for (const entry of this.#entriesOf(guest)) this.#enter(withMirror(entry, guest));
     }
   }

@@ -90,7 +90,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   // Suggest `kubectl quorate confirm-off` only if the node has a Lease, because that command needs one.
   const remedy = `Bring the node back, or make sure that it is off and ${node.joined ? "delete its ClusterNode" : confirmation}`;
   if (fenceTime === undefined)
-    return `node ${name} is not there, and is not proven off by any timeout: guests may run on it. ${remedy}`;
+    return `node ${name} is not there, and is not proven off by any timeout: guests may run on it. Check the condition TimingsSafe. ${remedy}`;
   if (away < fenceTime) return `node ${name} is not there, and is not proven off: guests may run on it`;
   if (node.lease === "agent" && !node.fence.proven)
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet. If this lasts, make sure that it is off and ${confirmation}`;

@@ -2602,7 +2602,7 @@ spec:
                   x-kubernetes-list-type: atomic
                   description: >-
                     Uids of Guest objects that were this guest before its objects were deleted or restored. Disks that name one of them are its own.
-                    Written by the controllers, by consent.
+                    Written by the controllers, by consent or after an etcd restore.
                   items:
                     type: string
                     maxLength: 64
