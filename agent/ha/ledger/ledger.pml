@@ -12,7 +12,7 @@
  * - A host that renews nothing from a backup, through a start, to the restore has a gap longer than L.
  * - The file is written in the background, so storing is a step of its own. A restarted agent keeps its beat in /run.
  * - The controllers settle a restore in the step in which the agents resume. Only the simulator restores repeatedly.
- * - The hosts and their votes are fixed, and no ledger is lost.
+ * - The hosts and their votes are fixed, no ledger is lost, and the Guest is not recreated.
  *
  * Each of these leaves out one rule, and must fail:
  *   NO_COUNT      a host forgets its Lease at boot
