@@ -9,6 +9,7 @@ import {
   isOnSharedStorage,
   manualLockMessage,
   placedVolumes,
+  STORE_WENT_BACK,
   stopTimeoutOf,
   wantsMaintenance,
 } from "../../crds/index.ts";
@@ -60,6 +61,7 @@ export function reasonsWithoutHa(view: ClusterView, guest: Guest | undefined): s
     lifecycle?.homeNodeName === undefined ? [] : `it returns to ${lifecycle.homeNodeName} after the maintenance`,
     moveBlocked(one),
     notQuorate(one),
+    restoreUnsettled(one),
   ].flat();
 }
 
@@ -88,6 +90,7 @@ const CHECKS: readonly Check[] = [
   guestMissing,
   storageUnknown,
   notQuorate,
+  restoreUnsettled,
   overridden,
   disarmed,
   groupMissing,
@@ -129,6 +132,11 @@ function notQuorate({ view: { cluster } }: Case): string[] {
   const quorate = findCondition(cluster, "Quorate");
   if (quorate === undefined || quorate.status === "True") return [];
   return [`the cluster is not quorate, so nothing is started or moved: ${quorate.message}`];
+}
+
+function restoreUnsettled({ view: { cluster } }: Case): string[] {
+  const restore = findCondition(cluster, STORE_WENT_BACK);
+  return restore?.status === "True" ? [restore.message] : [];
 }
 
 function overridden({ view: { cluster } }: Case): string[] {

@@ -244,12 +244,14 @@ n3     Online   -          none      only when no node of group first-two can ta
             condition("Quorate", "False", "NotQuorate", "1 of 3 votes"),
             condition("Armed", "False", "Disarmed", "no node is guarded"),
             condition("QuorumOverridden", "True", "Overridden", "until 18:00: disk swap"),
+            condition("StoreWentBack", "True", "Comparing", "etcd was restored. Waiting: node n4"),
           ],
         },
       })),
     );
     const text = why(view);
     assert.match(text, /^- the cluster is not quorate, so nothing is started or moved: 1 of 3 votes$/m);
+    assert.match(text, /^- etcd was restored. Waiting: node n4$/m);
     assert.match(text, /^- a quorum override is active, .*: until 18:00: disk swap$/m);
     assert.match(
       text,

@@ -102,7 +102,7 @@ describe("after an etcd restore", () => {
     const reason = (more: Partial<NodeView>) =>
       waitsFor({ guests, nodes: spoken(2000, { n3: { ...away, ...more } }) }, 1000 + M);
     assert.match(reason({}) ?? "", /confirm-off n3$/);
-    assert.match(reason({ joined: "Unknown" }) ?? "", /delete its ClusterNode$/);
+    assert.match(reason({ joined: "Unknown" }) ?? "", /delete its ClusterNode, as .*#a-dead-node/);
     assert.equal(reason({ joined: "Never" }), undefined);
   });
 

@@ -87,10 +87,11 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   const away = world.now - Math.max(since, overriddenAt, world.nodes.get(name)?.lastOnline ?? since);
   const { fenceTime } = node;
   const confirmation = `confirm that: kubectl quorate confirm-off ${name}`;
+  const removal = "delete its ClusterNode, as docs/how-to/cluster.md#a-dead-node describes";
   // Suggest `kubectl quorate confirm-off` only if the node has a Lease, because that command needs one.
-  const remedy = `Bring the node back, or make sure that it is off and ${node.joined ? "delete its ClusterNode" : confirmation}`;
+  const remedy = `Bring the node back, or make sure that it is off and ${node.joined ? removal : confirmation}`;
   if (fenceTime === undefined)
-    return `node ${name} is not there, and is not proven off by any timeout: guests may run on it. Check the condition TimingsSafe. ${remedy}`;
+    return `node ${name} is not there, and is not proven off by any timeout: guests may run on it. ${remedy}`;
   if (away < fenceTime) return `node ${name} is not there, and is not proven off: guests may run on it`;
   if (node.lease === "agent" && !node.fence.proven)
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet. If this lasts, make sure that it is off and ${confirmation}`;
