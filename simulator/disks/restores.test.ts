@@ -240,6 +240,35 @@ describe("a Guest that was recreated after the backup of etcd", () => {
     });
 });
 
+describe("a running guest that has just been adopted", () => {
+  const after = (op) => ({
+    steps: { 12: { op: "objects.reapply", kind: "Guest", name: service, seconds: 2, adopt_after: 3 }, 17.1: op },
+    until: 28,
+  });
+
+  for (const [mode, kind] of Object.entries({ restart: "data.start", live: "data.resume" }))
+    it(`moves in mode ${mode}`, async () => {
+      const events = await (await worldOf(after({ ...MOVED[22], mode }))).run();
+      const arrivals = events.filter((event) => event.t > 17 && /^data\.(start|resume)$/.test(event.kind));
+      assert.deepEqual(
+        arrivals.map((event) => [event.kind, event.node]),
+        [[kind, "node2"]],
+      );
+    });
+
+  it("leaves a final copy of its last run when it stops", async () => {
+    const world = await worldOf(after({ op: "service.want", service, state: "stopped" }));
+    await world.run();
+    const stamps = world.api
+      .all(DISK_INVENTORIES)
+      .flatMap(({ status }) => status.disks.map(({ run, final }) => [run, final]));
+    assert.deepEqual(stamps, [
+      [2, true],
+      [2, true],
+    ]);
+  });
+});
+
 if (LONG)
   describe("a pool that was suspended, and repaired before its host was lost", () => {
     const UNREPORTED = {

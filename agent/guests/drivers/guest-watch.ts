@@ -272,7 +272,7 @@ export class GuestWatch extends GuestPoll {
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
       // From a new `startTime`, another node detects that the disks it prepared for a failover are outdated.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
-      ...this.#run(guest, running, startedAt),
+      ...this.#run(complete, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
       ...(hardware === undefined ? {} : { hardware }),
       ...addresses,

@@ -182,11 +182,15 @@ export class GuestOwner {
 
   /** Stops the guest, then replicates its last writes to all reachable copies. */
   async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
-    const { node, guest: guestOf, replication } = this.#options;
+    const { node, guest: guestOf, inventory, replication } = this.#options;
     await this.#end(name, options, signal);
     const guest = guestOf(name);
     const isNewest = guest?.status?.nodeName === node && guest.status.lastNodeName === node;
-    if (isNewest && this.#newestHere(guest).length > 0) await replication.finalSync(guest, signal);
+    if (!isNewest || this.#newestHere(guest).length === 0) return;
+    // An adopted guest's disks may still lack its run number. A failure to stamp them must not fail the stop.
+    if (unstamped(guest, inventory.disksOf(guest), this.#options).length > 0)
+      await this.#settle(guest).catch(() => undefined);
+    await replication.finalSync(guest, signal);
   }
 
   /** Cuts the power of a guest whose start or stop is in progress. Its last writes are still replicated. */

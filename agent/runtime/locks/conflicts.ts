@@ -99,7 +99,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
   VolumeSwitch: SWITCH,
   UnfinishedSwitch: SWITCH,
   Start: { Waits: ["Promotion", "VolumeChange"], Refused: ["Start", "Lineage", ...RESTORES] },
-  Lineage: { Waits: ["Restore", "Promotion", "VolumeChange"], Refused: ["Start", "Lineage"] },
+  Lineage: { Waits: ["Lineage", "Restore", "Promotion", "VolumeChange"], Refused: ["Start"] },
   Replication: { Waits: ["Removal"], Aborts: EXCLUSIVE },
   Mirror: { Waits: ["Mirror", "Removal"], Aborts: EXCLUSIVE },
   Snapshot: { Waits: ["Snapshot", ...SHARED_CUTOVER, "Removal", ...EXCLUSIVE, "VolumeChange"] },

@@ -8,7 +8,7 @@ import { type GuestLock, GuestLocks, type LockRequest } from "./guest-locks.ts";
 /** Rows hold the guest. Columns request it, in the order of `OPERATIONS`: runs (.), Waits, Refused, Aborts. */
 const EXPECTED = {
   Start: "RR.....RR....W..WW.W..R",
-  Lineage: "RR......W....W..WW.W..R",
+  Lineage: "RW......W....W..WW.W..R",
   Replication: "........A...AAW....A...",
   Mirror: "...W....A...AAW....A...",
   Snapshot: "....W...W.WWWWW.WW.W..R",

@@ -46,6 +46,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     fenceWithNode,
     waitForNode,
     freezeForRestart,
+    awaitFirstReport,
     applyRequest,
     stopUnwanted,
     giveUpBoundElsewhere,
@@ -85,6 +86,7 @@ const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
     takeByForce,
     followBinding,
     waitForNode,
+    awaitFirstReport,
     onAnswer(startEndedWithoutHa),
     noticeEnd,
     applyRequest,
@@ -131,6 +133,14 @@ export function decideGuest(id: string, world: World): readonly GuestChange[] {
     guest = { id, record: recordAfter(guest.record, change, world.now), view };
   }
   return changes ?? NOTHING;
+}
+
+/**
+ * Neither stops nor moves an adopted process before its agent has reported it. That report raises the run number, which
+ * the last copy must carry, and shows that the guest can migrate live.
+ */
+function awaitFirstReport({ record, view }: Case): Change | undefined {
+  return view.isUnreported && view.runsOn?.includes(record.node) ? WAIT : undefined;
 }
 
 /** With `rebalanceOnStart`, a guest that does not run yet starts on the node with the lowest load. */
