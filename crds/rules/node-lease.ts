@@ -99,7 +99,7 @@ export interface NodeMembership {
   readonly nodeId: number;
   /** The members' names in corosync's node list, in the order of `members`. Older agents omit it. */
   readonly names?: readonly string[];
-  /** The other names in corosync's node list. Omitted if there are none, and by older agents. */
+  /** The other names in corosync's node list. Omitted if empty, and by older agents. */
   readonly absent?: readonly string[];
   /** The time between querying corosync and writing this membership to the Lease. Older agents omit it. */
   readonly ageMilliseconds?: number;
