@@ -5,6 +5,7 @@
 
 export { backoffMs } from "../backoff.ts";
 export {
+  ApiError,
   ConflictError,
   ForbiddenError,
   GoneError,

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { findCondition, type Guest, STORE_WENT_BACK, volumeMoves } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { TaskRunner } from "../../../lib/kube/index.ts";
+import { ApiError, TaskRunner } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
 import { guestDefinition } from "../../guests/drivers/index.ts";
 import { runsHere } from "../../guests/owner/index.ts";
@@ -20,7 +20,7 @@ const MOVE = { operation: "VolumeMove" } as const;
 /** The backoff after a move fails while copying. It is long, as each try may block the guest's snapshots for hours. */
 const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
 const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
-/** Failures after which a storage move is retried soon: they occur before any copying, or have an external cause. */
+/** Failures that are retried soon, as API errors are: they occur before any copying, or have an external cause. */
 const CHEAP = ["Waiting", "Aborted", "WrongNode", "NoSpace", "SnapshotsInTheWay", "Mirrored", "StorageMissing"];
 
 /** Schedules the moves of guests' volumes between storages on this node, and removes the disks that they leave. */
@@ -39,7 +39,8 @@ export class VolumeMoves {
       if (error !== undefined && !abort.signal.aborted) log.warn({ guest }, `storage move: ${error.message}`);
       locks.refresh();
     };
-    const backoff = ({ reason }: { reason: string }) => (CHEAP.includes(reason) ? OTHERWISE : AFTER_COPY);
+    const backoff = (error: QuorateError) =>
+      error instanceof ApiError || CHEAP.includes(error.reason) ? OTHERWISE : AFTER_COPY;
     this.#parts = { ...context, ...collaborators };
     this.#journals = new Journals(host, namespace);
     const onMoveEnd: typeof onEnd = (guest, task) => {
