@@ -162,16 +162,17 @@ function correctInitialNodes(world: Stage): void {
   }
 }
 
-/** Does what StoreWentBack asks for: applies erased ClusterNodes, and deletes hostless ones that may have joined. */
+/** Does what the Cluster asks for: applies erased ClusterNodes, and deletes hostless ones that may have joined. */
 function correctNodes(world: Stage): void {
-  const { message = "" } = findCondition(world.api.all(CLUSTERS)[0], STORE_WENT_BACK) ?? {};
+  const [cluster] = world.api.all(CLUSTERS);
+  const messages = [STORE_WENT_BACK, "ConfigInSync"].map((type) => findCondition(cluster, type)?.message ?? "");
   const hadOverride = world.scenario.batches.some(({ ops }) => ops.some((op) => op.expected_votes !== undefined));
   const mayHaveJoined = hadOverride || world.recorder.events.some(({ kind }) => kind === "config.erased");
   for (const { type, object } of declaredObjects(world.scenario)) {
     if (type.kind !== "ClusterNode") continue;
     const { name } = object.metadata;
     const isErased = world.scenario.nodes[name]?.joined && !world.api.peek(type, object.metadata);
-    const asks = (remedy: string) => message.includes(`node ${name} `) && message.includes(remedy);
+    const asks = (remedy: string) => messages.some((text) => text.includes(`node ${name} `) && text.includes(remedy));
     if (isErased && asks("apply its ClusterNode")) create(world, type, object);
     if (asks("delete its ClusterNode") && mayHaveJoined && !world.scenario.nodes[name]?.joined)
       remove(world, type, name);

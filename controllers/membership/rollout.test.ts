@@ -482,6 +482,13 @@ describe("a member that does not load a change", () => {
     world.host("n2").version = 0;
     assert.deepEqual([world.decide().step, world.published?.version], ["Load", 1]);
   });
+  test("because it has no ClusterNode asks for that object", () => {
+    const world = new World(3);
+    world.settle();
+    const observed = world.observe();
+    observed.nodes.delete("n2");
+    assert.match(decideRollout(world.published, world.desired, observed).reason, /^node n2 .* apply its ClusterNode/);
+  });
 });
 
 describe("quorum", () => {
