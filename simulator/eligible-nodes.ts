@@ -9,7 +9,10 @@ function rulesOf({ scenario, api, nodes }: Ruled) {
   const groupOf = new Map(
     api.all(HA_RESOURCES).flatMap(({ metadata, spec }) => (spec.groupName ? [[metadata.name, spec.groupName]] : [])),
   );
-  return compileRules(scenario.rules as readonly Rule[], nodes.size, scenario.groups, groupOf).compiled;
+  // A rule ignores the guests without HA that it names, so they cannot make it conflict with another.
+  const hasHa = (guest: string) => scenario.services[guest]?.run_strategy === undefined;
+  const rules = (scenario.rules as readonly Rule[]).map((rule) => ({ ...rule, guests: rule.guests.filter(hasHa) }));
+  return compileRules(rules, nodes.size, scenario.groups, groupOf).compiled;
 }
 
 /** The hosts that the guest's required group or node affinity allows. */
