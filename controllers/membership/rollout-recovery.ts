@@ -110,7 +110,7 @@ function declared({ desired, observed: { membership, nodes: hosts } }: Sources):
   if (omitted !== undefined)
     return {
       step: "WaitForNodes",
-      reason: undeclaredMember(omitted),
+      reason: `node ${omitted} is a member; apply its ClusterNode, or power the host off`,
     };
   const incomplete = nodes.find(({ name }) => !isComplete(desired, name));
   if (incomplete !== undefined || nodes.length === 0)
@@ -131,8 +131,4 @@ function isSameFile(one: CorosyncConfig, other: CorosyncConfig | undefined): boo
     })),
   });
   return other !== undefined && sameConfig(written(one), written(other));
-}
-
-export function undeclaredMember(name: string): string {
-  return `node ${name} is a member; apply its ClusterNode, or power the host off`;
 }

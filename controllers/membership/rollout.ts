@@ -17,7 +17,7 @@ import { type Change, nextChange } from "./rollout-changes.ts";
 import { beginRotation, continueRotation } from "./rollout-key.ts";
 import { removeLostNodes } from "./rollout-lost-nodes.ts";
 import { reconnect, waitForQuorum } from "./rollout-reconnect.ts";
-import { newestVersion, recover, undeclaredMember } from "./rollout-recovery.ts";
+import { newestVersion, recover } from "./rollout-recovery.ts";
 import {
   type Decision,
   type Desired,
@@ -192,7 +192,8 @@ function checkSync(
     if (!admitted.includes(name)) continue;
     // Do not wait for a host that is off: its agent installs the latest corosync.conf before it starts corosync.
     if (!member && !(node?.alive && node.running)) continue;
-    if (node === undefined) return { node: name, reason: undeclaredMember(name) };
+    if (node === undefined)
+      return { node: name, reason: `node ${name} is a member; apply its ClusterNode, or power the host off` };
     const silent = node.alive ? "" : "its agent is silent, so restart that, or power the host off; ";
     if (node.version !== version) {
       const failed = node.loadProblem?.version === version ? node.loadProblem.message : undefined;
