@@ -7,8 +7,12 @@ import type { Stage } from "../stage.ts";
 import type { Health } from "./health.ts";
 import type { LateWrites } from "./last-runs.ts";
 
+const RUN_OR_FAILOVER = /^(data\.(start|resume)|service\.recover)$/;
+
 interface Loss {
   readonly node: string;
+  /** The target of the failover since the guest's previous run. A move may have passed its data on to `node`. */
+  readonly recoveredTo: unknown;
   readonly lostMs: number;
   readonly late: LateWrites;
   /** When the guest started from older data, in virtual milliseconds. */
@@ -40,7 +44,13 @@ export class ShownLosses {
     const previous = this.#open.get(guest);
     if (previous !== undefined) this.#close(guest, previous, true);
     const earlier = this.#failover(guest)?.startTime;
-    this.#open.set(guest, { node, lostMs, late, at: this.#world.time.now, ops: this.#judge.ops.length, earlier });
+    const { recorder, time } = this.#world;
+    // The last of these events is this start.
+    const before = recorder.events
+      .filter(({ kind, subject }) => subject === guest && RUN_OR_FAILOVER.test(kind))
+      .at(-2);
+    const recoveredTo = before?.kind === "service.recover" ? before.target : node;
+    this.#open.set(guest, { node, recoveredTo, lostMs, late, at: time.now, ops: this.#judge.ops.length, earlier });
   }
 
   /** Compares actual data losses with those that HAResources report. Call it every simulated second. */
@@ -55,10 +65,13 @@ export class ShownLosses {
     }
   }
 
-  #close(guest: string, { node, lostMs, late }: Loss, isReplaced: boolean): void {
+  #close(guest: string, { node, recoveredTo, lostMs, late }: Loss, isReplaced: boolean): void {
     this.#open.delete(guest);
     const failover = this.#failover(guest);
-    const shown = failover?.targetNodeName === node ? failover.ageOfDataSeconds : undefined;
+    const shown =
+      failover?.targetNodeName === node || failover?.targetNodeName === recoveredTo
+        ? failover?.ageOfDataSeconds
+        : undefined;
     // The status counts whole seconds.
     const excessMs = failover && lostMs - (shown ?? 0) * 1000;
     const isHidden = excessMs === undefined || excessMs > 1000;
