@@ -15,6 +15,7 @@ import {
   type FailoverTest,
   FOUND_ANNOTATION,
   findCondition,
+  GUEST_MIRRORS,
   GUESTS,
   type Guest,
   type GuestSnapshot,
@@ -212,10 +213,13 @@ export class Results {
 
   #volumesOf({ spec, status }: Guest): Volume[] {
     const pool = this.#world.disks.at(status?.nodeName ?? "");
-    const source = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: spec.source?.copyOf ?? "" });
+    const { api } = this.#world;
+    const source = { namespace: NAMESPACE, name: spec.source?.copyOf ?? "" };
+    const mirror = api.peek(GUEST_MIRRORS, source)?.status;
+    const declared = mirror?.role === "Standby" ? mirror.volumes : api.peek(GUESTS, source)?.spec.volumes;
     // In a guest made from another guest's data, a volume may be empty if it was removed from the original's spec.
     const wasRemoved = ({ id, content }: Volume) =>
-      content === undefined && source?.spec.volumes?.every(({ name }) => name !== id.volume) === true;
+      content === undefined && declared?.every(({ name }) => name !== id.volume) === true;
     return (spec.volumes ?? [])
       .flatMap(({ name: volume }) => pool.find({ vmid: status?.vmid ?? 0, volume }) ?? [])
       .filter((volume) => !wasRemoved(volume));
