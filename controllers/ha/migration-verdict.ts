@@ -1,5 +1,7 @@
 /** Derives a Migration's state, reason and message, including the remedy for a failure. Pure. */
 import {
+  dataByNode,
+  findCondition,
   GUEST_SHUT_DOWN,
   type HAResource,
   hasShutDown,
@@ -56,11 +58,34 @@ export function isPossible(migration: Migration, objects: ClusterObjects): boole
 export function verdictOf(migration: Migration, first: Migration, facts: MigrationFacts): MigrationVerdict {
   const { objects, state } = facts;
   const record = named(state.guests, migration.spec.guestName);
-  if (hasBegun(migration, state)) return underWay(migration, record, facts);
+  if (hasBegun(migration, state)) return unlessDataAreAway(underWay(migration, record, facts), migration, facts);
   const impossible = objection(migration, objects);
   if (impossible !== undefined) return impossible;
   if (first !== migration) return waits("Waiting", `Migration "${first.metadata.name}" of this guest runs first`);
-  return atItsTurn(migration, record, facts);
+  return unlessDataAreAway(atItsTurn(migration, record, facts), migration, facts);
+}
+
+/** Fails a move that only rebound a stopped guest, because its newest data are on a lost node, as after an etcd restore. */
+function unlessDataAreAway(
+  verdict: MigrationVerdict,
+  { spec, status }: Migration,
+  { objects, wallMs }: MigrationFacts,
+): MigrationVerdict {
+  if (verdict.state !== "Succeeded" || spec.force) return verdict;
+  const { guestName: name, targetNodeName: target } = spec;
+  const guest = objects.guests.find(({ metadata }) => metadata.name === name);
+  const last = guest?.status?.lastNodeName ?? target;
+  if (guest === undefined || last === target || last === status?.sourceNodeName) return verdict;
+  // A reachable node may have just sent the data, which the target has yet to report.
+  const isLost = objects.nodes.some(
+    (node) => node.metadata.name === last && findCondition(node, "AgentReady")?.status !== "True",
+  );
+  if (!isLost || dataByNode(guest, [target], { ...objects, jobs: [], wallMs }).get(target)?.is === "Newest")
+    return verdict;
+  return failed(
+    "MoveFailed",
+    `"${name}" belongs to ${target}, but its newest data are on ${last}, which is lost; see kubectl quorate why ${name}`,
+  );
 }
 
 export const waits = (reason: string, message: string): MigrationVerdict => ({ state: "Pending", reason, message });

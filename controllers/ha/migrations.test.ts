@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CLUSTERS, findCondition, GUESTS, GUESTS_ANNOTATION, HA_RESOURCES, MIGRATIONS } from "../../crds/index.ts";
-import { atTarget } from "./migration-verdict.ts";
+import { atTarget, verdictOf } from "./migration-verdict.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 
 /** Three nodes, and web on n1, where it runs. */
@@ -303,4 +303,27 @@ describe("an impossible migration", () => {
     assert.equal(migration.status?.mode, "Relocate");
     assert.match(findCondition(migration, "Live")?.message ?? "", /the agent of n1 is too old/);
   });
+});
+
+it("a stopped guest has not arrived while its newest data are on a lost node", () => {
+  const migration = {
+    metadata: { name: "m" },
+    spec: { guestName: "web", targetNodeName: "n2" },
+    status: { state: "Running", sourceNodeName: "n1" },
+  };
+  const stateWith = (agentReady: string) => {
+    const volumes = [{ name: "root", storageName: "tank" }];
+    const objects = {
+      cluster: { spec: { storages: [{ name: "tank", zfs: { pool: "tank" } }] } },
+      guests: [
+        { metadata: { name: "web" }, spec: { volumes }, status: { nodeName: "n2", lastNodeName: "n3", volumes } },
+      ],
+      nodes: [{ metadata: { name: "n3" }, status: { conditions: [{ type: "AgentReady", status: agentReady }] } }],
+      resources: [],
+      inventories: [],
+    };
+    const state = { guests: { web: { state: "Stopped", node: "n2", command: {} } } };
+    return verdictOf(migration, migration, { objects, state, refused: [], wallMs: 0 }).state;
+  };
+  assert.deepEqual([stateWith("False"), stateWith("True")], ["Failed", "Succeeded"]);
 });
