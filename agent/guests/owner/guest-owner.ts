@@ -189,7 +189,7 @@ export class GuestOwner {
     if (!isNewest || this.#newestHere(guest).length === 0) return;
     // An adopted guest's disks may still lack its run number. A failure to stamp them must not fail the stop.
     if (unstamped(guest, inventory.disksOf(guest), this.#options).length > 0)
-      await this.#settle(guest).catch(() => undefined);
+      await this.#settle(guest, signal).catch(() => undefined);
     await replication.finalSync(guest, signal);
   }
 
@@ -227,7 +227,7 @@ export class GuestOwner {
     // If a Restore or Promotion has locked the guest, wait for it to finish instead of failing the migration.
     if (locks.isHeld(name, "Restore", "Promotion"))
       (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
-    await this.#settle(this.#owned(name));
+    await this.#settle(this.#owned(name), signal);
     const guest = this.#owned(name);
     // Send nothing if the guest last ran on another node: this node's data may be older than the target's copy.
     const lastOn = guest.status?.lastNodeName;
@@ -301,11 +301,13 @@ export class GuestOwner {
    * Writes missing run numbers to the guest's disks. If the guest stopped on another node and the local copies have all
    * its data, activates them as its disks, as a start would.
    */
-  async #settle(guest: Guest): Promise<void> {
+  async #settle(given: Guest, signal?: AbortSignal): Promise<void> {
     const { node, host, namespace, inventory, holds, locks, storages } = this.#options;
-    const { name } = guest.metadata;
-    if (storages.localVolumes(guest).length === 0) return;
-    using _lock = await locks.acquire(name, { operation: "Lineage" });
+    const { name } = given.metadata;
+    if (storages.localVolumes(given).length === 0) return;
+    using _lock = await locks.acquire(name, { operation: "Lineage" }, signal);
+    // The Guest may have changed during the wait for the lock.
+    const guest = this.#owned(name);
     if (guest.status?.lastNodeName === node) {
       const behind = unstamped(guest, inventory.disksOf(guest), this.#options);
       await stampRun(behind, currentRun(guest), this.#options);

@@ -9,7 +9,7 @@ const STOP_WITHIN_MS = 60_000;
 
 /**
  * Stops a mirrored guest on this node once the peer site has become its primary. The LRM normally does that, but not
- * while HA is disarmed or this host lacks quorum, or if an etcd restore has erased the Guest.
+ * while HA is disarmed or this host lacks quorum, if an etcd restore has erased the Guest, or before its first report.
  */
 export class Demotions {
   readonly #parts: MirrorParts;
@@ -30,7 +30,7 @@ export class Demotions {
     void this.#tasks.cancelAll((name) => !running.some(({ metadata }) => metadata.name === name));
     for (const mirror of running) {
       const { name } = mirror.metadata;
-      if ((isLeftToUs || guestOf(mirror) === undefined) && this.#tasks.isDue(name, ""))
+      if ((isLeftToUs || guestOf(mirror)?.status?.state === undefined) && this.#tasks.isDue(name, ""))
         this.#tasks.start(name, "", (signal) => this.#stop(name, signal));
     }
   }

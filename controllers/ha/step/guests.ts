@@ -140,7 +140,7 @@ export function decideGuest(id: string, world: World): readonly GuestChange[] {
  * the last copy must carry, and shows that the guest can migrate live.
  */
 function awaitFirstReport({ record, view }: Case): Change | undefined {
-  return view.isUnreported && view.runsOn?.includes(record.node) ? WAIT : undefined;
+  return view.isUnreported && view.owner === record.node && view.runsOn?.includes(record.node) ? WAIT : undefined;
 }
 
 /** With `rebalanceOnStart`, a guest that does not run yet starts on the node with the lowest load. */
