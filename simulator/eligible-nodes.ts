@@ -9,9 +9,11 @@ function rulesOf({ scenario, api, nodes }: Ruled) {
   const groupOf = new Map(
     api.all(HA_RESOURCES).flatMap(({ metadata, spec }) => (spec.groupName ? [[metadata.name, spec.groupName]] : [])),
   );
-  // A rule ignores the guests without HA that it names, so they cannot make it conflict with another.
+  // A selector matches only guests under HA, so the others cannot make its rule conflict with another.
   const hasHa = (guest: string) => scenario.services[guest]?.run_strategy === undefined;
-  const rules = (scenario.rules as readonly Rule[]).map((rule) => ({ ...rule, guests: rule.guests.filter(hasHa) }));
+  const rules = (scenario.rules as readonly (Rule & { by_label?: boolean })[]).map((rule) =>
+    rule.by_label ? { ...rule, guests: rule.guests.filter(hasHa) } : rule,
+  );
   return compileRules(rules, nodes.size, scenario.groups, groupOf).compiled;
 }
 

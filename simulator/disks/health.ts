@@ -182,6 +182,7 @@ export class Health {
   /** Whether the Cluster or the node's Lease shows an etcd restore that is still being handled. */
   reportsRestore(node: string): boolean {
     const { api } = this.#world;
+    if (this.restoredAt === -Infinity) return false;
     const { annotations = {} } = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) })?.metadata ?? {};
     return (
       STORE_WENT_BACK_ANNOTATION in annotations ||

@@ -15,7 +15,6 @@ import {
   type FailoverTest,
   FOUND_ANNOTATION,
   findCondition,
-  GUEST_MIRRORS,
   GUESTS,
   type Guest,
   type GuestSnapshot,
@@ -213,13 +212,9 @@ export class Results {
 
   #volumesOf({ spec, status }: Guest): Volume[] {
     const pool = this.#world.disks.at(status?.nodeName ?? "");
-    const { api } = this.#world;
-    const source = { namespace: NAMESPACE, name: spec.source?.copyOf ?? "" };
-    const mirror = api.peek(GUEST_MIRRORS, source)?.status;
-    const declared = mirror?.role === "Standby" ? mirror.volumes : api.peek(GUESTS, source)?.spec.volumes;
+    const source = this.#world.disks.writers.get(spec.source?.copyOf ?? "");
     // In a guest made from another guest's data, a volume may be empty if it was removed from the original's spec.
-    const wasRemoved = ({ id, content }: Volume) =>
-      content === undefined && declared?.every(({ name }) => name !== id.volume) === true;
+    const wasRemoved = ({ id, content }: Volume) => content === undefined && source?.removed.has(id.volume) === true;
     return (spec.volumes ?? [])
       .flatMap(({ name: volume }) => pool.find({ vmid: status?.vmid ?? 0, volume }) ?? [])
       .filter((volume) => !wasRemoved(volume));
