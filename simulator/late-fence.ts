@@ -11,6 +11,7 @@ import {
   CLUSTERS,
   COROSYNC_CONFIG,
   findCondition,
+  GUESTS,
   HA_RESOURCES,
   isAdopted,
   MEMBERSHIP_ANNOTATION,
@@ -255,6 +256,8 @@ export class LateFence {
   #ground(host: SimulatedNode, majority: { ground: string }): string | undefined {
     const lease = this.#lease(host);
     if (!lease || !this.#holdsLease(host) || Object.values(this.#obstacles(host)).includes(true)) return undefined;
+    const waiting = this.#waiting(host.name);
+    if (waiting.length > 0 && !waiting.some((name) => this.#isBound(name))) return undefined;
     // `wokeUp` counts how often the host resumed from a freeze. Each time restarts the CRM's deadline for fencing it,
     // because the host may briefly report that it is still a corosync member.
     // So does a recreated ClusterNode, which the CRM observes from the beginning.
@@ -355,13 +358,21 @@ export class LateFence {
 
   /** Reports a late fence, if a guest waits for it. */
   #report(node: string, details: Details): void {
-    const { api, judge } = this.#world;
-    const waiting = api.all(HA_RESOURCES).filter(({ spec, status }) => {
+    const guests = this.#waiting(node).filter((name) => this.#isBound(name));
+    if (guests.length > 0) this.#world.judge.check("late-fence", node, { guests, ...details });
+  }
+
+  /** The names of the HAResources that should run, and are recorded on the node. */
+  #waiting(node: string): string[] {
+    return this.#world.api.all(HA_RESOURCES).flatMap(({ metadata, spec, status }) => {
       const waits = status?.nodeName === node && WAITING.has(status.state ?? "");
-      return waits && spec.state === "Started";
+      return waits && spec.state === "Started" ? metadata.name : [];
     });
-    if (waiting.length === 0) return;
-    judge.check("late-fence", node, { guests: waiting.map(({ metadata }) => metadata.name), ...details });
+  }
+
+  /** False for a deleted Guest, and for a recreated one until it has a node. Neither has anything to fail over. */
+  #isBound(name: string): boolean {
+    return this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName !== undefined;
   }
 }
 
