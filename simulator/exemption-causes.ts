@@ -93,6 +93,16 @@ export function isAmbiguous({ subject: name, world: { api, disks, names }, healt
   return volumes.length > 0 && isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !names.some(hasLastRun);
 }
 
+/** Whether a guest without hot-plug needs a volume that stayed behind on a former host when it was removed. */
+export function lacksReturnedVolume({ subject: name, world: { api, disks } }: Case): boolean {
+  const { spec, status: { vmid = 0, lastNodeName } = {} } = api.peek(GUESTS, { namespace: NAMESPACE, name }) ?? {};
+  if (spec?.machine?.hotPlug === "Enabled" || lastNodeName === undefined) return false;
+  return [...(disks.writers.get(name)?.returned ?? [])].some((volume) => {
+    const disk = disks.at(lastNodeName).find({ vmid, volume });
+    return disk === undefined || disk.replicaOf !== undefined;
+  });
+}
+
 /**
  * Whether the agent never confirmed that an armed watchdog covers the guest. The CRM then cannot assume that a watchdog
  * reset has stopped the guest, and does not fail it over by timeout.

@@ -20,6 +20,7 @@ import {
   isSlowerTarget,
   isUnguarded,
   KNOWN_MS,
+  lacksReturnedVolume,
   missedShutdown,
   waitsInStartOrder,
   wasReportedTwice,
@@ -333,6 +334,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "this restore of etcd set the guest back to a volume's former storage",
     see: "internals/fencing-protocol.md#the-ledger",
     applies: ({ details, world, health }) => details.hasOtherStorage === true && health.restoredAt === world.time.now,
+  },
+  "volume-returned": {
+    rules: /^data\.unused/,
+    because: "an etcd restore put a removed volume back into its spec, and its last host does not have that disk",
+    see: "internals/volumes.md#removing-a-volume",
+    applies: lacksReturnedVolume,
   },
   "blank-volume-replaced": {
     rules: /^data\.copy-unusable/,

@@ -237,13 +237,15 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.move-loses", guestName, has !== guest.newest && !isReceived && shown);
   }
 
-  /** Call it after an etcd restore. A volume that it erases from a spec counts as removed. */
+  /** Call it after an etcd restore. It changes the volumes in each spec as an edit would. */
   storeRestored(): void {
     const { api, disks } = this.#world;
     for (const { metadata, spec } of api.all(GUESTS)) {
-      const used = disks.writers.get(metadata.name)?.volumes.map(({ volume }) => volume) ?? [];
-      const kept = used.filter((volume) => spec.volumes?.some(({ name }) => name === volume));
-      if (kept.length < used.length && !this.#world.isAtPeer(metadata.name)) disks.declared(metadata.name, used, kept);
+      const guest = disks.writers.get(metadata.name);
+      if (guest === undefined || this.#world.isAtPeer(guest.name)) continue;
+      const names = spec.volumes?.map(({ name }) => name) ?? [];
+      for (const name of names) if (guest.removed.has(name)) guest.returned.add(name);
+      disks.declared(guest.name, [...guest.returned], names);
     }
   }
 

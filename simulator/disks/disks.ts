@@ -22,6 +22,8 @@ export interface Writer {
   readonly removed: Set<string>;
   /** The volumes that were removed from the guest's spec, but that its process still has open. */
   readonly idle: Set<string>;
+  /** The removed volumes that an etcd restore put back into the spec, and that the guest has not opened since. */
+  readonly returned: Set<string>;
   /** For a cloned guest: the hosts of its site. The other site may use its vmid for another guest. */
   readonly hosts?: readonly string[];
   readonly everyMs: number;
@@ -148,6 +150,7 @@ export class Disks {
           volumes,
           removed: new Set(),
           idle: new Set(),
+          returned: new Set(),
           restores: [],
           everyMs,
           newest: undefined,
@@ -254,6 +257,7 @@ export class Disks {
       volumes: ids,
       removed: new Set(),
       idle: new Set(),
+      returned: new Set(),
       restores: [],
       everyMs: 1000,
       newest,
@@ -280,6 +284,7 @@ export class Disks {
     const vmid = guest?.volumes[0]?.vmid;
     if (guest === undefined || vmid === undefined || guest.volumes.some((id) => id.volume === volume)) return;
     if (guest.removed.has(volume)) return void guest.idle.add(volume);
+    guest.returned.delete(volume);
     guest.volumes = [...guest.volumes, { vmid, volume }];
     this.observer?.plugged(guest, node, { vmid, volume });
     this.#write(guest, node);
@@ -291,6 +296,7 @@ export class Disks {
     if (guest === undefined) return;
     guest.idle.clear();
     guest.volumes = volumes.flatMap(({ vmid, volume }) => (guest.removed.has(volume) ? [] : { vmid, volume }));
+    for (const volume of [...guest.removed, ...volumes.map((id) => id.volume)]) guest.returned.delete(volume);
   }
 
   /** The node and storage of each pool with a disk or copy of the guest. */

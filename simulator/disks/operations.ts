@@ -94,6 +94,11 @@ function repair(world: Stage): void {
   for (const pool of disks.pools) disks.setPool(pool.node, "Available");
   disks.transfers.cut.clear();
   disks.transfers.slow.clear();
+  // After an etcd restore, an administrator reapplies the edits that removed volumes.
+  for (const { metadata, spec } of api.all(GUESTS)) {
+    const volumes = spec.volumes?.filter(({ name }) => !disks.writers.get(metadata.name)?.returned.has(name));
+    if (volumes?.length !== spec.volumes?.length) change(world, GUESTS, metadata.name, { spec: { volumes } });
+  }
   // The retry after a full pool can take half an hour, so an administrator runs a job that holds up a storage move.
   for (const { metadata, spec, status } of api.all(REPLICATION_JOBS)) {
     const owner = api.peek(GUESTS, { namespace: NAMESPACE, name: spec.guestName });

@@ -37,17 +37,18 @@ export class TrueReports {
     });
   }
 
-  #holds({ name, volumes, removed }: Writer, node: string): string {
+  #holds({ name, volumes, removed, returned }: Writer, node: string): string {
     const pool = this.#world.disks.at(node);
     const found = volumes.flatMap((id) => pool.find(id) ?? []);
     const vmid = volumes[0]?.vmid;
     if (vmid === undefined || found.length === 0) return "";
     const data = pool.startable(volumes);
     // While the guest runs at the peer site, this site may not know that a volume was removed there. The agent here may
-    // then still require that volume when it looks for the newest snapshot that all volumes have.
+    // then still require that volume when it looks for the newest snapshot that all volumes have. It also requires one
+    // that an etcd restore put back into the spec.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const dependsOn = (volume: string) => pool.startable([...volumes, { vmid, volume }])?.name !== data?.name;
-    if (isLeftBehind && [...removed].some(dependsOn)) return "a part";
+    if ([...(isLeftBehind ? removed : returned)].some(dependsOn)) return "a part";
     const isAlike = found.every(({ replicaOf }) => (replicaOf === undefined) === (data?.name === undefined));
     return data === undefined || !isAlike ? "a part" : (data.name ?? "Own");
   }

@@ -71,7 +71,9 @@ export class MemoryMechanics implements Mechanics {
     });
   }
 
-  async needs(): Promise<Needs> {
+  async needs({ metadata: { name } }: Guest): Promise<Needs> {
+    if (this.#world.disks.writers.get(name)?.idle.size)
+      throw new QuorateError("LiveUnavailable", "it runs with a volume that its spec lacks");
     return { ...HARDWARE, machineType: "q35", memoryBytes: 1, volumes: [] };
   }
 
