@@ -58,7 +58,8 @@ export class UsableCopies {
       const [writer, node] = [disks.writers.get(guest), status?.targetNodeName];
       const object = api.peek(GUESTS, { namespace: NAMESPACE, name: guest });
       if (!writer || !object || node === undefined || metadata.deletionTimestamp !== undefined) return [];
-      if (node === object.status?.nodeName || !this.#world.isPrimary(guest)) return [];
+      // A recreated Guest has no node, and no record of its storages, until it is adopted.
+      if (node === (object.status?.nodeName ?? node) || !this.#world.isPrimary(guest)) return [];
       const key = `${metadata.uid} ${node} ${disks.emptied.get(node)}`;
       const volumes = writer.volumes.map(({ volume }) => volume).join();
       const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
