@@ -178,11 +178,13 @@ export class Results {
     const { metadata, spec, status } = guest;
     const { name } = metadata;
     const data = this.#volumesOf(guest);
-    if (this.#isSteady(status?.nodeName ?? "") && !this.#isOfTime(data, status?.source?.dataTime))
+    const writer = this.#world.disks.writers.get(name);
+    // After an etcd restore, the status is written again for disks on which the clone has run since.
+    const isInUse = writer?.newest !== undefined && data[0]?.content === writer.newest;
+    if (this.#isSteady(status?.nodeName ?? "") && !isInUse && !this.#isOfTime(data, status?.source?.dataTime))
       this.#judge.check("status.clone-false", name, { node: status?.nodeName, ...shown(data) });
-    if (data.length === 0 || metadata.labels?.[DRILL_LABEL] !== undefined || this.#world.disks.writers.has(name))
-      return;
-    this.#world.disks.addWriter(name, data, [...this.#world.nodes.keys()]);
+    if (data.length === 0 || metadata.labels?.[DRILL_LABEL] !== undefined) return;
+    if (writer === undefined) this.#world.disks.addWriter(name, data, [...this.#world.nodes.keys()]);
     // Start a guest that was cloned from a snapshot, as `kubectl quorate clone --start` does.
     if (spec.source?.snapshotName !== undefined)
       this.#world.time.after(1_000, () => change(this.#world, GUESTS, name, { spec: { runStrategy: "Always" } }));
