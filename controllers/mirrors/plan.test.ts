@@ -519,10 +519,7 @@ describe("a Promotion", () => {
       copy(two, { copiedDefinition }),
       copy({}, { copiedDefinition, refusal: "no", peer: { epoch: 1, definition: "{" } }),
     ])
-      assert.deepEqual(
-        waiting(later)?.promotionRequest?.volumes?.map(({ name }) => name),
-        ["root"],
-      );
+      assert.equal(waiting(later)?.promotionRequest?.isUnplannedApproved, true);
   });
 
   it("fails if it is planned, and a current answer shows that the peer cannot hand the guest over", () => {
