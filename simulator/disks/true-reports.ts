@@ -1,5 +1,5 @@
 import { isRetainedId } from "../../agent/storage/drivers/index.ts";
-import { DISK_INVENTORIES, type DiskReport } from "../../crds/index.ts";
+import { DISK_INVENTORIES, type DiskReport, GUESTS } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Details } from "../exemption-causes.ts";
 import type { Stage } from "../stage.ts";
@@ -43,12 +43,13 @@ export class TrueReports {
     const vmid = volumes[0]?.vmid;
     if (vmid === undefined || found.length === 0) return "";
     const data = pool.startable(volumes);
-    // While the guest runs at the peer site, this site may not know that a volume was removed there. The agent here may
-    // then still require that volume when it looks for the newest snapshot that all volumes have. It also requires one
-    // that an etcd restore put back into the spec.
+    // The agent looks for the newest snapshot of the volumes that its site knows. While the guest runs at the peer site,
+    // this site may not know that a volume was added or removed there. An etcd restore can also put one back.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
-    const dependsOn = (volume: string) => pool.startable([...volumes, { vmid, volume }])?.name !== data?.name;
-    if ([...(isLeftBehind ? removed : returned)].some(dependsOn)) return "a part";
+    const known = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.spec.volumes;
+    const lists = [...(isLeftBehind ? removed : returned)].map((volume) => [...volumes, { vmid, volume }]);
+    if (known) lists.push(volumes.filter(({ volume }) => known.some((each) => each.name === volume)));
+    if (lists.some((list) => pool.startable(list)?.name !== data?.name)) return "a part";
     const isAlike = found.every(({ replicaOf }) => (replicaOf === undefined) === (data?.name === undefined));
     return data === undefined || !isAlike ? "a part" : (data.name ?? "Own");
   }

@@ -54,7 +54,8 @@ const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
     const { metadata, spec, status } = object;
     const { request = 0, state, message } = status?.restore ?? {};
     const isRestoring = (spec.restoreRequest ?? 0) > request || state === "Running" || (state && !message);
-    if (isRestoring) return ["snapshot-restore", spec.guestName];
+    if (isRestoring && findCondition(object, "Ready")?.reason !== "GuestNotFound")
+      return ["snapshot-restore", spec.guestName];
     // Count taking or deleting a snapshot as finished once it has any result, since a failure is retried forever.
     const isAnswered = findCondition(object, metadata.deletionTimestamp === undefined ? "Ready" : "DataRemoved");
     return !isAnswered && ["snapshot", spec.guestName];
