@@ -56,6 +56,22 @@ export function isPossible(migration: Migration, objects: ClusterObjects): boole
 
 /** Evaluates a Migration. `first` is the head of the guest's queue, the only Migration that may move it. */
 export function verdictOf(migration: Migration, first: Migration, facts: MigrationFacts): MigrationVerdict {
+  const { guestName: guest } = migration.spec;
+  const verdict = progressOf(migration, first, facts);
+  const isOpen = verdict.state === "Pending" || verdict.state === "Running";
+  return isOpen && isStuckInRecovery(guest, facts)
+    ? failed("MoveFailed", `"${guest}" is stuck in Recovery; see kubectl quorate why ${guest}, then migrate again`)
+    : verdict;
+}
+
+function isStuckInRecovery(guest: string, { objects, state, wallMs }: MigrationFacts): boolean {
+  if (named(state.guests, guest)?.state !== "Recovery" || state.storeWentBack || state.disarm !== undefined)
+    return false;
+  const { status } = resourcesOf(objects).find(({ metadata }) => metadata.name === guest) ?? {};
+  return status?.state === "Recovery" && wallMs - Date.parse(status.lastTransitionTime ?? "") > LONGEST_RECOVERY_MS;
+}
+
+function progressOf(migration: Migration, first: Migration, facts: MigrationFacts): MigrationVerdict {
   const { objects, state } = facts;
   const record = named(state.guests, migration.spec.guestName);
   if (hasBegun(migration, state)) return unlessDataAreAway(underWay(migration, record, facts), migration, facts);
@@ -119,7 +135,7 @@ export function objection({ spec }: Migration, objects: ClusterObjects): Migrati
 function atItsTurn(
   migration: Migration,
   record: GuestRecord | undefined,
-  { objects, state, refused, wallMs }: MigrationFacts,
+  { objects, state, refused }: MigrationFacts,
 ): MigrationVerdict {
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const answer = refused.find(({ id }) => id === uidOf(migration));
@@ -134,24 +150,10 @@ function atItsTurn(
   const isSettled = record.state === "Started" || record.state === "Stopped";
   if (isSettled && record.node === target) return atTarget(migration, record);
   if (state.disarm !== undefined) return waits("Disarmed", "HA is disarmed; it begins when HA is armed again");
-  if (
-    record.state === "Recovery" &&
-    !state.storeWentBack &&
-    wallMs - recoveryBeganMs(guest, objects) > LONGEST_RECOVERY_MS
-  )
-    return failed(
-      "MoveFailed",
-      `"${guest}" is stuck in Recovery; see kubectl quorate why ${guest}, then migrate again`,
-    );
   if (!isSettled) return waits("GuestBusy", `"${guest}" is in state ${record.state}; it begins when that is over`);
   if (awaitsStart(migration, record, objects))
     return waits("GuestBusy", `"${guest}" is starting; it begins when it runs`);
   return waits("SourceNotReady", `it begins when the cluster is quorate and ${record.node} is online`);
-}
-
-function recoveryBeganMs(guest: string, objects: ClusterObjects): number {
-  const { status } = resourcesOf(objects).find(({ metadata }) => metadata.name === guest) ?? {};
-  return status?.state === "Recovery" ? Date.parse(status.lastTransitionTime ?? "") : Infinity;
 }
 
 /** Whether a Migration that must be live has to wait for its virtual machine to start. A failed start ends the wait. */

@@ -327,3 +327,19 @@ it("a stopped guest has not arrived while its newest data are on a lost node", (
   };
   assert.deepEqual([stateWith("False"), stateWith("True")], ["Failed", "Succeeded"]);
 });
+
+it("a Migration fails after three minutes in Recovery, whether or not it has begun", () => {
+  const status = { state: "Recovery", lastTransitionTime: new Date(0).toISOString() };
+  const objects = {
+    guests: [{ metadata: { name: "web" }, spec: {}, status: { nodeName: "n2" } }],
+    nodes: [{ metadata: { name: "n2" } }],
+    resources: [{ metadata: { name: "web" }, spec: {}, status }],
+  };
+  const state = { guests: { web: { state: "Recovery", node: "n2", command: {} } } };
+  for (const begun of ["Pending", "Running"]) {
+    const spec = { guestName: "web", targetNodeName: "n2" };
+    const migration = { metadata: { name: "m" }, spec, status: { state: begun } };
+    const stateAt = (wallMs) => verdictOf(migration, migration, { objects, state, refused: [], wallMs }).state;
+    assert.deepEqual([stateAt(180_000), stateAt(181_000)], [begun, "Failed"]);
+  }
+});
