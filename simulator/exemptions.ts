@@ -193,6 +193,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: ({ subject, world }) =>
       world.time.now - (world.disks.writers.get(subject)?.divergedAt ?? -Infinity) < REJOINED_MS,
   },
+  "lost-in-failover": {
+    rules: /^data\.promotion-loses/,
+    because: "a failover at the former primary had chosen these data and reported the loss, but not started the guest",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
+    applies: ({ details }) => details.wasFailover === true,
+  },
   "holder-unknown": {
     rules: /^data\.not-newest/,
     because: "the host with newer data had only just returned, or the controllers saw its report late",

@@ -7,7 +7,7 @@ import type { Stage } from "../stage.ts";
 import type { Health } from "./health.ts";
 import type { LateWrites } from "./last-runs.ts";
 
-const RUN_OR_FAILOVER = /^(data\.(start|resume)|service\.recover)$/;
+export const RUN_OR_FAILOVER = /^(data\.(start|resume)|service\.recover)$/;
 
 interface Loss {
   readonly node: string;

@@ -6,10 +6,20 @@
  * - status.restored-at-standby: an in-place Restore is Completed at a standby, where the mirror will overwrite it.
  */
 
-import { CLUSTERS, findCondition, GUEST_MIRRORS, type GuestMirror, RESTORES, type Restore } from "../../crds/index.ts";
+import {
+  CLUSTERS,
+  findCondition,
+  GUEST_MIRRORS,
+  type GuestMirror,
+  HA_RESOURCES,
+  RESTORES,
+  type Restore,
+} from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
-import { isAdopted } from "../cluster-objects.ts";
-import { numberOf } from "../disks/records.ts";
+import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
+import type { Writer } from "../disks/disks.ts";
+import { type Content, numberOf } from "../disks/records.ts";
+import { RUN_OR_FAILOVER } from "../disks/shown-losses.ts";
 import type { World } from "../world.ts";
 import { boundNode, openPromotions, type Sites } from "./sites.ts";
 
@@ -128,9 +138,22 @@ export class MirrorRules {
     const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
     // If this site was falsely confirmed off, the histories have split already, which excuses a loss.
     if (runsAtPeer && this.#falselyConfirmed.get(name) === cluster) sites.disks.diverged(name);
-    cluster.judge.check("data.promotion-loses", name, content !== guest.newest && shown);
+    const wasFailover = this.#failedOverTo(content, guest, sites.peerOf(cluster));
+    cluster.judge.check("data.promotion-loses", name, content !== guest.newest && { ...shown, wasFailover });
+    if (wasFailover) guest.newest = content;
     // A former primary that was falsely confirmed off keeps writing. That split follows, so it excuses no loss here.
     if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
+  }
+
+  /** Whether a failover since the guest's last run chose `content` at the former primary, and reports its loss. */
+  #failedOverTo(content: Content, { name, volumes }: Writer, { api, disks, recorder }: World): boolean {
+    const last = recorder.events.findLast(({ kind, subject }) => subject === name && RUN_OR_FAILOVER.test(kind));
+    const { lastFailover } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status ?? {};
+    if (last?.kind !== "service.recover" || !lastFailover?.ageOfDataSeconds) return false;
+    return (
+      lastFailover.targetNodeName === last.target &&
+      disks.at(String(last.target)).startable(volumes)?.content === content
+    );
   }
 }
 
