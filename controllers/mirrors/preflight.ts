@@ -77,7 +77,10 @@ export function awaitsNewerDisks(site: Site, record: GuestMirror): Obstacle | un
   const { phase, epoch = 0, promotedDataTime, nodeNames: [holder] = [] } = record.status ?? {};
   if (phase !== "Promoting" || epoch <= 1 || promotedDataTime !== undefined) return undefined;
   const newest = unrecordedPrimary(site, record, mirroredDisks(site, record));
-  const silent = site.inventories.find(({ metadata }) => !site.alive.includes(metadata.name))?.metadata.name;
+  // The inventory of a removed node stays until the garbage collector deletes it, or for good if it was orphaned.
+  const silent = site.nodes
+    .map(({ metadata }) => metadata.name)
+    .find((name) => !site.alive.includes(name) && site.inventories.some(({ metadata }) => metadata.name === name));
   const node = newest?.mirrorEpoch === epoch && newest.nodeName !== holder ? newest.nodeName : silent;
   if (node === undefined) return undefined;
   const message = `it may have run on ${node} since the promotion that this site's objects have lost. Bring that node back, or accept older data: delete any open Promotion, and promote unplanned here`;
