@@ -266,6 +266,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       return areSealed && areNewest && jobs.every(({ status }) => status?.targetNodeName !== node);
     },
   },
+  "guest-erased": {
+    rules: /^leak/,
+    because: "an etcd restore erased the Guest, and the disks of a lost Guest are kept",
+    see: "how-to/guests.md#delete",
+    applies: ({ subject, health }) => health.vmidsAtRestore.has(Number(/^vm-(\d+)-\S+$/.exec(subject)?.[1])),
+  },
   "not-adopted": {
     rules: new RegExp(`${PROGRESS.source}|^data\\.not-sent`),
     because: "the Cluster or this Guest was deleted, and has not been adopted",

@@ -22,6 +22,7 @@ import { Health } from "./disks/health.ts";
 import { hasDisks, withDefaults } from "./disks/objects.ts";
 import { operateOnDisks } from "./disks/operations.ts";
 import { befall } from "./faults.ts";
+import { collectGarbage } from "./garbage-collector.ts";
 import { Guests } from "./guests.ts";
 import { FenceDevices } from "./host/fence-device.ts";
 import type { SimulatedNode } from "./host/node.ts";
@@ -355,6 +356,7 @@ export class World implements Stage {
     this.activity.written(write);
     this.#truth?.results.written(write);
     this.#site?.written(write);
+    collectGarbage(write, this);
     const [was, is] = [write.before, write.after] as (Migration | undefined)[];
     if (write.type.plural === MIGRATIONS.plural && is?.status?.completionTime && !was?.status?.completionTime)
       this.env("migration.end", { subject: is.spec.guestName, ...is.status });

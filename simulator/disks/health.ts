@@ -1,8 +1,10 @@
 import {
   CLUSTER_NODES,
   CLUSTERS,
+  DRILL_LABEL,
   findCondition,
   GUEST_MIRRORS,
+  GUESTS,
   GUESTS_ANNOTATION,
   HA_RESOURCES,
   nodeLeaseName,
@@ -44,6 +46,8 @@ export class Health {
   readonly erasedMirrors = new Set<string>();
   /** When etcd was last restored, in virtual milliseconds. */
   restoredAt = -Infinity;
+  /** The vmids of the users' Guests that existed just before an etcd restore. */
+  readonly vmidsAtRestore = new Set<number | undefined>();
 
   constructor(world: Stage) {
     this.#world = world;
@@ -169,6 +173,8 @@ export class Health {
   /** Call it just before etcd is restored. */
   storeRestored(): void {
     for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.add(metadata.name);
+    for (const { metadata, status } of this.#world.api.all(GUESTS))
+      if (metadata.labels?.[DRILL_LABEL] === undefined) this.vmidsAtRestore.add(status?.vmid);
     this.restoredAt = this.#world.time.now;
     this.guards.clear();
     this.#witnessed.clear();

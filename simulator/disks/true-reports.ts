@@ -1,5 +1,5 @@
 import { isRetainedId } from "../../agent/storage/drivers/index.ts";
-import { DISK_INVENTORIES, type DiskReport, GUESTS } from "../../crds/index.ts";
+import { CLUSTER_NODES, DISK_INVENTORIES, type DiskReport, GUESTS } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Details } from "../exemption-causes.ts";
 import type { Stage } from "../stage.ts";
@@ -25,8 +25,11 @@ export class TrueReports {
 
   /** For each node: how its DiskInventory differs from the guest's actual disks, if an update is overdue. */
   compare(guest: Writer): (Details | undefined)[] {
-    const { names, time } = this.#world;
+    const { api, names, time } = this.#world;
     return names.map((node) => {
+      // Only a host with a ClusterNode has a DiskInventory.
+      if (api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: node }) === undefined)
+        return void this.#seen.delete(`${guest.name} ${node}`);
       const [key, holds, reports] = [`${guest.name} ${node}`, this.#holds(guest, node), this.#reports(guest, node)];
       const known = this.#seen.get(key);
       const withinMs = holds === "" ? MISSED_WITHIN_MS : REPORTED_WITHIN_MS;
