@@ -197,18 +197,19 @@ export class NodeBackups {
 
   #ofGuests(): [string, Task][] {
     const inUse = Map.groupBy(this.#backups.list(), ({ spec }) => spec.guestName);
-    return (this.#parts.caches.isAdopted() ? this.#guestsHere() : []).map((guest) => {
+    return this.#guestsHere().map((guest) => {
       const fingerprint = (inUse.get(guest.metadata.name) ?? []).map(({ metadata }) => metadata.uid).join();
       return [releaseKey(guest), { fingerprint, work: () => releaseSnapshots(this.#parts, guest) }];
     });
   }
 
   /**
-   * The guests bound to this node. Cached until a Guest changes, because every progress report triggers a call, and the
-   * cluster may have thousands of guests.
+   * The guests bound to this node; none until the Cluster is adopted. Cached until a Guest changes, because every
+   * progress report triggers a call, and the cluster may have thousands of guests.
    */
   #guestsHere(): readonly Guest[] {
     const { caches, node } = this.#parts;
+    if (!caches.isAdopted()) return [];
     const of = caches.guests();
     if (this.#here?.of !== of)
       this.#here = { of, guests: of.filter(({ status }) => status?.nodeName === node && status.vmid !== undefined) };
