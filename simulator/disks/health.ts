@@ -76,7 +76,8 @@ export class Health {
     )
       this.#settlesAt = time.now + this.#world.recoveryBound + REPORTED_MS;
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))
-      for (const node of this.#unreported) if (this.isOnline(node, REPORTED_MS)) this.#unreported.delete(node);
+      for (const { metadata } of this.#world.api.all(CLUSTER_NODES))
+        if (this.isOnline(metadata.name, REPORTED_MS)) this.#unreported.delete(metadata.name);
     for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.delete(metadata.name);
     const isOverridden = this.#world.api.all(CLUSTERS).some(({ spec }) => spec.quorumOverride);
     note("votes", !isOverridden);
