@@ -139,7 +139,6 @@ export class LateFence {
     const timings = cluster?.status?.timings;
     const majority = this.#leaderLags() ? undefined : this.#majority();
     this.#noteRings();
-    const untimed = this.#ringsSince === time.now ? 0 : UNTIMED_MS;
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
     // The time that the CRM may take to fence a lost host if its only evidence is the other hosts' reports of their
     // corosync membership. Add a second each for the age of the first and the last report.
@@ -161,6 +160,8 @@ export class LateFence {
       const givesUp = this.#speaks(host) && cluster?.spec.ha.isolation === "GiveUp";
       const byRelease = givesUp ? (timings?.membershipChange?.milliseconds ?? 0) + GIVE_UP_MS : 0;
       const doubled = this.#unknownWatchdogMs(host);
+      // The agents time a renewal for the published delay, which a doubled timeout exceeds.
+      const untimed = this.#ringsSince === time.now && doubled === 0 ? 0 : UNTIMED_MS;
       const bound = untimed + Math.max(bySilence + doubled, isSilence ? byRelease : byMembership + doubled);
       const { boots } = host;
       const isInterrupted = () => host.boots !== boots || (isSilence && !majority.stillHears());
