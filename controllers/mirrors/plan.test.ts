@@ -519,7 +519,10 @@ describe("a Promotion", () => {
       copy(two, { copiedDefinition }),
       copy({}, { copiedDefinition, refusal: "no", peer: { epoch: 1, definition: "{" } }),
     ])
-      assert.equal(waiting(later)?.promotionRequest?.isUnplannedApproved, true);
+      assert.deepEqual(
+        waiting(later)?.promotionRequest?.volumes?.map(({ name }) => name),
+        ["root"],
+      );
   });
 
   it("fails if it is planned, and a current answer shows that the peer cannot hand the guest over", () => {

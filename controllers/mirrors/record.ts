@@ -46,6 +46,8 @@ export interface PromotionRequest {
   readonly isPeerUp?: boolean;
   /** The earliest timestamp of a standby copy that the Promotion accepts, as Unix time in ms. */
   readonly oldestData?: number;
+  /** The guest's volumes as the unplanned Promotion will use them: those of which this site has a complete copy. */
+  readonly volumes?: readonly MirroredVolume[];
   readonly isPrepared?: true;
 }
 
@@ -344,10 +346,8 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       ...(vmid === undefined && "volumes" in verdict ? {} : verdict),
     };
   }
-  const listed = phase === "Promoting" ? promotedVolumes(site, record, guest) : record.status?.volumes;
-  // A volume without a copy stays listed until the disks are promoted: its absence marks a run as incomplete.
-  const promoted = promotionRequest.isPrepared && heldOf(record)?.volumeNames;
-  const volumes = promoted ? listed?.filter(({ name }) => promoted.includes(name)) : listed;
+  const volumes =
+    phase === "Promoting" ? (promotionRequest.volumes ?? promotedVolumes(site, record, guest)) : record.status?.volumes;
   if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
     const oldest = promotionRequest.oldestData ?? Date.parse(takenTime ?? "");
     const [other] = nodes

@@ -9,6 +9,7 @@ import {
   inspectVolumes,
   isUserId,
   jobVmid,
+  latestSet,
   nextStamp,
   type OtherNodes,
   rememberIdleStamp,
@@ -82,6 +83,7 @@ function nodesWithoutBase(standby: readonly VolumeState[], disks: readonly Volum
 interface PreparedRun {
   readonly kind: "Prepared";
   readonly disks: readonly VolumeState[];
+  readonly copies: readonly VolumeState[];
   readonly volumes: readonly VolumeRun[];
   readonly name: string;
 }
@@ -168,12 +170,17 @@ class Run {
     const name = await this.#snapshot(volumes, await this.#stamp(disks, undefined, await this.#idleStamp()));
     const [now, whole] = [await this.#inspect(), newestCompleteSet(copies)?.name];
     for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
-    return { kind: "Prepared", disks, volumes, name };
+    return { kind: "Prepared", disks, copies, volumes, name };
   }
 
-  async #send({ disks, volumes, name }: PreparedRun): Promise<ReplicationSuccess> {
+  async #send({ disks, copies, volumes, name }: PreparedRun): Promise<ReplicationSuccess> {
+    // A standby may not know an added volume, and takes a run that reached all the others for complete. So a mirror
+    // sends the volumes first that the standby's last complete run lacks.
+    const known = this.#request.mirror && latestSet(copies)?.volumes;
+    const turnOf = (i: number) => Number(known?.some((copy) => copy === copies[i]) ?? false);
     const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
-    for (const volume of volumes) sent.push(await volume.send());
+    for (const [i, volume] of [...volumes.entries()].sort(([a], [b]) => turnOf(a) - turnOf(b)))
+      sent[i] = await volume.send();
     this.#endUse();
     const after = await this.#verify(volumes);
     const bytes = sent.reduce((sum, volume) => sum + volume.bytes, 0);
