@@ -137,3 +137,17 @@ if (LONG)
     const steps = { 10: { op: "pool.fill", node: "node3" }, 12: op("job.run", { target: "node3" }), 16: move() };
     assert.deepEqual(moved(await play({ ...steps, 25: { op: "repair" } }, 60)), ["node1 fast", "node1 fast"]);
   });
+
+if (LONG)
+  test("the first copies of a move that an etcd restore erased are removed", async () => {
+    const [lost, restore] = [at("last", power("node1", false)), { op: "store.restore" }];
+    const steps = {
+      1: op("service.want", { state: "started" }),
+      10: { op: "store.backup" },
+      12: [lost, move()],
+      25: restore,
+      55: { op: "repair" },
+    };
+    const of = await play(steps, 110, { run_strategy: "Manual" });
+    assert.deepEqual(of("final").find(({ subject }) => subject === service).pools, ["node1 tank", "node3 tank"]);
+  });

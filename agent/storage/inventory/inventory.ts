@@ -255,7 +255,7 @@ export class Inventory {
         // To limit API writes, publish a copy's new snapshot only every ADVANCE_MS, unless it is needed sooner.
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
         if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
-        this.#disks = disks;
+        this.#disks = Object.freeze([...disks]);
         await this.#write(disks);
         this.#reportedAt = clock.elapsedMs();
       } catch (error) {

@@ -27,7 +27,7 @@ function adopted(disks, wanted = "tank") {
     guestRecords: { complete: async () => guest },
     storages: { of: (name) => driverOf(disks[name]) },
     caches: { jobs: () => [], cluster: () => ({ spec: { storages } }) },
-    inventory: { disksOf: () => [] },
+    inventory: { disks: [], disksOf: () => [] },
     copier: { cleanUp() {} },
     clock: { wallMs: () => 0 },
     log: { info() {} },

@@ -20,7 +20,7 @@ export interface MoveParts
   readonly drivers: Pick<Guests, "quiesce" | "states" | "switcher">;
   readonly guests: Pick<GuestWatch, "latest" | "reportNow" | "running">;
   readonly guestRecords: GuestRecords;
-  readonly inventory: Pick<Inventory, "disksOf">;
+  readonly inventory: Pick<Inventory, "disks" | "disksOf">;
   readonly slots: TransferSlots;
   readonly replication: Pick<NodeReplication, "mayBeOutdated" | "requestRun" | "sendMoved">;
   readonly copier: DiskCopier;

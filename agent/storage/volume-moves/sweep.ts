@@ -1,13 +1,21 @@
 /** Removes the local disks and copies that completed or abandoned storage moves have left on other storages. */
-import { GUESTS, type Guest, hadMoves, rankOf, volumeMoves, volumesOf } from "../../../crds/index.ts";
+import { type DiskReport, GUESTS, type Guest, hadMoves, rankOf, volumeMoves, volumesOf } from "../../../crds/index.ts";
+import { onceForEach } from "../../../lib/memo.ts";
 import type { Stamp, VolumeState } from "../drivers/index.ts";
 import { areOnePlace } from "./obstacles.ts";
 import { adoptLeftover, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
+/** The vmids with a volume on two storages. After an etcd restore, that may be the only trace of a storage move. */
+const doubledVmids = onceForEach((disks: readonly DiskReport[]): ReadonlySet<number | undefined> => {
+  const held = disks.filter(({ role }) => role !== "Branch" && role !== "Missing");
+  const volumes = Map.groupBy(held, ({ vmid, volume }) => `${vmid} ${volume}`);
+  return new Set([...volumes.values()].flatMap(([, second]) => second?.vmid ?? []));
+});
+
 /** A value that changes whenever storage moves may have left disks to clean up. Undefined if the guest had no move. */
 export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): string | undefined {
-  const { volumes = [], nodeName, adoptedFrom } = guest.status ?? {};
-  if (!hadMoves(guest)) return undefined;
+  const { volumes = [], nodeName, adoptedFrom, vmid } = guest.status ?? {};
+  if (!hadMoves(guest) && !doubledVmids(inventory.disks).has(vmid)) return undefined;
   const [disks, moves] = [inventory.disksOf(guest), possibleMoves(guest)];
   const isStray = (volume: string, storage: string) =>
     storage !== storageInStatus(guest, volume) &&
