@@ -270,7 +270,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^leak/,
     because: "an etcd restore erased the Guest, and the disks of a lost Guest are kept",
     see: "how-to/guests.md#delete",
-    applies: ({ subject, health }) => health.vmidsAtRestore.has(Number(/^vm-(\d+)-\S+$/.exec(subject)?.[1])),
+    applies: ({ subject, health }) => health.erasedVmids.has(Number(/^vm-(\d+)-\S+$/.exec(subject)?.[1])),
   },
   "not-adopted": {
     rules: new RegExp(`${PROGRESS.source}|^data\\.not-sent`),

@@ -160,7 +160,7 @@ export class LateFence {
       const givesUp = this.#speaks(host) && cluster?.spec.ha.isolation === "GiveUp";
       const byRelease = givesUp ? (timings?.membershipChange?.milliseconds ?? 0) + GIVE_UP_MS : 0;
       const doubled = this.#unknownWatchdogMs(host);
-      // The agents time a renewal for the published delay, which a doubled timeout exceeds.
+      // Agents schedule an extra renewal for the published fence delay. A doubled timeout needs an ordinary one.
       const untimed = this.#ringsSince === time.now && doubled === 0 ? 0 : UNTIMED_MS;
       const bound = untimed + Math.max(bySilence + doubled, isSilence ? byRelease : byMembership + doubled);
       const { boots } = host;

@@ -46,8 +46,8 @@ export class Health {
   readonly erasedMirrors = new Set<string>();
   /** When etcd was last restored, in virtual milliseconds. */
   restoredAt = -Infinity;
-  /** The vmids of the users' Guests that existed just before an etcd restore. */
-  readonly vmidsAtRestore = new Set<number | undefined>();
+  /** The vmids of the users' Guests that existed before a restore of etcd, and have not since. */
+  readonly erasedVmids = new Set<number | undefined>();
 
   constructor(world: Stage) {
     this.#world = world;
@@ -76,9 +76,9 @@ export class Health {
     )
       this.#settlesAt = time.now + this.#world.recoveryBound + REPORTED_MS;
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))
-      for (const { metadata } of this.#world.api.all(CLUSTER_NODES))
-        if (this.isOnline(metadata.name, REPORTED_MS)) this.#unreported.delete(metadata.name);
+      for (const node of this.#unreported) if (this.#hasReported(node)) this.#unreported.delete(node);
     for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.delete(metadata.name);
+    for (const { status } of this.#world.api.all(GUESTS)) this.erasedVmids.delete(status?.vmid);
     const isOverridden = this.#world.api.all(CLUSTERS).some(({ spec }) => spec.quorumOverride);
     note("votes", !isOverridden);
     if (isOverridden) for (const node of this.#joined) this.overridden.add(node);
@@ -175,11 +175,19 @@ export class Health {
   storeRestored(): void {
     for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.add(metadata.name);
     for (const { metadata, status } of this.#world.api.all(GUESTS))
-      if (metadata.labels?.[DRILL_LABEL] === undefined) this.vmidsAtRestore.add(status?.vmid);
+      if (metadata.labels?.[DRILL_LABEL] === undefined) this.erasedVmids.add(status?.vmid);
     this.restoredAt = this.#world.time.now;
     this.guards.clear();
     this.#witnessed.clear();
     for (const node of this.#joined) this.#unreported.add(node);
+  }
+
+  /** A host without a ClusterNode cannot report, and is awaited as long as a corosync configuration lists it. */
+  #hasReported(name: string): boolean {
+    const { api, corosync, names } = this.#world;
+    if (api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name }) !== undefined) return this.isOnline(name, REPORTED_MS);
+    const configs = names.flatMap((host) => (this.#world.isMember(host) && corosync.loaded(host)?.config) || []);
+    return configs.length > 0 && configs.every(({ nodes }) => nodes.every((node) => node.name !== name));
   }
 
   get isRestoreUnsettled(): boolean {

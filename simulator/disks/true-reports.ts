@@ -51,10 +51,17 @@ export class TrueReports {
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const known = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.spec.volumes;
     const lists = [...(isLeftBehind ? removed : returned)].map((volume) => [...volumes, { vmid, volume }]);
-    if (known) lists.push(volumes.filter(({ volume }) => known.some((each) => each.name === volume)));
+    const shared = volumes.filter(({ volume }) => known?.some((each) => each.name === volume) ?? true);
+    if (shared.length < volumes.length && this.#ranLastAtPeer(name)) lists.push(shared);
     if (lists.some((list) => pool.startable(list)?.name !== data?.name)) return "a part";
     const isAlike = found.every(({ replicaOf }) => (replicaOf === undefined) === (data?.name === undefined));
     return data === undefined || !isAlike ? "a part" : (data.name ?? "Own");
+  }
+
+  #ranLastAtPeer(name: string): boolean {
+    const { disks, guests, names } = this.#world;
+    const here = Math.max(...names.map((node) => guests.lastRanAt(name, node)));
+    return disks.pools.some(({ node }) => guests.lastRanAt(name, node) > here);
   }
 
   #reports({ volumes }: Writer, node: string): string {

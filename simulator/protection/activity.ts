@@ -50,11 +50,12 @@ type Asked = readonly [kind: OperationKind, guest: string | undefined] | false;
 /** For each API kind, such as Backup, a function that returns an object's unfinished operation and its guest. */
 const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
   Migration: ({ spec, status }: Migration) => status?.completionTime === undefined && ["migration", spec.guestName],
-  GuestSnapshot: (object: GuestSnapshot) => {
+  GuestSnapshot: (object: GuestSnapshot, { api }) => {
     const { metadata, spec, status } = object;
     const { request = 0, state, message } = status?.restore ?? {};
     const isRestoring = (spec.restoreRequest ?? 0) > request || state === "Running" || (state && !message);
-    if (isRestoring && findCondition(object, "Ready")?.reason !== "GuestNotFound")
+    const isBound = api.peek(GUESTS, { namespace: NAMESPACE, name: spec.guestName })?.status?.nodeName !== undefined;
+    if (isRestoring && (isBound || findCondition(object, "Ready")?.reason !== "GuestNotFound"))
       return ["snapshot-restore", spec.guestName];
     // Count taking or deleting a snapshot as finished once it has any result, since a failure is retried forever.
     const isAnswered = findCondition(object, metadata.deletionTimestamp === undefined ? "Ready" : "DataRemoved");

@@ -180,7 +180,11 @@ export class Results {
     const data = this.#volumesOf(guest);
     const writer = this.#world.disks.writers.get(name);
     // After an etcd restore, the status is written again for disks on which the clone has run since.
-    const isInUse = writer?.newest !== undefined && data[0]?.content === writer.newest;
+    const isInUse =
+      this.#rules.health.restoredAt > -Infinity &&
+      writer?.newest !== undefined &&
+      isOneMoment(data) &&
+      data[0]?.content === writer.newest;
     if (this.#isSteady(status?.nodeName ?? "") && !isInUse && !this.#isOfTime(data, status?.source?.dataTime))
       this.#judge.check("status.clone-false", name, { node: status?.nodeName, ...shown(data) });
     if (data.length === 0 || metadata.labels?.[DRILL_LABEL] !== undefined) return;

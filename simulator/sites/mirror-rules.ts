@@ -146,14 +146,18 @@ export class MirrorRules {
   }
 
   /** Whether a failover since the guest's last run chose `content` at the former primary, and reports its loss. */
-  #failedOverTo(content: Content, { name, volumes }: Writer, { api, disks, recorder }: World): boolean {
+  #failedOverTo(
+    content: Content,
+    { name, volumes, newest }: Writer,
+    { api, disks, recorder, recoveryBound }: World,
+  ): boolean {
     const last = recorder.events.findLast(({ kind, subject }) => subject === name && RUN_OR_FAILOVER.test(kind));
-    const { lastFailover } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status ?? {};
-    if (last?.kind !== "service.recover" || !lastFailover?.ageOfDataSeconds) return false;
-    return (
-      lastFailover.targetNodeName === last.target &&
-      disks.at(String(last.target)).startable(volumes)?.content === content
-    );
+    const { targetNodeName, ageOfDataSeconds = 0 } =
+      api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status?.lastFailover ?? {};
+    if (content === undefined || last?.kind !== "service.recover" || last.target !== targetNodeName) return false;
+    // The age is measured at the loss of the host, which can write until it is reset.
+    const isShown = ageOfDataSeconds > 0 && content.at + ageOfDataSeconds * 1000 + recoveryBound >= (newest?.at ?? 0);
+    return isShown && disks.at(String(targetNodeName)).startable(volumes)?.content === content;
   }
 }
 
