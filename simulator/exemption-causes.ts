@@ -3,7 +3,6 @@
 import {
   ADOPT_ANNOTATION,
   CLUSTER_NODES,
-  findCondition,
   GUESTS,
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
@@ -75,12 +74,12 @@ export function waitsInStartOrder({ subject, details, world: { recorder, time } 
 }
 
 /** Whether the guest's start was ordered on such a host before that could report it. */
-export function awaitsReset({ subject, world: { api, nodes } }: Case): boolean {
+export function awaitsReset({ subject, world: { api, nodes, clock }, health }: Case): boolean {
   const { status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: subject }) ?? {};
   const name = status?.nodeName ?? "";
-  const armed = findCondition(api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name }), "WatchdogArmed");
-  const isBroken = nodes.get(name)?.device.brokeInThisBoot === true && armed?.reason === "WatchdogDidNotFire";
-  return isBroken && Date.parse(status?.lastTransitionTime ?? "") <= Date.parse(armed.lastTransitionTime ?? "");
+  const isBroken = nodes.get(name)?.device.brokeInThisBoot === true && health.reportsFailedReset(name, 0);
+  const orderedMsAgo = clock.wallMs() - Date.parse(status?.lastTransitionTime ?? "");
+  return isBroken && !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS);
 }
 
 export function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {

@@ -102,6 +102,8 @@ export class Health {
         !this.#world.host(other).link.state.cut &&
         !disks.transfers.reaches(name, other);
       note(`cable ${name}`, !disks.transfers.cut.has(name) && !this.#world.names.some(isApart));
+      const armed = findCondition(this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name }), "WatchdogArmed");
+      note(`not reset ${name}`, armed?.reason === "WatchdogDidNotFire");
       note(`off ${name}`, !host.power);
       note(`dropped ${name}`, !host.power && !this.#world.isMember(name));
       for (const guest of this.#listedBy(name))
@@ -111,6 +113,11 @@ export class Health {
     this.guards.check((node) => decides && this.isOnline(node, 0));
     if (decides) this.#noteWitnesses();
     note("membership", decides && this.#isMembershipReported);
+  }
+
+  /** Whether the ClusterNode has shown for the last `ms` that its watchdog did not fire. */
+  reportsFailedReset(node: string, ms: number): boolean {
+    return this.#isWell(`not reset ${node}`, ms);
   }
 
   /** Whether only a fence device or a user may prove the host off. */
