@@ -21,7 +21,7 @@ import type { Writer } from "../disks/disks.ts";
 import { type Content, numberOf } from "../disks/records.ts";
 import { RUN_OR_FAILOVER } from "../disks/shown-losses.ts";
 import type { World } from "../world.ts";
-import { boundNode, openPromotions, type Sites } from "./sites.ts";
+import { boundNode, openPromotions, type Sites, sharesSnapshot } from "./sites.ts";
 
 /** The time allowed for the two sites' agents to reconnect once the network permits it. */
 const CONNECTED_MS = 15_000;
@@ -134,6 +134,7 @@ export class MirrorRules {
     const { content } = sites.disks.at(holder).startable(guest.volumes) ?? {};
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
+    if (isUnplanned && !sharesSnapshot(sites, name, holder)) cluster.env("mirror.base-lost", { subject: name });
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
     const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
     // If this site was falsely confirmed off, the histories have split already, which excuses a loss.

@@ -7,7 +7,7 @@ import { type Cast, castOf, STANDBY_ROLES } from "../roles.ts";
 import type { Op } from "../scenario.ts";
 import type { World } from "../world.ts";
 import { createMirror, homeOf } from "./objects.ts";
-import { mirroredGuests, openPromotions, type Sites, siteName } from "./sites.ts";
+import { mirroredGuests, openPromotions, type Sites, sharesSnapshot, siteName } from "./sites.ts";
 
 type Operation = (op: Op, cluster: World, sites: Sites) => void;
 
@@ -106,7 +106,7 @@ function runMirror(sites: Sites, guest: string, consent: { setAside?: boolean } 
  * Repairs both sites and the link between them, and then recovers as an administrator would:
  * - reapplies Mirrors that an etcd restore removed
  * - retries failed ReplicationJobs and Mirrors
- * - lets a Mirror start over if a site has lost the last common snapshot with a pool
+ * - lets a Mirror start over if a site has lost the last common snapshot with a pool, or promoted a copy without it
  * - promotes each guest that has no active primary, as an unplanned Promotion only if its GuestMirror advises that
  */
 function repair(op: Op, sites: Sites): void {
@@ -148,21 +148,13 @@ function wasHandedOverStopped({ recorder }: Sites, guest: string): boolean {
   return last?.phase === "Stopping";
 }
 
-function sharesSnapshot({ clusters, disks }: Sites, guest: string): boolean {
-  const { volumes = [] } = disks.writers.get(guest) ?? {};
-  const [one = [], other = []] = [...clusters.values()].map(({ names }) =>
-    names.flatMap((node) => volumes.flatMap((id) => disks.at(node).find(id)?.snapshots ?? [])).map(({ id }) => id),
-  );
-  return one.some((id) => other.includes(id));
-}
-
 function mendPool(op: Op, cluster: World, sites: Sites): void {
   const based = mirroredGuests(sites).filter((guest) => sharesSnapshot(sites, guest));
   cluster.inject(op);
   for (const guest of based) if (!sharesSnapshot(sites, guest)) cluster.env("mirror.base-lost", { subject: guest });
 }
 
-/** Whether the mirror asks for `setAside`, after an emptied pool has taken the last snapshot that the sites shared. */
+/** Whether the mirror asks for `setAside`, after a pool or an unplanned promotion has lost the sites' last base. */
 function hasLostBase(sites: Sites, guest: string): boolean {
   const primary = sites.primaryOf(guest);
   if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;

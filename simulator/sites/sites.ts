@@ -73,3 +73,14 @@ export function newestOn({ disks }: World, guest: string, hosts: readonly string
     ...hosts.flatMap((node) => disks.at(node).startable(volumes) ?? []).map(({ content }) => content?.at ?? 0),
   );
 }
+
+/** Whether the two sites have a snapshot of the guest in common. @param only the one host to consider at its site */
+export function sharesSnapshot({ clusters, disks }: Sites, guest: string, only = ""): boolean {
+  const { volumes = [] } = disks.writers.get(guest) ?? {};
+  const [one = [], other = []] = [...clusters.values()].map(({ names }) =>
+    (names.includes(only) ? [only] : names)
+      .flatMap((node) => volumes.flatMap((id) => disks.at(node).find(id)?.snapshots ?? []))
+      .map(({ id }) => id),
+  );
+  return one.some((id) => other.includes(id));
+}
