@@ -73,13 +73,15 @@ export function waitsInStartOrder({ subject, details, world: { recorder, time } 
   return Number(details.lateMs) < (new Set(passed.map(({ t }) => t)).size + 1) * GRACE_MS;
 }
 
-/** Whether the guest's start was ordered on such a host before that could report it. */
-export function awaitsReset({ subject, world: { api, nodes, clock }, health }: Case): boolean {
+/** Whether the guest's start was ordered on such a host before that could report it, or needs the data there. */
+export function awaitsReset({ subject, world: { api, disks, nodes, clock }, health }: Case): boolean {
   const { status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: subject }) ?? {};
   const name = status?.nodeName ?? "";
   const isBroken = nodes.get(name)?.device.brokeInThisBoot === true && health.reportsFailedReset(name, 0);
   const orderedMsAgo = clock.wallMs() - Date.parse(status?.lastTransitionTime ?? "");
-  return isBroken && !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS);
+  const { volumes = [], newest } = disks.writers.get(subject) ?? {};
+  const sendsNewest = isBroken && status?.state === "Relocate" && disks.at(name).startable(volumes)?.content === newest;
+  return sendsNewest || (isBroken && !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS));
 }
 
 export function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {
