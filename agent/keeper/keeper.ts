@@ -275,7 +275,7 @@ export class Keeper {
   }
 
   #outlived(gapMs: number): void {
-    const why = `the host had no proof of quorum for ${gapMs} ms and was not reset: it was suspended, or its watchdog does not work`;
+    const why = `the host had no proof of quorum for ${Math.round(gapMs)} ms and was not reset: it was suspended, or its watchdog does not work`;
     this.#error = why;
     this.#orComplain(() => this.#letExpire(why, { outlived: true }));
   }
