@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { LONG } from "../lib/testing/long.ts";
-import type { SimEvent } from "./recorder.ts";
-import { type Check, readScenario } from "./scenario.ts";
+import { readScenario } from "./scenario.ts";
+import { verify } from "./testing/checks.ts";
 import { simulateWithBound } from "./testing/runs.ts";
 
 /** The maximum age of the corosync state in a host's last report, which the published bound excludes. */
@@ -64,19 +64,4 @@ for (const file of readdirSync(folder)
         assert.equal(ended?.[key] ?? null, final[key] ?? null, `${id} ends with another ${key}`);
     }
   });
-}
-
-/** @param recoveryBound seconds. */
-function verify(check: Check, events: readonly SimEvent[], recoveryBound: number): void {
-  const end = check.within === undefined ? check.before : (check.after ?? 0) + recoveryBound;
-  const found = events.filter((event) => {
-    const inTime = event.t >= (check.after ?? 0) && event.t <= (end ?? Number.POSITIVE_INFINITY);
-    return inTime && Object.entries(check.match).every(([key, value]) => event[key] === value);
-  });
-  const seen = events
-    .filter((event) => Object.entries(check.match).every(([key, value]) => event[key] === value))
-    .map((event) => event.t);
-  const message = `${JSON.stringify(check)}: found ${found.length}; such events came at ${seen.slice(0, 8).join(", ") || "no time"}`;
-  if (check.count === undefined) assert.ok(found.length > 0, message);
-  else assert.equal(found.length, check.count, message);
 }

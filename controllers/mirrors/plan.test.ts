@@ -14,6 +14,7 @@ import {
 } from "../../crds/index.ts";
 import { findingsOf } from "./conditions.ts";
 import { accepted, describe as definitionOf, merged } from "./definition.ts";
+import { promotedVolumes } from "./promoted-volumes.ts";
 import { advance, begin } from "./promotions.ts";
 import { contactRequest, nextStatus } from "./record.ts";
 import { isStoppedEverywhere, type Site } from "./site.ts";
@@ -520,9 +521,20 @@ describe("a Promotion", () => {
       copy({}, { copiedDefinition, refusal: "no", peer: { epoch: 1, definition: "{" } }),
     ])
       assert.deepEqual(
-        waiting(later)?.promotionRequest?.volumes?.map(({ name }) => name),
+        waiting(later)?.promotionRequest?.definition.volumes.map(({ name }) => name),
         ["root"],
       );
+  });
+
+  it("lists an added volume whose first copy arrived before the standby refused the guest", () => {
+    const [root, data, unsent] = ["root", "data", "unsent"].map((name) => ({ ...ROOT, name }));
+    const disks = ["root", "data"].map((volume) => ({ vmid: 100, uid: "id-web", volume, storageName: "tank" }));
+    const here = site({ inventories: [{ metadata: { name: "n1" }, status: { disks } }] });
+    const definition = { spec: { volumes: [root, data, unsent] }, volumes: [root] };
+    const listed = (request) =>
+      promotedVolumes(here, copy({}, { vmid: 100 }), undefined, request).map(({ name }) => name);
+    assert.deepEqual(listed({ definition }), ["root", "data"]);
+    assert.deepEqual(listed({ definition, isPrepared: true }), ["root"]);
   });
 
   it("fails if it is planned, and a current answer shows that the peer cannot hand the guest over", () => {

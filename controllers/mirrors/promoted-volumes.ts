@@ -1,14 +1,42 @@
 /** Lists the volumes of a guest that is being promoted. Pure. */
-import type { Guest, GuestMirror, MirroredVolume } from "../../crds/index.ts";
+import type { Guest, GuestMirror, MirroredDefinition, MirroredVolume } from "../../crds/index.ts";
 import { acceptedVolumes, volumesToSend } from "./definition.ts";
 import { mirroredDisks } from "./disks.ts";
-import { peerOf, type Site } from "./site.ts";
+import { heldOf, peerOf, type Site } from "./site.ts";
+
+/**
+ * The volumes that the node with the copy must consider. It promotes those of the newest complete run and sets the
+ * others aside, so an added volume stays listed until then, whether or not its first copy has arrived.
+ */
+export function promotedVolumes(
+  site: Site,
+  record: GuestMirror,
+  guest: Guest | undefined,
+  { definition, isPrepared }: { readonly definition?: MirroredDefinition; readonly isPrepared?: true },
+): MirroredVolume[] {
+  const isRefused = !record.status?.volumes?.length && definition !== undefined;
+  const listed = isRefused ? volumesOfDefinition(site, record, definition) : knownVolumes(site, record, guest);
+  const promoted = isPrepared && heldOf(record)?.volumeNames;
+  return promoted ? listed.filter(({ name }) => promoted.includes(name)) : listed;
+}
+
+/** A definition's mirrored volumes, and those of its spec that had no disk yet and have been received since. */
+function volumesOfDefinition(site: Site, record: GuestMirror, { spec, volumes }: MirroredDefinition): MirroredVolume[] {
+  const copies = mirroredDisks(site, record).filter(({ role }) => role !== "Branch");
+  const added = (spec.volumes ?? []).filter(
+    ({ name, storageName, ifMissing }) =>
+      ifMissing !== "CreateEmpty" &&
+      !volumes.some((volume) => volume.name === name) &&
+      copies.some((copy) => copy.volume === name && copy.storageName === storageName),
+  );
+  return [...volumes, ...added.map(({ name, storageName, size }) => ({ name, storageName, size }))];
+}
 
 /**
  * The list of a recreated GuestMirror is empty, and that of a restored one is outdated. Disks that were already
  * promoted in this epoch therefore decide which further volumes exist, and on which storage each is.
  */
-export function promotedVolumes(site: Site, record: GuestMirror, guest: Guest | undefined): MirroredVolume[] {
+function knownVolumes(site: Site, record: GuestMirror, guest: Guest | undefined): MirroredVolume[] {
   const { volumes = [], nodeNames: [node] = [], epoch } = record.status ?? {};
   const lists = [volumes, guest === undefined ? [] : volumesToSend(guest), volumesAtPeer(site, record)];
   const required = lists.find((list) => list.length > 0) ?? [];

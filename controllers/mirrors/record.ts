@@ -46,8 +46,8 @@ export interface PromotionRequest {
   readonly isPeerUp?: boolean;
   /** The earliest timestamp of a standby copy that the Promotion accepts, as Unix time in ms. */
   readonly oldestData?: number;
-  /** The guest's volumes as the unplanned Promotion will use them: those of which this site has a complete copy. */
-  readonly volumes?: readonly MirroredVolume[];
+  /** The definition with which the unplanned Promotion will start the guest. */
+  readonly definition?: MirroredDefinition;
   readonly isPrepared?: true;
 }
 
@@ -347,7 +347,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
     };
   }
   const volumes =
-    phase === "Promoting" ? (promotionRequest.volumes ?? promotedVolumes(site, record, guest)) : record.status?.volumes;
+    phase === "Promoting" ? promotedVolumes(site, record, guest, promotionRequest) : record.status?.volumes;
   if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
     const oldest = promotionRequest.oldestData ?? Date.parse(takenTime ?? "");
     const [other] = nodes

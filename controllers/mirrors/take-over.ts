@@ -75,14 +75,13 @@ function definitionFrom(site: Site, record: GuestMirror, text: string | undefine
 }
 
 /**
- * Returns `definition` if a single node at this site has copies of all the volumes that it lists. Otherwise throws
- * DataMissing, because a promotion would start the guest with empty disks in place of the missing ones.
+ * Returns `definition` if the node whose copy a promotion uses has all the volumes that it lists. Until there is such a
+ * node, any one will do. Otherwise throws DataMissing, because the guest would start with empty disks in their place.
  */
 function requireCopied(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
-  const names = definition.volumes.map(({ name }) => name);
-  const lacking = (record.status?.nodes ?? []).map(({ volumeNames = [] }) =>
-    names.filter((name) => !volumeNames.includes(name)),
-  );
+  const [names, held] = [definition.volumes.map(({ name }) => name), heldOf(record)];
+  const nodes = held?.dataTime === undefined ? (record.status?.nodes ?? []) : [held];
+  const lacking = nodes.map(({ volumeNames = [] }) => names.filter((name) => !volumeNames.includes(name)));
   const [fewest = names] = lacking.sort((a, b) => a.length - b.length);
   if (names.length > 0 && fewest.length === 0) return definition;
   throw new QuorateError(
@@ -91,13 +90,17 @@ function requireCopied(record: GuestMirror, definition: MirroredDefinition): Mir
   );
 }
 
-/** The peer's latest guest definition (spec and settings) whose volumes are all in a standby copy at this site. */
+/** The peer's latest guest definition (spec and settings) whose volumes are in every standby copy that is online. */
 export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
-  const { peer, copiedDefinition: before } = record.status ?? {};
+  const { peer, copiedDefinition: before, nodes = [], nodeNames = [] } = record.status ?? {};
   if (peer?.definition === undefined || peer.definition === before) return before;
   try {
-    requireCopied(record, definitionFrom(site, record, peer.definition));
-    return peer.definition;
+    const { volumes } = requireCopied(record, definitionFrom(site, record, peer.definition));
+    // If the first node is lost while it forwards an added volume, a promotion uses another's copy of an earlier run.
+    const isForwarded = nodes
+      .filter(({ name, dataTime }) => dataTime !== undefined && nodeNames.includes(name) && site.alive.includes(name))
+      .every(({ volumeNames }) => volumes.every(({ name }) => volumeNames?.includes(name)));
+    return isForwarded || before === undefined ? peer.definition : before;
   } catch {
     return before;
   }

@@ -67,7 +67,7 @@ export function promoteUnplanned(asked: Case): Progress {
   const askedMs = Date.parse(metadata.creationTimestamp ?? "");
   const old = tooOld(dataTime, spec.acceptDataAgeSeconds ?? 0, askedMs, site.wallMs);
   if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
-  return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true, volumes: definition.volumes } };
+  return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true, definition } };
 }
 
 /** Delays or fails a guest's unplanned promotion if the peer may still be up. Undefined if the peer counts as off. */

@@ -32,8 +32,11 @@ export function isOneMoment(
 ): boolean {
   const first = volumes[0]?.content;
   if (volumes.some(({ content }) => isTorn(content))) return false;
-  return volumes.every(
-    ({ id, content }) => numberOf(content) === numberOf(first) || first?.volumes.includes(id.volume) === false,
+  // A volume that was not attached at that write has no later one.
+  return volumes.every(({ id, content }) =>
+    first?.volumes.includes(id.volume) === false
+      ? numberOf(content) <= numberOf(first)
+      : numberOf(content) === numberOf(first),
   );
 }
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { parseScenario, readScenario, type Scenario } from "../scenario.ts";
+import { verify } from "../testing/checks.ts";
 import { untilViolation } from "../testing/runs.ts";
 import { overlapTable, PAIRS } from "./overlaps.ts";
 import { SiteWorld } from "./site-world.ts";
@@ -14,7 +15,10 @@ import { SiteWorld } from "./site-world.ts";
 const FOLDER = join(import.meta.dirname, "scenarios");
 
 async function violations(scenario: Scenario) {
-  return (await untilViolation(scenario)).flatMap((event) => (event.class === "violation" ? [event.kind] : []));
+  const events = await untilViolation(scenario);
+  const kinds = events.flatMap((event) => (event.class === "violation" ? [event.kind] : []));
+  if (kinds.length === 0) for (const check of scenario.checks) verify(check, events);
+  return kinds;
 }
 
 for (const file of LONG ? readdirSync(FOLDER) : ["restore-at-standby.json"]) {
