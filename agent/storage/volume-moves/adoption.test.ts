@@ -105,3 +105,16 @@ test("a half-copied disk is also retired if it got the adopted uid by the storag
   for (const kept of [{ tookOverAt: 1 }, { stamp: { run: 2 } }, { replicaOf: "100-0" }, { guest: "other" }])
     assert.equal(await endOf({ guest: "new", ...kept }), undefined);
 });
+
+test("a copy on the storage to which a standby receives its mirror is kept", async () => {
+  const disks = { tank: { guest: "new" }, fast: { guest: "old", replicaOf: "100-mirror" } };
+  const { parts, guest } = adopted(disks);
+  guest.metadata.annotations = { "quorate.dev/mirror": "id" };
+  const ends = [];
+  for (const role of ["Standby", "Primary"]) {
+    const mirror = { status: { role, volumes: [{ name: "root", storageName: "fast" }] } };
+    await sweep({ ...parts, client: { get: async ({ kind }) => (kind === "Guest" ? guest : mirror) } }, guest);
+    ends.push(disks.fast.end);
+  }
+  assert.deepEqual(ends, [undefined, "retired"]);
+});

@@ -1,5 +1,16 @@
 /** Removes the local disks and copies that completed or abandoned storage moves have left on other storages. */
-import { type DiskReport, GUESTS, type Guest, hadMoves, rankOf, volumeMoves, volumesOf } from "../../../crds/index.ts";
+import {
+  type DiskReport,
+  GUEST_MIRRORS,
+  GUESTS,
+  type Guest,
+  hadMoves,
+  MIRROR_ANNOTATION,
+  type MirroredVolume,
+  rankOf,
+  volumeMoves,
+  volumesOf,
+} from "../../../crds/index.ts";
 import { onceForEach } from "../../../lib/memo.ts";
 import type { Stamp, VolumeState } from "../drivers/index.ts";
 import { areOnePlace } from "./obstacles.ts";
@@ -37,14 +48,19 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   // guest's, and block the move. Label such disks with the new uid.
   for (const { name: volume, targetStorageName: storage } of moves)
     if (!storages.of(storage)?.shared) await adoptLeftover(parts, guest, { vmid, volume, storage });
+  const received = await receivedVolumes(parts, read);
   for (const { name: volume, storageName } of volumesOf(guest)) {
     if (storageInStatus(read, volume) !== storageName) continue;
     const [valid] = (await storages.of(storageName)?.inspect([{ vmid, volume }])) ?? [];
     if (valid?.exists !== true) continue;
+    const wanted = [
+      storageName,
+      ...moves.flatMap((move) => (move.name === volume ? move.targetStorageName : [])),
+      ...received.flatMap((copy) => (copy.name === volume ? copy.storageName : [])),
+    ];
     for (const { name: storage } of cluster.spec.storages ?? []) {
       const driver = storages.of(storage);
       const ref = { vmid, volume, storage, guest: uid };
-      const wanted = [storageName, ...moves.flatMap((move) => (move.name === volume ? move.targetStorageName : []))];
       const isWanted = wanted.some((other) => areOnePlace(cluster, storage, other));
       if (driver === undefined || isWanted || (driver.shared && !isOwner)) continue;
       // Skip a storage that cannot be read: its pool may have been removed after the volume moved off it.
@@ -63,6 +79,13 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       log.info({ guest: name, volume, storage }, "the volume was removed from a storage that it does not use");
     }
   }
+}
+
+/** The volumes that this site receives as a standby. Its Guest names their former storages until the next promotion. */
+async function receivedVolumes({ client }: MoveParts, { metadata }: Guest): Promise<readonly MirroredVolume[]> {
+  if (metadata.annotations?.[MIRROR_ANNOTATION] === undefined) return [];
+  const { role, volumes = [] } = (await client.get(GUEST_MIRRORS, metadata))?.status ?? {};
+  return role === "Standby" ? volumes : [];
 }
 
 /** The storage moves in a Guest's spec or status. A move that was removed from the spec may still complete. */
