@@ -80,7 +80,9 @@ export function awaitsReset({ subject, world: { api, disks, nodes, clock }, heal
   const isBroken = nodes.get(name)?.device.brokeInThisBoot === true && health.reportsFailedReset(name, 0);
   const orderedMsAgo = clock.wallMs() - Date.parse(status?.lastTransitionTime ?? "");
   const { volumes = [], newest } = disks.writers.get(subject) ?? {};
-  const sendsNewest = isBroken && status?.state === "Relocate" && disks.at(name).startable(volumes)?.content === newest;
+  const data = disks.at(name).startable(volumes);
+  const hasLastRun = newest !== undefined && data?.name === undefined && data?.content === newest;
+  const sendsNewest = isBroken && status?.state === "Relocate" && hasLastRun;
   return sendsNewest || (isBroken && !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS));
 }
 

@@ -118,6 +118,8 @@ export class MirrorRules {
     const isUnplanned = openPromotions(cluster).some(
       ({ spec }) => spec.type === "Unplanned" && spec.guestNames?.includes(name),
     );
+    const hasSent = after.status?.sent !== undefined && after.status.sent.dataTime !== before?.status?.sent?.dataTime;
+    if (hasSent && sharesSnapshot(sites, name, node)) sites.withoutBase.delete(name);
     // A Promotion can complete between two periodic checks.
     if (isUnplanned) this.check();
     if (isUnplanned && waitsForPeer(before) && !waitsForPeer(after)) this.#released.set(name, cluster);
@@ -134,7 +136,8 @@ export class MirrorRules {
     const { content } = sites.disks.at(holder).startable(guest.volumes) ?? {};
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
-    if (isUnplanned && !sharesSnapshot(sites, name, holder)) cluster.env("mirror.base-lost", { subject: name });
+    const lacksBase = sharesSnapshot(sites, name) && !sharesSnapshot(sites, name, holder);
+    if (isUnplanned && lacksBase) sites.withoutBase.add(name);
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
     const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
     // If this site was falsely confirmed off, the histories have split already, which excuses a loss.

@@ -151,17 +151,14 @@ function wasHandedOverStopped({ recorder }: Sites, guest: string): boolean {
 function mendPool(op: Op, cluster: World, sites: Sites): void {
   const based = mirroredGuests(sites).filter((guest) => sharesSnapshot(sites, guest));
   cluster.inject(op);
-  for (const guest of based) if (!sharesSnapshot(sites, guest)) cluster.env("mirror.base-lost", { subject: guest });
+  for (const guest of based) if (!sharesSnapshot(sites, guest)) sites.withoutBase.add(guest);
 }
 
 /** Whether the mirror asks for `setAside`, after a pool or an unplanned promotion has lost the sites' last base. */
 function hasLostBase(sites: Sites, guest: string): boolean {
   const primary = sites.primaryOf(guest);
   if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;
-  const wasLost = [...sites.clusters.values()].some(({ recorder }) =>
-    recorder.events.some(({ kind, subject }) => kind === "mirror.base-lost" && subject === guest),
-  );
-  return wasLost && !sharesSnapshot(sites, guest);
+  return sites.withoutBase.has(guest) && !sharesSnapshot(sites, guest);
 }
 
 function hasLostMirror(sites: Sites, name: string): boolean {

@@ -41,6 +41,7 @@ export class SiteWorld implements Sites {
   readonly overlaps = new Overlaps(this);
   readonly script: Script = new Script(this);
   readonly #roles = new Roles((guest) => castAtSites(this, guest));
+  readonly withoutBase = new Set<string>();
   readonly #mirrorRules = new MirrorRules(this);
   readonly #boundedLoss = new BoundedLoss(this);
   readonly #progress = new Progress(this, this.#boundedLoss);

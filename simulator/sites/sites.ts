@@ -19,6 +19,8 @@ export interface Sites {
   readonly link: SiteLink;
   /** The simulated cluster of each site, by site name. */
   readonly clusters: ReadonlyMap<string, World>;
+  /** The guests whose mirror lost its base with a pool or in an unplanned promotion, and has had no run since. */
+  readonly withoutBase: Set<string>;
   /** The cluster to which the node belongs. @throws QuorateError UnknownNode */
   clusterOf(node: string): World;
   peerOf(cluster: World): World;
