@@ -1,4 +1,5 @@
 /** Generators of fault sequences for two sites. `$primary` and `$standby` are the sites' roles as a sequence begins. */
+import { STANDBY_ROLES } from "../roles.ts";
 import { WITHOUT_AGENT_MS } from "../sites/progress.ts";
 import {
   between,
@@ -12,6 +13,7 @@ import {
   oneOf,
   power,
   type Step,
+  shifted,
   want,
   within,
 } from "./motif.ts";
@@ -53,6 +55,23 @@ const slowReceiver: Motif = () => [
   [80, { op: "transfer.link", node: "$receiver" }],
 ];
 
+/** The primary site is lost while slow transfers carry a change of the guest's volumes, one volume after the other. */
+const changeInTransit: Motif = (scene) => {
+  const { random } = scene;
+  const node = random.pick(["$receiver", "$receiver", ...STANDBY_ROLES.slice(1, 2)]);
+  const lostAt = random.between(10, 50);
+  const changes = Array.from({ length: random.int(1, 2) }, (): Step => {
+    return [random.between(1, lostAt), { op: random.pick(["volume.add", "volume.add", "volume.remove"]) }];
+  });
+  return [
+    [0, { op: "transfer.link", node, seconds: random.between(3, 12) }],
+    ...changes,
+    ...random.some<Step>([[lostAt, power("$receiver", false)]], node === "$receiver" ? 0 : 0.8),
+    ...shifted(disaster(false)(scene), lostAt),
+    [lostAt + 1, { op: "transfer.link", node }],
+  ];
+};
+
 export const PROMOTIONS = [
   promote,
   within(slowReceiver, promote),
@@ -62,6 +81,7 @@ export const PROMOTIONS = [
   ),
   followed(promote, atFormerPrimary),
   disaster(false),
+  changeInTransit,
 ];
 
 export const SITE_RESTORES = [disaster(true)];
