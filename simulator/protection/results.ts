@@ -168,7 +168,9 @@ export class Results {
       return;
     this.#promised.set(guest, { ...restore, at: time.now });
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;
-    if (disks.at(node).startable(guest.volumes)?.content !== restore.record)
+    // A volume that was added after these data may have no disk here: the guest may first have used it at the peer.
+    const volumes = guest.volumes.filter((id) => restore.record.volumes.includes(id.volume) || disks.at(node).find(id));
+    if (disks.at(node).startable(volumes)?.content !== restore.record)
       this.#judge.check("status.restore-false", name, { node });
     // Data restored from a snapshot or backup must reach the guest's copies. Reuse the check that follows a stop.
     this.#rules.stopped(guest, node);

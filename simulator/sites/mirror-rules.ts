@@ -34,6 +34,8 @@ export class MirrorRules {
   readonly #seized = new Set<string>();
   /** By guest: the site that an unplanned Promotion allowed to start it without waiting for the peer's answer. */
   readonly #released = new Map<string, World>();
+  /** By guest: the site that was active in the highest epoch. An etcd restore can erase that from its GuestMirror. */
+  readonly #lastPrimary = new Map<string, { cluster: World; epoch: number }>();
   /** By host: when its agent last could not reach the other site. */
   readonly #disconnectedAt = new Map<string, number>();
 
@@ -50,11 +52,13 @@ export class MirrorRules {
   }
 
   /**
-   * Whether a user forced `cluster` to start the guest although the other site had been promoted. Losing the writes
-   * made at the other site is then expected.
+   * Whether `cluster` may start the guest although the other site was promoted: a user forced it, or falsely confirmed
+   * that `cluster` was off. Losing the writes made at the other site is then expected.
    */
   isReleased(cluster: World, guest: string): boolean {
-    return this.#released.get(guest) === cluster && cluster.isAtPeer(guest);
+    const isMisled = this.#falselyConfirmed.get(guest) === cluster && !waitsForPeer(this.#sites.record(cluster, guest));
+    const isSuperseded = cluster.isAtPeer(guest) || (this.#lastPrimary.get(guest)?.cluster ?? cluster) !== cluster;
+    return (isMisled || this.#released.get(guest) === cluster) && isSuperseded;
   }
 
   /**
@@ -127,6 +131,8 @@ export class MirrorRules {
     if (this.#released.get(name) === cluster) this.#released.delete(name);
     if (phase === "Following") this.#falselyConfirmed.delete(name);
     cluster.env("mirror.phase", { subject: name, role, phase, epoch });
+    if (phase === "Active" && epoch > (this.#lastPrimary.get(name)?.epoch ?? 0))
+      this.#lastPrimary.set(name, { cluster, epoch });
     const peerEpoch = sites.record(sites.peerOf(cluster), name)?.status?.epoch ?? 0;
     if (phase === "Promoting" && epoch > peerEpoch) this.#seized.add(name);
     const guest = sites.disks.writers.get(name);
