@@ -15,7 +15,10 @@ export function promotedVolumes(
   { definition, isPrepared }: { readonly definition?: MirroredDefinition; readonly isPrepared?: true },
 ): MirroredVolume[] {
   const isRefused = !record.status?.volumes?.length && definition !== undefined;
-  const listed = isRefused ? volumesOfDefinition(site, record, definition) : knownVolumes(site, record, guest);
+  const listed = distinct([
+    ...(isRefused ? [] : knownVolumes(site, record, guest)),
+    ...(definition === undefined ? [] : volumesOfDefinition(site, record, definition)),
+  ]);
   const promoted = isPrepared && heldOf(record)?.volumeNames;
   return promoted ? listed.filter(({ name }) => promoted.includes(name)) : listed;
 }
@@ -25,9 +28,7 @@ function volumesOfDefinition(site: Site, record: GuestMirror, { spec, volumes }:
   const copies = mirroredDisks(site, record).filter(({ role }) => role !== "Branch");
   const added = (spec.volumes ?? []).filter(
     ({ name, storageName, ifMissing }) =>
-      ifMissing !== "CreateEmpty" &&
-      !volumes.some((volume) => volume.name === name) &&
-      copies.some((copy) => copy.volume === name && copy.storageName === storageName),
+      ifMissing !== "CreateEmpty" && copies.some((copy) => copy.volume === name && copy.storageName === storageName),
   );
   return [...volumes, ...added.map(({ name, storageName, size }) => ({ name, storageName, size }))];
 }
@@ -40,7 +41,7 @@ function knownVolumes(site: Site, record: GuestMirror, guest: Guest | undefined)
   const { volumes = [], nodeNames: [node] = [], epoch } = record.status ?? {};
   const lists = [volumes, guest === undefined ? [] : volumesToSend(guest), volumesAtPeer(site, record)];
   const required = lists.find((list) => list.length > 0) ?? [];
-  const known = lists.flat().filter(({ name }, i, all) => all.findIndex((other) => other.name === name) === i);
+  const known = distinct(lists.flat());
   const onNode = mirroredDisks(site, record).filter(({ nodeName, role }) => nodeName === node && role === "Own");
   return known.flatMap((volume) => {
     const disks = onNode.filter((disk) => disk.volume === volume.name);
@@ -62,4 +63,9 @@ function volumesAtPeer(site: Site, record: GuestMirror): MirroredVolume[] {
     // The Promotion reports why the definition is not accepted.
     return [];
   }
+}
+
+/** The first volume of each name. */
+function distinct(volumes: readonly MirroredVolume[]): MirroredVolume[] {
+  return volumes.filter(({ name }, i) => volumes.findIndex((other) => other.name === name) === i);
 }

@@ -44,7 +44,8 @@ function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): Mi
   } catch (error) {
     if (isPlanned || (copied === undefined && guest === undefined)) throw error;
     const isCopiedRefused = refusal === undefined && phase === "Promoting" && peerStatus?.definition === undefined;
-    return requireCopied(record, definitionFrom(site, record, isCopiedRefused && guest ? undefined : copied));
+    const earlier = definitionFrom(site, record, isCopiedRefused && guest ? undefined : copied);
+    return requireCopied(record, withoutLaterVolumes(record, earlier));
   }
 }
 
@@ -74,6 +75,22 @@ function definitionFrom(site: Site, record: GuestMirror, text: string | undefine
   return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
 }
 
+/** Omits the volumes that were added after the run of the copy to promote. Their only copy was on a lost node. */
+function withoutLaterVolumes(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
+  const [{ role, snapshotName, volumeNames = [] } = {}, { vmid, promotedDataTime } = {}] = [
+    heldOf(record),
+    record.status,
+  ];
+  // Only a mirror's snapshot records how many volumes its run had. Otherwise a missing volume may be a lost one.
+  const isCopy = role === "Standby" || promotedDataTime !== undefined;
+  const isCompleteRun = isCopy && snapshotName?.startsWith(`quorate-${vmid}-mirror-`);
+  const later = definition.volumes.map(({ name }) => name).filter((name) => !volumeNames.includes(name));
+  if (!isCompleteRun || later.length === 0) return definition;
+  const isKept = ({ name }: { name: string }) => !later.includes(name);
+  const spec = { ...definition.spec, volumes: definition.spec.volumes?.filter(isKept) ?? [] };
+  return { ...definition, spec, volumes: definition.volumes.filter(isKept) };
+}
+
 /**
  * Returns `definition` if the node whose copy a promotion uses has all the volumes that it lists. Until there is such a
  * node, any one will do. Otherwise throws DataMissing, because the guest would start with empty disks in their place.
@@ -90,17 +107,13 @@ function requireCopied(record: GuestMirror, definition: MirroredDefinition): Mir
   );
 }
 
-/** The peer's latest guest definition (spec and settings) whose volumes are in every standby copy that is online. */
+/** The peer's latest guest definition (spec and settings) whose volumes are all in a standby copy at this site. */
 export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
-  const { peer, copiedDefinition: before, nodes = [], nodeNames = [] } = record.status ?? {};
+  const { peer, copiedDefinition: before } = record.status ?? {};
   if (peer?.definition === undefined || peer.definition === before) return before;
   try {
-    const { volumes } = requireCopied(record, definitionFrom(site, record, peer.definition));
-    // If the first node is lost while it forwards an added volume, a promotion uses another's copy of an earlier run.
-    const isForwarded = nodes
-      .filter(({ name, dataTime }) => dataTime !== undefined && nodeNames.includes(name) && site.alive.includes(name))
-      .every(({ volumeNames }) => volumes.every(({ name }) => volumeNames?.includes(name)));
-    return isForwarded || before === undefined ? peer.definition : before;
+    requireCopied(record, definitionFrom(site, record, peer.definition));
+    return peer.definition;
   } catch {
     return before;
   }

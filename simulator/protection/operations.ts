@@ -82,8 +82,9 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
       volumes.map((volume) => ({ ...volume, size: `${Number.parseInt(volume.size, 10) + 1}Mi` })),
     ),
   /** Removes the last volume, unless it is the only one. */
+  /** Removes the volume at `index`, by default the last. The first one stays. */
   "volume.remove": (op, world) =>
-    editVolumes(op, world, (volumes) => volumes.slice(0, Math.max(1, volumes.length - 1))),
+    editVolumes(op, world, (volumes) => volumes.filter((_, i) => i === 0 || i !== (op.index ?? volumes.length - 1))),
   /** Moves the volume `name`, or all volumes, to `storage`. */
   "volume.move": (op, world) =>
     editVolumes(op, world, (volumes, { status }) => {

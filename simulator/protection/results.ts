@@ -169,7 +169,9 @@ export class Results {
     this.#promised.set(guest, { ...restore, at: time.now });
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;
     // A volume that was added after these data may have no disk here: the guest may first have used it at the peer.
-    const volumes = guest.volumes.filter((id) => restore.record.volumes.includes(id.volume) || disks.at(node).find(id));
+    const local = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.volumes ?? [];
+    const required = [...restore.record.volumes, ...local.map((volume) => volume.name)];
+    const volumes = guest.volumes.filter((id) => required.includes(id.volume) || disks.at(node).find(id));
     if (disks.at(node).startable(volumes)?.content !== restore.record)
       this.#judge.check("status.restore-false", name, { node });
     // Data restored from a snapshot or backup must reach the guest's copies. Reuse the check that follows a stop.

@@ -60,8 +60,8 @@ const changeInTransit: Motif = (scene) => {
   const { random } = scene;
   const node = random.pick(["$receiver", "$receiver", ...STANDBY_ROLES.slice(1, 2)]);
   const lostAt = random.between(10, 50);
-  const changes = Array.from({ length: random.int(1, 2) }, (): Step => {
-    return [random.between(1, lostAt), { op: random.pick(["volume.add", "volume.add", "volume.remove"]) }];
+  const changes = Array.from({ length: random.int(1, 3) }, (): Step => {
+    return [random.between(1, lostAt), random.chance(0.6) ? { op: "volume.add" } : { op: "volume.remove", index: 1 }];
   });
   return [
     [0, { op: "transfer.link", node, seconds: random.between(3, 12) }],

@@ -30,6 +30,8 @@ export class MirrorRules {
   readonly #sites: Sites;
   /** By guest: the site that a user falsely confirmed as off. Cleared once one site is a standby again. */
   readonly #falselyConfirmed = new Map<string, World>();
+  /** The same, until all hosts of that site have been off together. After that, it must ask its peer before a start. */
+  readonly #unaware = new Map<string, World>();
   /** Guests being promoted without the old primary's cooperation, so that losing their last writes is expected. */
   readonly #seized = new Set<string>();
   /** By guest: the site that an unplanned Promotion allowed to start it without waiting for the peer's answer. */
@@ -56,7 +58,7 @@ export class MirrorRules {
    * that `cluster` was off. Losing the writes made at the other site is then expected.
    */
   isReleased(cluster: World, guest: string): boolean {
-    const isMisled = this.#falselyConfirmed.get(guest) === cluster && !waitsForPeer(this.#sites.record(cluster, guest));
+    const isMisled = this.#unaware.get(guest) === cluster;
     const isSuperseded = cluster.isAtPeer(guest) || (this.#lastPrimary.get(guest)?.cluster ?? cluster) !== cluster;
     return (isMisled || this.#released.get(guest) === cluster) && isSuperseded;
   }
@@ -83,9 +85,11 @@ export class MirrorRules {
           // In this unplanned promotion, the user confirmed that the other site is off, but it is only unreachable. If
           // it may still be the primary, do not count the guest running at both sites as Quorate's fault.
           if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
-            this.#falselyConfirmed.set(guest, sites.peerOf(cluster));
+            for (const marks of [this.#falselyConfirmed, this.#unaware]) marks.set(guest, sites.peerOf(cluster));
         }
     }
+    for (const [guest, { nodes }] of this.#unaware)
+      if (![...nodes.values()].some(({ power }) => power)) this.#unaware.delete(guest);
   }
 
   afterEvent(): void {
@@ -129,7 +133,7 @@ export class MirrorRules {
     if (isUnplanned && waitsForPeer(before) && !waitsForPeer(after)) this.#released.set(name, cluster);
     if (phase === before?.status?.phase && epoch === before?.status?.epoch) return;
     if (this.#released.get(name) === cluster) this.#released.delete(name);
-    if (phase === "Following") this.#falselyConfirmed.delete(name);
+    if (phase === "Following") for (const marks of [this.#falselyConfirmed, this.#unaware]) marks.delete(name);
     cluster.env("mirror.phase", { subject: name, role, phase, epoch });
     if (phase === "Active" && epoch > (this.#lastPrimary.get(name)?.epoch ?? 0))
       this.#lastPrimary.set(name, { cluster, epoch });
@@ -139,7 +143,11 @@ export class MirrorRules {
     if (phase !== "Active" || before?.status?.phase !== "Promoting" || guest === undefined) return;
     const holder = before.status.nodeNames?.[0] ?? node;
     if (holder === undefined) return;
-    const { content } = sites.disks.at(holder).startable(guest.volumes) ?? {};
+    // The promoted run may predate added volumes.
+    const pool = sites.disks.at(holder);
+    const inRun = guest.volumes[0] && pool.find(guest.volumes[0])?.content?.volumes;
+    const volumes = guest.volumes.filter((id) => !isUnplanned || inRun?.includes(id.volume) !== false);
+    const { content } = pool.startable(volumes) ?? {};
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
     const lacksBase = sharesSnapshot(sites, name) && !sharesSnapshot(sites, name, holder);

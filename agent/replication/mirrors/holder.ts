@@ -12,7 +12,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import { rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
 import { writeStatus } from "../../runtime/index.ts";
-import { type GuestVolume, ownerId, usableSet, volumeName } from "../../storage/drivers/index.ts";
+import { type GuestVolume, latestSet, ownerId, volumeName } from "../../storage/drivers/index.ts";
 import { epochOn, forward } from "../jobs/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { usedBy } from "./quota.ts";
@@ -273,7 +273,7 @@ export class Holder {
 
 function entryOf(name: string, held: readonly HeldData[], wanted: number): MirrorVolumes {
   const states = held.map(({ state }) => state);
-  const set = usableSet(states, wanted);
+  const set = latestSet(states, wanted);
   const used = held.filter(({ state }) => set?.volumes.includes(state) ?? true);
   if (used[0] === undefined) return { name };
   const role = used.every(isOwn) ? "Primary" : used.some(isOwn) ? undefined : "Standby";

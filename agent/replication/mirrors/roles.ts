@@ -5,6 +5,7 @@ import { journalFile, readJournal } from "../../protection/snapshots/index.ts";
 import {
   type GuestVolume,
   inspectVolumes,
+  latestSet,
   ownerId,
   snapshotName,
   usableSet,
@@ -106,7 +107,7 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
   for (const volume of volumes) await driverOf(parts, volume).replication.finishRecoveryPoint(volume);
   const found = await heldOf(volumes, parts);
-  const set = usableSet(
+  const set = latestSet(
     found.map(({ state }) => state),
     volumes.length,
   );

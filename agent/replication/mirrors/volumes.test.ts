@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { usableSet, type VolumeState } from "../../storage/drivers/index.ts";
+import { latestSet, type VolumeState } from "../../storage/drivers/index.ts";
 
 /** @param runs by the name of a snapshot: how many volumes its run had */
 function copy(volume: string, runs: Record<string, number>): VolumeState {
@@ -12,7 +12,7 @@ function copy(volume: string, runs: Record<string, number>): VolumeState {
 }
 
 function usable(wanted: number, ...copies: VolumeState[]): string | undefined {
-  const set = usableSet(copies, wanted);
+  const set = latestSet(copies, wanted);
   return set && [set.name, ...set.volumes.map(({ id }) => id.volume)].join(" ");
 }
 
@@ -31,4 +31,9 @@ it("a volume that was added counts from the first run that completed with it", (
 
 it("a copy stays usable when a volume is taken from the guest", () => {
   assert.equal(usable(1, copy("root", { a: 2 })), "a root");
+});
+
+it("the newest run counts, although an earlier one had more volumes", () => {
+  const removed = ["data", "logs"].map((volume) => copy(volume, { a: 3 }));
+  assert.equal(usable(4, copy("root", { a: 3, b: 2 }), copy("new", { b: 2 }), ...removed), "b root new");
 });

@@ -18,9 +18,9 @@ export function usableSet(states: readonly VolumeState[], wanted: number): Whole
   return wholeSets(states, wanted).sort((a, b) => b.volumes.length - a.volumes.length)[0];
 }
 
-/** The newest snapshot that arrived for every volume sent with it. For callers that lack the guest's volume count. */
-export function latestSet(states: readonly VolumeState[]): WholeSet | undefined {
-  const sets = wholeSets(states, states.length);
+/** The newest snapshot that arrived for every volume sent with it, even if an earlier run had more volumes. */
+export function latestSet(states: readonly VolumeState[], wanted = states.length): WholeSet | undefined {
+  const sets = wholeSets(states, wanted);
   // Clocks can step back, so compare snapshots by their order on a common volume. Creation times are the fallback.
   const isSuperseded = ({ name, volumes }: WholeSet) =>
     volumes.some(
