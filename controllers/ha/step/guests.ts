@@ -39,6 +39,10 @@ const MOVING: readonly Rule[] = [fenceWithNode, waitForNode, waitUntilItLeft, on
 const stopInsteadOfMove: Rule = (guest, world) =>
   world.policy.movesLiveOnlyWhatRuns ? stopUnwanted(guest) : undefined;
 
+/** Does the same for a relocation, which can copy disks for hours before it stops the guest. */
+const stopInsteadOfCopy: Rule = (guest, world) =>
+  guest.view.running && guest.view.runsOn?.includes(guest.record.node) ? stopInsteadOfMove(guest, world) : undefined;
+
 const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   RequestStart: [waitWhileElsewhere, avoidOutdatedData, startWhereLoadIsLow, startApart, start],
   RequestStartBalance: MOVING,
@@ -73,7 +77,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   Recovery: [recover],
   Freeze: [fenceWhenKnownOff, thaw],
   Migrate: [fenceWithNode, waitForNode, stopInsteadOfMove, waitUntilItLeft, onAnswer(moveEnded)],
-  Relocate: MOVING,
+  Relocate: [...MOVING, stopInsteadOfCopy],
   Error: [leaveErrorWhenDisabled],
   Ignored: [],
 };
