@@ -120,10 +120,23 @@ export function isUnguarded({ subject, details, world, health }: Case): boolean 
   return world.nodes.get(nodeName)?.power === false && !isAnswered && isUnconfirmed(subject);
 }
 
-export function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: readonly Op[]): boolean {
+/** Whether the host was fenced in its current boot. */
+export function wasFenced(node: string, { nodes, recorder }: Stage): boolean {
+  const poweredAt = nodes.get(node)?.poweredAt ?? 0;
+  return recorder.events.some(
+    ({ kind, subject, t }) => kind === "fence.acknowledged" && subject === node && t * 1000 > poweredAt,
+  );
+}
+
+export function hasOutlivedFence(node: string, { world, ops, health }: Case): boolean {
+  const { api, nodes, clock, time } = world;
   const host = nodes.get(node);
   const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) });
-  if (!host?.device.brokeInThisBoot || (lease && leaseHolder(lease) === `${node}/${host.bootId}`)) return false;
+  if (!host?.device.brokeInThisBoot) return false;
+  // An etcd restore brings back the Lease as it was before the fence.
+  const isRestored = clock.wallMs() - Date.parse(lease?.spec?.renewTime ?? "") > time.now - health.restoredAt;
+  const holdsLease = lease !== undefined && leaseHolder(lease) === `${node}/${host.bootId}`;
+  if (holdsLease && !(isRestored && wasFenced(node, world))) return false;
   let [isBroken, needsDevice] = [false, false];
   return ops.some((op) => {
     if (op.node === node && op.op === "watchdog.break") isBroken = true;

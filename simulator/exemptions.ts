@@ -23,6 +23,7 @@ import {
   lacksReturnedVolume,
   missedShutdown,
   waitsInStartOrder,
+  wasFenced,
   wasReportedTwice,
   wasWrittenUntilReset,
 } from "./exemption-causes.ts";
@@ -136,8 +137,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "its host was fenced by timeout, and the watchdog did not fire",
     see: "concepts/fencing.md#assumptions",
     isHarmful: true,
-    applies: ({ subject, details, world, ops }) =>
-      [...world.guests.nodesOf(subject), String(details.node)].some((node) => hasOutlivedFence(node, world, ops)),
+    applies: (failure) => {
+      const { subject, details, world } = failure;
+      return [...world.guests.nodesOf(subject), String(details.node)].some((node) => hasOutlivedFence(node, failure));
+    },
   },
   "error-after-double-run": {
     rules: /^guest\.in-error/,
@@ -157,14 +160,9 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "the proof that its host is off needs the vote of a fenced host whose watchdog did not fire",
     see: "concepts/fencing.md#assumptions",
     applies: (failure) => {
-      const { details, world, ops } = failure;
+      const { details, world } = failure;
       const members = world.names.filter((name) => world.isMember(name));
-      const wasFenced = (node: string) =>
-        world.recorder.events.some(
-          ({ kind, subject, t }) =>
-            kind === "fence.acknowledged" && subject === node && t * 1000 > (world.nodes.get(node)?.poweredAt ?? 0),
-        );
-      const witnesses = members.filter((name) => !(hasOutlivedFence(name, world, ops) && wasFenced(name)));
+      const witnesses = members.filter((name) => !(hasOutlivedFence(name, failure) && wasFenced(name, world)));
       const areTooFew = world.corosync.isMajority(members, members) && !world.corosync.isMajority(witnesses, members);
       return details.unfenced !== undefined && areTooFew && !hasOtherProof(failure);
     },

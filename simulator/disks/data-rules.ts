@@ -377,7 +377,7 @@ export class DataRules implements DiskObserver {
       const hasJob = jobs.some(
         ({ spec, status }) => spec.guestName === guest.name && status?.targetNodeName === target,
       );
-      if (!hasJob) continue;
+      if (!hasJob || !this.#world.isMember(target)) continue;
       const has = disks.at(target).startable(guest.volumes)?.content;
       const shown = {
         node,
