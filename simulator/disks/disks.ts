@@ -391,17 +391,20 @@ export class Disks {
 
   #write(guest: Writer, node: string): void {
     const { guests, time } = this.#parts;
-    const { mirrors, stillUntil = 0 } = this.openOn(guest.name, node) ?? {};
+    const { mirrors, storages, stillUntil = 0 } = this.openOn(guest.name, node) ?? {};
     if (this.pool(node).state !== "Available" || guests.hangs(guest.name, node) || time.now < stillUntil) return;
     if (this.sync.blocks(guest.name, node)) return;
     const opened = this.opened(guest.name, node);
-    const volumes = guest.volumes.flatMap((id) => opened.find(id) ?? []);
-    const areOwn = volumes.length === guest.volumes.length && volumes.every(({ replicaOf }) => replicaOf === undefined);
+    // A process at a former primary lacks the volumes that the guest first attached at the peer.
+    const isSuperseded = this.observer?.isSuperseded?.(guest, node) === true;
+    const attached = guest.volumes.filter(({ volume }) => !isSuperseded || storages?.has(volume) !== false);
+    const volumes = attached.flatMap((id) => opened.find(id) ?? []);
+    const areOwn = volumes.length === attached.length && volumes.every(({ replicaOf }) => replicaOf === undefined);
     if (!areOwn || !isOneMoment(volumes)) this.observer?.lacksDisks(guest, node);
     const record = this.#next(
       guest,
       volumes[0]?.content,
-      guest.volumes.map(({ volume }) => volume),
+      attached.map(({ volume }) => volume),
     );
     guest.newest = record;
     for (const volume of volumes) volume.content = after(volume.content, record);
