@@ -12,6 +12,7 @@ import {
 import { LEASES, leaseHolder } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
+import { START_MS } from "./host/guest-units.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -118,6 +119,20 @@ export function isUnguarded({ subject, details, world, health }: Case): boolean 
   const { nodeName = "", command, result } = statusOf(subject) ?? {};
   const isAnswered = result !== undefined && result.uid === command?.uid;
   return world.nodes.get(nodeName)?.power === false && !isAnswered && isUnconfirmed(subject);
+}
+
+/** Whether a failover chose this node's data while their newer holder was away, and a reboot interrupted that start. */
+export function resumesFailover({ subject, details, world: { recorder, nodes, time }, health }: Case): boolean {
+  const [node, events] = [String(details.node), recorder.events.filter((event) => event.subject === subject)];
+  // The last of these is the start that is being judged.
+  const previous = events.filter(({ kind }) => /^(service\.recover|data\.(start|resume))$/.test(kind)).at(-2);
+  if (previous?.kind !== "service.recover" || previous.target !== node) return false;
+  const [chosenAt, bootedAt] = [previous.t * 1000, nodes.get(node)?.poweredAt ?? 0];
+  // The agent can see the command before the CRM has logged its decision.
+  const hasBegun = events.some(
+    ({ kind, at, t }) => kind === "start.begin" && at === node && t * 1000 > chosenAt - START_MS && t * 1000 < bootedAt,
+  );
+  return hasBegun && bootedAt > chosenAt && !health.isKnown(String(details.holder), time.now - chosenAt);
 }
 
 /** Whether the host was fenced in its current boot. */

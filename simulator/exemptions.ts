@@ -22,6 +22,7 @@ import {
   KNOWN_MS,
   lacksReturnedVolume,
   missedShutdown,
+  resumesFailover,
   waitsInStartOrder,
   wasFenced,
   wasReportedTwice,
@@ -204,6 +205,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: ({ details: { holder }, health }) =>
       !health.isKnown(String(holder), KNOWN_MS) || health.hasStaleView(KNOWN_MS),
+  },
+  "failover-interrupted": {
+    rules: /^data\.not-newest/,
+    because: "a failover had begun to start it from these data, and its host went down before the first write",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
+    applies: resumesFailover,
   },
   "status-replaced": {
     rules: /^data\.loss-not-shown/,
