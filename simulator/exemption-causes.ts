@@ -12,7 +12,6 @@ import {
 import { LEASES, leaseHolder } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
-import { START_MS } from "./host/guest-units.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -121,18 +120,16 @@ export function isUnguarded({ subject, details, world, health }: Case): boolean 
   return world.nodes.get(nodeName)?.power === false && !isAnswered && isUnconfirmed(subject);
 }
 
-/** Whether a failover chose this node's data while their newer holder was away, and a reboot interrupted that start. */
-export function resumesFailover({ subject, details, world: { recorder, nodes, time }, health }: Case): boolean {
-  const [node, events] = [String(details.node), recorder.events.filter((event) => event.subject === subject)];
-  // The last of these is the start that is being judged.
-  const previous = events.filter(({ kind }) => /^(service\.recover|data\.(start|resume))$/.test(kind)).at(-2);
-  if (previous?.kind !== "service.recover" || previous.target !== node) return false;
-  const [chosenAt, bootedAt] = [previous.t * 1000, nodes.get(node)?.poweredAt ?? 0];
-  // The agent can see the command before the CRM has logged its decision.
-  const hasBegun = events.some(
-    ({ kind, at, t }) => kind === "start.begin" && at === node && t * 1000 > chosenAt - START_MS && t * 1000 < bootedAt,
-  );
-  return hasBegun && bootedAt > chosenAt && !health.isKnown(String(details.holder), time.now - chosenAt);
+/** When a failover chose this node's data, if a reboot interrupted that start and none has succeeded until this one. */
+export function interruptedFailoverAt({ subject, details, world: { recorder, nodes } }: Case): number | undefined {
+  const [node, all] = [String(details.node), recorder.events.filter((event) => event.subject === subject)];
+  const bootedAt = (nodes.get(node)?.poweredAt ?? 0) / 1000;
+  // The last run is the one that is being judged.
+  const since = all.filter(({ kind }) => kind === "data.start" || kind === "data.resume").at(-2)?.t ?? 0;
+  const events = all.filter(({ t }) => since < t && t < bootedAt);
+  const failover = events.findLast(({ kind }) => kind === "service.recover");
+  const hasBegun = events.some(({ kind, at }) => kind === "start.begin" && at === node);
+  return failover?.target === node && hasBegun ? failover.t * 1000 : undefined;
 }
 
 /** Whether the host was fenced in its current boot. */

@@ -16,13 +16,13 @@ import {
   GRACE_MS,
   hasOtherProof,
   hasOutlivedFence,
+  interruptedFailoverAt,
   isAmbiguous,
   isSlowerTarget,
   isUnguarded,
   KNOWN_MS,
   lacksReturnedVolume,
   missedShutdown,
-  resumesFailover,
   waitsInStartOrder,
   wasFenced,
   wasReportedTwice,
@@ -210,13 +210,17 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.not-newest/,
     because: "a failover had begun to start it from these data, and its host went down before the first write",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: resumesFailover,
+    applies: (failure) => {
+      const [chosenAt, { details, health, world }] = [interruptedFailoverAt(failure), failure];
+      return chosenAt !== undefined && !health.isKnown(String(details.holder), world.time.now - chosenAt);
+    },
   },
   "status-replaced": {
     rules: /^data\.loss-not-shown/,
     because: "another failover followed, or the status was deleted, before the loss could be recorded",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: ({ details }) => details.isReplaced === true,
+    applies: (failure) =>
+      failure.details.isReplaced === true || (interruptedFailoverAt(failure) ?? Infinity) < failure.health.restoredAt,
   },
   "target-pool-failed": {
     rules: /^data\.move-loses/,

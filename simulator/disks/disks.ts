@@ -391,13 +391,14 @@ export class Disks {
 
   #write(guest: Writer, node: string): void {
     const { guests, time } = this.#parts;
-    const { mirrors, storages, stillUntil = 0 } = this.openOn(guest.name, node) ?? {};
+    const { mirrors, stillUntil = 0 } = this.openOn(guest.name, node) ?? {};
     if (this.pool(node).state !== "Available" || guests.hangs(guest.name, node) || time.now < stillUntil) return;
     if (this.sync.blocks(guest.name, node)) return;
     const opened = this.opened(guest.name, node);
     // A process at a former primary lacks the volumes that the guest first attached at the peer.
-    const isSuperseded = this.observer?.isSuperseded?.(guest, node) === true;
-    const attached = guest.volumes.filter(({ volume }) => !isSuperseded || storages?.has(volume) !== false);
+    const { storages } = this.#open.get(`${guest.name}@${node}`) ?? {};
+    const mayRunTwice = this.#diverged.has(guest) || this.observer?.isSuperseded?.(guest, node) === true;
+    const attached = guest.volumes.filter(({ volume }) => !mayRunTwice || storages?.has(volume) !== false);
     const volumes = attached.flatMap((id) => opened.find(id) ?? []);
     const areOwn = volumes.length === attached.length && volumes.every(({ replicaOf }) => replicaOf === undefined);
     if (!areOwn || !isOneMoment(volumes)) this.observer?.lacksDisks(guest, node);
