@@ -168,14 +168,17 @@ function correctNodes(world: Stage): void {
   const messages = [STORE_WENT_BACK, "ConfigInSync"].map((type) => findCondition(cluster, type)?.message ?? "");
   const hadOverride = world.scenario.batches.some(({ ops }) => ops.some((op) => op.expected_votes !== undefined));
   const mayHaveJoined = hadOverride || world.recorder.events.some(({ kind }) => kind === "config.erased");
+  const asks = (name: string, remedy: string) =>
+    messages.some((text) => text.includes(`node ${name} `) && text.includes(remedy));
+  // The condition names one node at a time, and a scenario has only a few repairs.
+  const hostless = Object.keys(world.scenario.nodes).filter((name) => !world.scenario.nodes[name]?.joined);
+  const removesHostless = mayHaveJoined && hostless.some((name) => asks(name, "delete its ClusterNode"));
   for (const { type, object } of declaredObjects(world.scenario)) {
     if (type.kind !== "ClusterNode") continue;
     const { name } = object.metadata;
     const isErased = world.scenario.nodes[name]?.joined && !world.api.peek(type, object.metadata);
-    const asks = (remedy: string) => messages.some((text) => text.includes(`node ${name} `) && text.includes(remedy));
-    if (isErased && asks("apply its ClusterNode")) create(world, type, object);
-    if (asks("delete its ClusterNode") && mayHaveJoined && !world.scenario.nodes[name]?.joined)
-      remove(world, type, name);
+    if (isErased && asks(name, "apply its ClusterNode")) create(world, type, object);
+    if (removesHostless && hostless.includes(name) && world.api.peek(type, object.metadata)) remove(world, type, name);
   }
 }
 
