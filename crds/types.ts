@@ -8537,6 +8537,10 @@ export interface MirrorVolumes {
    */
   run?: number;
   /**
+   * How many volumes the mirror's run of `snapshotName` had. Absent for other snapshots.
+   */
+  volumeCount?: number;
+  /**
    * The volumes that are complete.
    */
   volumeNames?: string[];

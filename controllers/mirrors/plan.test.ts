@@ -528,13 +528,13 @@ describe("a Promotion", () => {
 
   it("omits a volume that the copy lacks only if a complete run of the mirror predates it", () => {
     const two = { volumes: [ROOT, { ...ROOT, name: "data" }] };
-    const promoted = (snapshotName) => {
-      const held = { vmid: 100, nodes: [{ ...nodes[0], snapshotName }], copiedDefinition: definitionOf(guest(two)) };
+    const promoted = (volumeCount) => {
+      const held = { vmid: 100, nodes: [{ ...nodes[0], volumeCount }], copiedDefinition: definitionOf(guest(two)) };
       const { entry, promotionRequest } = waiting(copy(two, held));
       return promotionRequest?.definition.spec.volumes.map(({ name }) => name) ?? entry.reason;
     };
-    assert.deepEqual(promoted("quorate-100-mirror-20260101T120000Z"), ["root"]);
-    assert.equal(promoted("quorate-100-1-20260101T120000Z"), "DataMissing");
+    assert.deepEqual(promoted(1), ["root"]);
+    assert.deepEqual([promoted(2), promoted(undefined)], ["DataMissing", "DataMissing"]);
   });
 
   it("lists an added volume whose first copy arrived before the standby refused the guest", () => {

@@ -23,6 +23,28 @@ export function promotedVolumes(
   return promoted ? listed.filter(({ name }) => promoted.includes(name)) : listed;
 }
 
+/**
+ * Gives `definition` the volumes of the run that is promoted. Definitions arrive apart from the data, so that run may
+ * predate one of its volumes, or have one that only the `latest` definition describes.
+ */
+export function withVolumesOfRun(
+  record: GuestMirror,
+  definition: MirroredDefinition,
+  latest = definition,
+): MirroredDefinition {
+  const { volumeNames = [], volumeCount = Infinity } = heldOf(record) ?? {};
+  // Unless the run is known to be complete, a missing volume may be a lost one.
+  if (volumeNames.length < volumeCount) return definition;
+  const isInRun = ({ name }: { name: string }) => volumeNames.includes(name);
+  const isMirrored = ({ name }: { name: string }) => definition.volumes.some((volume) => volume.name === name);
+  const kept = definition.spec.volumes?.filter((volume) => isInRun(volume) || !isMirrored(volume)) ?? [];
+  return {
+    ...definition,
+    spec: { ...definition.spec, volumes: distinct([...kept, ...(latest.spec.volumes?.filter(isInRun) ?? [])]) },
+    volumes: distinct([...definition.volumes, ...latest.volumes].filter(isInRun)),
+  };
+}
+
 /** A definition's mirrored volumes, and those of its spec that had no disk yet and have been received since. */
 function volumesOfDefinition(site: Site, record: GuestMirror, { spec, volumes }: MirroredDefinition): MirroredVolume[] {
   const copies = mirroredDisks(site, record).filter(({ role }) => role !== "Branch");
@@ -66,6 +88,6 @@ function volumesAtPeer(site: Site, record: GuestMirror): MirroredVolume[] {
 }
 
 /** The first volume of each name. */
-function distinct(volumes: readonly MirroredVolume[]): MirroredVolume[] {
+function distinct<T extends { readonly name: string }>(volumes: readonly T[]): T[] {
   return volumes.filter(({ name }, i) => volumes.findIndex((other) => other.name === name) === i);
 }

@@ -21,6 +21,7 @@ import { create, patch, type Write } from "../../lib/kube/index.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
+import { withVolumesOfRun } from "./promoted-volumes.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 /**
@@ -36,16 +37,20 @@ function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): Mi
       "NameTaken",
       `another Guest here has the name "${metadata.name}"; it is left as it is, and must be deleted first`,
     );
+  let latest: MirroredDefinition | undefined;
   try {
     if (refusal !== undefined) throw new QuorateError("NotAccepted", refusal);
     // The peer may have lost its GuestMirror after it released the guest.
-    const latest = definitionFrom(site, record, peerStatus?.definition ?? (phase === "Promoting" ? copied : undefined));
+    latest = definitionFrom(site, record, peerStatus?.definition ?? (phase === "Promoting" ? copied : undefined));
     return isPlanned ? latest : requireCopied(record, latest);
   } catch (error) {
-    if (isPlanned || (copied === undefined && guest === undefined)) throw error;
+    if (isPlanned) throw error;
     const isCopiedRefused = refusal === undefined && phase === "Promoting" && peerStatus?.definition === undefined;
-    const earlier = definitionFrom(site, record, isCopiedRefused && guest ? undefined : copied);
-    return requireCopied(record, withoutLaterVolumes(record, earlier));
+    if (guest !== undefined && (copied === undefined || isCopiedRefused))
+      return requireCopied(record, definitionFrom(site, record, undefined));
+    const earlier = copied === undefined ? latest : definitionFrom(site, record, copied);
+    if (earlier === undefined) throw error;
+    return requireCopied(record, withVolumesOfRun(record, earlier, latest));
   }
 }
 
@@ -73,22 +78,6 @@ function definitionFrom(site: Site, record: GuestMirror, text: string | undefine
     );
   const definition = accepted(text, peer, guest?.spec);
   return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
-}
-
-/** Omits the volumes that were added after the run of the copy to promote. Their only copy was on a lost node. */
-function withoutLaterVolumes(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
-  const [{ role, snapshotName, volumeNames = [] } = {}, { vmid, promotedDataTime } = {}] = [
-    heldOf(record),
-    record.status,
-  ];
-  // Only a mirror's snapshot records how many volumes its run had. Otherwise a missing volume may be a lost one.
-  const isCopy = role === "Standby" || promotedDataTime !== undefined;
-  const isCompleteRun = isCopy && snapshotName?.startsWith(`quorate-${vmid}-mirror-`);
-  const later = definition.volumes.map(({ name }) => name).filter((name) => !volumeNames.includes(name));
-  if (!isCompleteRun || later.length === 0) return definition;
-  const isKept = ({ name }: { name: string }) => !later.includes(name);
-  const spec = { ...definition.spec, volumes: definition.spec.volumes?.filter(isKept) ?? [] };
-  return { ...definition, spec, volumes: definition.volumes.filter(isKept) };
 }
 
 /**

@@ -81,7 +81,6 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
     editVolumes(op, world, (volumes) =>
       volumes.map((volume) => ({ ...volume, size: `${Number.parseInt(volume.size, 10) + 1}Mi` })),
     ),
-  /** Removes the last volume, unless it is the only one. */
   /** Removes the volume at `index`, by default the last. The first one stays. */
   "volume.remove": (op, world) =>
     editVolumes(op, world, (volumes) => volumes.filter((_, i) => i === 0 || i !== (op.index ?? volumes.length - 1))),

@@ -10,6 +10,7 @@ import {
   CLUSTERS,
   findCondition,
   GUEST_MIRRORS,
+  GUESTS,
   type GuestMirror,
   HA_RESOURCES,
   RESTORES,
@@ -148,6 +149,9 @@ export class MirrorRules {
     const inRun = guest.volumes[0] && pool.find(guest.volumes[0])?.content?.volumes;
     const volumes = guest.volumes.filter((id) => !isUnplanned || inRun?.includes(id.volume) !== false);
     const { content } = pool.startable(volumes) ?? {};
+    const declared = cluster.api.peek(GUESTS, after.metadata)?.spec.volumes?.map((volume) => volume.name);
+    const dropped = inRun?.filter((volume) => !guest.removed.has(volume) && declared?.includes(volume) === false) ?? [];
+    cluster.judge.check("data.wrong-disks", name, dropped.length > 0 && { node: holder, dropped });
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
     const lacksBase = sharesSnapshot(sites, name) && !sharesSnapshot(sites, name, holder);

@@ -285,6 +285,8 @@ function entryOf(name: string, held: readonly HeldData[], wanted: number): Mirro
     ...times.map(({ stamp, createdAt }) => (stamp ? Date.parse(stamp.dataTime) : createdAt * 1000)),
   );
   const { sourceDataTime } = times.find(({ stamp }) => Date.parse(stamp?.dataTime ?? "") === dataMs)?.stamp ?? {};
+  const mirrorJob = ownerId(used[0].volume.vmid, "mirror");
+  const volumeCount = times.find(({ job, stamp }) => job === mirrorJob && stamp)?.stamp?.volumes;
   const runs = states.flatMap((state) => [state, ...state.versions.slice(-1)]).map(({ stamp }) => stamp?.run ?? 0);
   return {
     name,
@@ -293,6 +295,7 @@ function entryOf(name: string, held: readonly HeldData[], wanted: number): Mirro
     ...(snapshotName !== undefined && { snapshotName, dataTime: rfc3339(dataMs) }),
     ...(sourceDataTime !== undefined && { sourceDataTime }),
     run: Math.max(...runs),
+    ...(volumeCount !== undefined && { volumeCount }),
     volumeNames: held
       .filter((one) => isOwn(one) || set?.volumes.includes(one.state))
       .map(({ volume }) => volume.volume),

@@ -655,6 +655,10 @@ spec:
                         type: integer
                         format: int64
                         description: The highest run of the guest that they record.
+                      volumeCount:
+                        type: integer
+                        format: int32
+                        description: How many volumes the mirror's run of `snapshotName` had. Absent for other snapshots.
                       volumeNames:
                         type: array
                         maxItems: 64
