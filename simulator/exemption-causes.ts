@@ -12,6 +12,8 @@ import {
 import { LEASES, leaseHolder } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
+import { START_MS } from "./host/guest-units.ts";
+import type { SimEvent } from "./recorder.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -120,16 +122,18 @@ export function isUnguarded({ subject, details, world, health }: Case): boolean 
   return world.nodes.get(nodeName)?.power === false && !isAnswered && isUnconfirmed(subject);
 }
 
-/** When a failover chose this node's data, if a reboot interrupted that start and none has succeeded until this one. */
-export function interruptedFailoverAt({ subject, details, world: { recorder, nodes } }: Case): number | undefined {
+/** The failover to this node, if a reboot interrupted its start and no start has succeeded until this one. */
+export function interruptedFailover({ subject, details, world: { recorder, nodes } }: Case): SimEvent | undefined {
   const [node, all] = [String(details.node), recorder.events.filter((event) => event.subject === subject)];
   const bootedAt = (nodes.get(node)?.poweredAt ?? 0) / 1000;
   // The last run is the one that is being judged.
   const since = all.filter(({ kind }) => kind === "data.start" || kind === "data.resume").at(-2)?.t ?? 0;
   const events = all.filter(({ t }) => since < t && t < bootedAt);
   const failover = events.findLast(({ kind }) => kind === "service.recover");
-  const hasBegun = events.some(({ kind, at }) => kind === "start.begin" && at === node);
-  return failover?.target === node && hasBegun ? failover.t * 1000 : undefined;
+  if (failover?.target !== node) return undefined;
+  // The agent can see the command before the CRM has logged its decision.
+  const step = events.findLast(({ kind, at }) => kind.startsWith("start.") && at === node);
+  return step?.kind === "start.begin" && (failover.t - step.t) * 1000 < START_MS ? failover : undefined;
 }
 
 /** Whether the host was fenced in its current boot. */

@@ -16,7 +16,7 @@ import {
   GRACE_MS,
   hasOtherProof,
   hasOutlivedFence,
-  interruptedFailoverAt,
+  interruptedFailover,
   isAmbiguous,
   isSlowerTarget,
   isUnguarded,
@@ -210,17 +210,17 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.not-newest/,
     because: "a failover had begun to start it from these data, and its host went down before the first write",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: (failure) => {
-      const [chosenAt, { details, health, world }] = [interruptedFailoverAt(failure), failure];
-      return chosenAt !== undefined && !health.isKnown(String(details.holder), world.time.now - chosenAt);
-    },
+    applies: (failure) => interruptedFailover(failure)?.node === String(failure.details.holder),
   },
   "status-replaced": {
     rules: /^data\.loss-not-shown/,
     because: "another failover followed, or the status was deleted, before the loss could be recorded",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: (failure) =>
-      failure.details.isReplaced === true || (interruptedFailoverAt(failure) ?? Infinity) < failure.health.restoredAt,
+    applies: (failure) => {
+      const failoverAt = (interruptedFailover(failure)?.t ?? Number.NaN) * 1000;
+      const { restoredTo, restoredAt } = failure.health;
+      return failure.details.isReplaced === true || (restoredTo < failoverAt && failoverAt < restoredAt);
+    },
   },
   "target-pool-failed": {
     rules: /^data\.move-loses/,

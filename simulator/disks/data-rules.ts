@@ -377,7 +377,8 @@ export class DataRules implements DiskObserver {
       const hasJob = jobs.some(
         ({ spec, status }) => spec.guestName === guest.name && status?.targetNodeName === target,
       );
-      if (!hasJob || !this.#world.isMember(target)) continue;
+      const isRemoved = this.#world.corosync.loaded(node)?.config.nodes.every(({ name }) => name !== target);
+      if (!hasJob || isRemoved) continue;
       const has = disks.at(target).startable(guest.volumes)?.content;
       const shown = {
         node,

@@ -16,6 +16,8 @@ import { LEASES } from "../../lib/kube/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
+import type { SimEvent } from "../recorder.ts";
+import type { Op } from "../scenario.ts";
 import type { Stage } from "../stage.ts";
 
 /** The time allowed after an etcd restore for an agent to report its state, and for the controllers to read it. */
@@ -46,6 +48,8 @@ export class Health {
   readonly erasedMirrors = new Set<string>();
   /** When etcd was last restored, in virtual milliseconds. */
   restoredAt = -Infinity;
+  /** When the backup was taken that was restored last. */
+  restoredTo = -Infinity;
   /** The vmids of the users' Guests that existed before a restore of etcd, and have not since. */
   readonly erasedVmids = new Set<number | undefined>();
 
@@ -184,6 +188,8 @@ export class Health {
     for (const { metadata, status } of this.#world.api.all(GUESTS))
       if (metadata.labels?.[DRILL_LABEL] === undefined) this.erasedVmids.add(status?.vmid);
     this.restoredAt = this.#world.time.now;
+    const isBackup = ({ kind, cmd }: SimEvent) => kind === "inject" && (cmd as Op).op === "store.backup";
+    this.restoredTo = (this.#world.recorder.events.findLast(isBackup)?.t ?? 0) * 1000;
     this.guards.clear();
     this.#witnessed.clear();
     for (const node of this.#joined) this.#unreported.add(node);
