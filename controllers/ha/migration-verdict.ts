@@ -266,7 +266,9 @@ export function arrivedWithoutHa(
   if (state === "Running" && lastNodeName === target && migration.status?.mode !== "Live")
     return { state: "Succeeded", reason: "Arrived", message: `"${guest}" runs on ${target}` };
   const hasFailed = commandResult?.nodeName === target && commandResult.outcome !== "Ok";
-  if (record.state !== "Stopped" || migrationUid !== uidOf(migration) || !hasFailed) return atTarget(migration, record);
+  // A guest that moved live ran on the source, so a result from the target cannot be an earlier one.
+  const isCurrent = migrationUid === uidOf(migration) || migration.status?.mode === "Live";
+  if (record.state !== "Stopped" || !isCurrent || !hasFailed) return atTarget(migration, record);
   return failed("StartFailed", `"${guest}" belongs to ${target} now, and did not start: ${commandResult.message}`);
 }
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CLUSTERS, findCondition, GUESTS, GUESTS_ANNOTATION, HA_RESOURCES, MIGRATIONS } from "../../crds/index.ts";
-import { atTarget, verdictOf } from "./migration-verdict.ts";
+import { arrivedWithoutHa, atTarget, verdictOf } from "./migration-verdict.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 
 /** Three nodes, and web on n1, where it runs. */
@@ -342,4 +342,15 @@ it("a Migration fails after three minutes in Recovery, whether or not it has beg
     const stateAt = (wallMs) => verdictOf(migration, migration, { objects, state, refused: [], wallMs }).state;
     assert.deepEqual([stateAt(180_000), stateAt(181_000)], [begun, "Failed"]);
   }
+});
+
+it("a live Migration fails if its guest without HA does not run on the target", () => {
+  const commandResult = { nodeName: "n2", outcome: "WrongData", message: "its storage fails" };
+  const objects = { guests: [{ metadata: { name: "web" }, status: { commandResult } }] };
+  const reasonFor = (mode) => {
+    const migration = { metadata: { name: "m" }, spec: { guestName: "web", targetNodeName: "n2" }, status: { mode } };
+    return arrivedWithoutHa(migration, { state: "Stopped", node: "n2", withoutHa: true }, objects).reason;
+  };
+  // A stopped guest can be relocated to a node on which an earlier start failed.
+  assert.deepEqual([reasonFor("Live"), reasonFor("Relocate")], ["StartFailed", "Arrived"]);
 });
