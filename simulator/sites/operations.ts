@@ -7,7 +7,7 @@ import { type Cast, castOf, STANDBY_ROLES } from "../roles.ts";
 import type { Op } from "../scenario.ts";
 import type { World } from "../world.ts";
 import { createMirror, homeOf } from "./objects.ts";
-import { mirroredGuests, openPromotions, type Sites, sharesSnapshot, siteName } from "./sites.ts";
+import { boundNode, mirroredGuests, openPromotions, type Sites, sharesSnapshot, siteName } from "./sites.ts";
 
 type Operation = (op: Op, cluster: World, sites: Sites) => void;
 
@@ -170,9 +170,11 @@ function hasLostMirror(sites: Sites, name: string): boolean {
   );
 }
 
-/** Whether a user must restart a guest with `runStrategy: Manual`, because it has failed or a host has rebooted. */
-function needsStart({ scenario, guests, nodes, judge }: World, guest: string): boolean {
+/** Whether a user must restart a guest with `runStrategy: Manual`, because it or its pool has failed, or a host rebooted. */
+function needsStart(cluster: World, guest: string): boolean {
+  const { scenario, guests, nodes, judge } = cluster;
   if (scenario.services[guest]?.run_strategy !== "Manual" || guests.nodesOf(guest).length > 0) return false;
   const hasFailed = judge.ops.some(({ op, service }) => service === guest && /^guest\.(kill|panic)/.test(op));
-  return hasFailed || guests.failing.has(guest) || [...nodes.values()].some(({ boots }) => boots > 1);
+  const lostPool = judge.ops.some(({ op, node }) => op === "pool.lose" && node === boundNode(cluster, guest));
+  return hasFailed || lostPool || guests.failing.has(guest) || [...nodes.values()].some(({ boots }) => boots > 1);
 }
