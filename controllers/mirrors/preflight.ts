@@ -77,7 +77,7 @@ export function awaitsNewerDisks(site: Site, record: GuestMirror): Obstacle | un
   const { phase, epoch = 0, promotedDataTime, nodeNames: [holder] = [] } = record.status ?? {};
   if (phase !== "Promoting" || epoch <= 1 || promotedDataTime !== undefined) return undefined;
   const newest = unrecordedPrimary(site, record, mirroredDisks(site, record));
-  // The inventory of a removed node stays until the garbage collector deletes it, or for good if it was orphaned.
+  // The inventory of a removed node stays until the garbage collector deletes it, or forever if it was orphaned.
   const silent = site.nodes
     .map(({ metadata }) => metadata.name)
     .find((name) => !site.alive.includes(name) && site.inventories.some(({ metadata }) => metadata.name === name));
