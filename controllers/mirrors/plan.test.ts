@@ -537,6 +537,23 @@ describe("a Promotion", () => {
     assert.deepEqual([promoted(2), promoted(undefined)], ["DataMissing", "DataMissing"]);
   });
 
+  it("takes the order of the volumes from the definition that lists the copy's", () => {
+    const withVolumes = (...names) => {
+      const volumes = names.map((name) => ({ ...ROOT, name }));
+      return JSON.stringify({ ...JSON.parse(definitionOf(guest())), spec: { volumes }, volumes });
+    };
+    const held = { nodes: [{ ...nodes[0], volumeNames: ["root2", "data"], volumeCount: 2 }] };
+    const promoted = (...latest) => {
+      const peer = { epoch: 1, definition: withVolumes(...latest) };
+      const { entry, promotionRequest } = waiting(
+        copy({}, { ...held, peer, copiedDefinition: withVolumes("root", "data") }),
+      );
+      return promotionRequest?.definition.spec.volumes.map(({ name }) => name) ?? entry.reason;
+    };
+    assert.deepEqual(promoted("root2", "data", "later"), ["root2", "data"]);
+    assert.equal(promoted("root3", "data"), "DataMissing");
+  });
+
   it("lists an added volume whose first copy arrived before the standby refused the guest", () => {
     const [root, data, unsent] = ["root", "data", "unsent"].map((name) => ({ ...ROOT, name }));
     const disks = ["root", "data"].map((volume) => ({ vmid: 100, uid: "id-web", volume, storageName: "tank" }));

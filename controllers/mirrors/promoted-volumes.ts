@@ -23,25 +23,25 @@ export function promotedVolumes(
   return promoted ? listed.filter(({ name }) => promoted.includes(name)) : listed;
 }
 
-/**
- * Gives `definition` the volumes of the run that is promoted. Definitions arrive apart from the data, so that run may
- * predate one of its volumes, or have one that only the `latest` definition describes.
- */
-export function withVolumesOfRun(
-  record: GuestMirror,
-  definition: MirroredDefinition,
-  latest = definition,
-): MirroredDefinition {
+/** Whether the definition lists every volume of the copy that is promoted. */
+export function coversCopy(record: GuestMirror, { volumes }: MirroredDefinition): boolean {
+  return (heldOf(record)?.volumeNames ?? []).every((held) => volumes.some(({ name }) => name === held));
+}
+
+/** Omits the volumes that were added to the spec after the run of the copy that is promoted. */
+export function withoutLaterVolumes(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
   const { volumeNames = [], volumeCount = Infinity } = heldOf(record) ?? {};
-  // Unless the run is known to be complete, a missing volume may be a lost one.
-  if (volumeNames.length < volumeCount) return definition;
-  const isInRun = ({ name }: { name: string }) => volumeNames.includes(name);
-  const isMirrored = ({ name }: { name: string }) => definition.volumes.some((volume) => volume.name === name);
-  const kept = definition.spec.volumes?.filter((volume) => isInRun(volume) || !isMirrored(volume)) ?? [];
+  // Otherwise a missing volume may be a lost one, or may have replaced one of the run.
+  if (volumeNames.length < volumeCount || !coversCopy(record, definition)) return definition;
+  const { spec, volumes } = definition;
+  const isIn = (list: readonly { name: string }[] | undefined, name: string) =>
+    list?.some((volume) => volume.name === name);
+  const isKept = ({ name }: { name: string }) =>
+    volumeNames.includes(name) || !isIn(volumes, name) || !isIn(spec.volumes, name);
   return {
     ...definition,
-    spec: { ...definition.spec, volumes: distinct([...kept, ...(latest.spec.volumes?.filter(isInRun) ?? [])]) },
-    volumes: distinct([...definition.volumes, ...latest.volumes].filter(isInRun)),
+    spec: { ...spec, volumes: spec.volumes?.filter(isKept) ?? [] },
+    volumes: volumes.filter(isKept),
   };
 }
 
@@ -88,6 +88,6 @@ function volumesAtPeer(site: Site, record: GuestMirror): MirroredVolume[] {
 }
 
 /** The first volume of each name. */
-function distinct<T extends { readonly name: string }>(volumes: readonly T[]): T[] {
+function distinct(volumes: readonly MirroredVolume[]): MirroredVolume[] {
   return volumes.filter(({ name }, i) => volumes.findIndex((other) => other.name === name) === i);
 }

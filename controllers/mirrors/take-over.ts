@@ -21,7 +21,7 @@ import { create, patch, type Write } from "../../lib/kube/index.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
-import { withVolumesOfRun } from "./promoted-volumes.ts";
+import { coversCopy, withoutLaterVolumes } from "./promoted-volumes.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 /**
@@ -46,11 +46,13 @@ function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): Mi
   } catch (error) {
     if (isPlanned) throw error;
     const isCopiedRefused = refusal === undefined && phase === "Promoting" && peerStatus?.definition === undefined;
-    if (guest !== undefined && (copied === undefined || isCopiedRefused))
-      return requireCopied(record, definitionFrom(site, record, undefined));
-    const earlier = copied === undefined ? latest : definitionFrom(site, record, copied);
+    const isOwn = guest !== undefined && (copied === undefined || isCopiedRefused);
+    const earlier = isOwn || copied !== undefined ? definitionFrom(site, record, isOwn ? undefined : copied) : latest;
     if (earlier === undefined) throw error;
-    return requireCopied(record, withVolumesOfRun(record, earlier, latest));
+    // Definitions arrive apart from the data, so the copy may have a volume that only the latest one describes.
+    if (latest !== undefined && !coversCopy(record, earlier) && coversCopy(record, latest))
+      return requireCopied(record, withoutLaterVolumes(record, latest));
+    return requireCopied(record, isOwn ? earlier : withoutLaterVolumes(record, earlier));
   }
 }
 
