@@ -210,7 +210,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.not-newest/,
     because: "a failover had begun to start it from these data, and its host went down before the first write",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: (failure) => interruptedFailover(failure)?.node === String(failure.details.holder),
+    applies: (failure) => {
+      const [failover, holder] = [interruptedFailover(failure), String(failure.details.holder)];
+      return failover?.node === holder && !failure.health.isKnown(holder, failure.world.time.now - failover.t * 1000);
+    },
   },
   "status-replaced": {
     rules: /^data\.loss-not-shown/,

@@ -136,7 +136,7 @@ function repair(op: Op, sites: Sites): void {
 function startIfNeeded(sites: Sites, guest: string): void {
   const cluster = sites.primaryOf(guest);
   const former = sites.peerOf(cluster);
-  if (needsStart(cluster, guest) || (needsStart(former, guest) && wasHandedOverStopped(sites, guest)))
+  if (needsStart(sites, cluster, guest) || (needsStart(sites, former, guest) && wasHandedOverStopped(sites, guest)))
     cluster.inject({ op: "service.want", service: guest, state: "started" });
 }
 
@@ -171,10 +171,14 @@ function hasLostMirror(sites: Sites, name: string): boolean {
 }
 
 /** Whether a user must restart a guest with `runStrategy: Manual`, because it or its pool has failed, or a host rebooted. */
-function needsStart(cluster: World, guest: string): boolean {
+function needsStart(sites: Sites, cluster: World, guest: string): boolean {
   const { scenario, guests, nodes, judge } = cluster;
   if (scenario.services[guest]?.run_strategy !== "Manual" || guests.nodesOf(guest).length > 0) return false;
   const hasFailed = judge.ops.some(({ op, service }) => service === guest && /^guest\.(kill|panic)/.test(op));
-  const lostPool = judge.ops.some(({ op, node }) => op === "pool.lose" && node === boundNode(cluster, guest));
+  const isPoolLoss = (op?: Op) => op?.op === "pool.lose" && op.node === boundNode(cluster, guest);
+  const last = sites.recorder.events.findLast(
+    ({ kind, subject, cmd }) => (kind === "data.start" && subject === guest) || isPoolLoss(cmd as Op | undefined),
+  );
+  const lostPool = last?.kind === "inject";
   return hasFailed || lostPool || guests.failing.has(guest) || [...nodes.values()].some(({ boots }) => boots > 1);
 }
