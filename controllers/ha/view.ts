@@ -227,7 +227,9 @@ function guestViews(
       ...(load === undefined ? {} : { measured: load }),
       ...(runsOn === undefined ? {} : { runsOn }),
     };
-    views[name] = mustStop(mirrors.get(name), guest) ? stoppedByMirror(view, resource) : view;
+    views[name] = mustStop(mirrors.get(name), guest)
+      ? stoppedByMirror({ ...view, isHeldByMirror: true }, resource)
+      : view;
   }
   return views;
 }

@@ -402,13 +402,13 @@ test("a guest that does not run is moved with a restart, also where its driver c
   assert.equal(step(started(), view({ requests: [ask], guests: down }), 1000).state.guests.web?.state, "Relocate");
 });
 
-test("a stop cancels a relocation only while the guest still runs on the source", () => {
+test("a promotion cancels a relocation only while the guest still runs on the source", () => {
   const ask = { op: "move", guest: "web", target: "n3", mode: "restart" } as const;
   const { state } = step(started(), view({ requests: [ask] }), 1000);
   const after = (more) => step(state, view({ guests: { web: guest("n1", more) } }), 2000).state.guests.web?.state;
-  assert.equal(after({ requested: "Stopped", running: true, runsOn: ["n1"] }), "RequestStop");
-  assert.equal(after({ requested: "Stopped", running: false }), "Relocate");
-  assert.equal(after({ running: true, runsOn: ["n1"] }), "Relocate");
+  assert.equal(after({ requested: "Stopped", isHeldByMirror: true, runsOn: ["n1"] }), "RequestStop");
+  assert.equal(after({ requested: "Stopped", isHeldByMirror: true, running: false }), "Relocate");
+  assert.equal(after({ requested: "Stopped", runsOn: ["n1"] }), "Relocate");
 });
 
 test("a live migration ends when its source is marked for fencing, also if that is cancelled", () => {

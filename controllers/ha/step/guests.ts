@@ -39,9 +39,9 @@ const MOVING: readonly Rule[] = [fenceWithNode, waitForNode, waitUntilItLeft, on
 const stopInsteadOfMove: Rule = (guest, world) =>
   world.policy.movesLiveOnlyWhatRuns ? stopUnwanted(guest) : undefined;
 
-/** Does the same for a relocation, which can copy disks for hours before it stops the guest. */
-const stopInsteadOfCopy: Rule = (guest, world) =>
-  guest.view.running && guest.view.runsOn?.includes(guest.record.node) ? stopInsteadOfMove(guest, world) : undefined;
+/** Aborts the relocation of a guest that leaves for the peer site. It can copy for hours before it stops the guest. */
+const stopInsteadOfCopy: Rule = (guest) =>
+  guest.view.isHeldByMirror && guest.view.runsOn?.includes(guest.record.node) ? stopUnwanted(guest) : undefined;
 
 const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   RequestStart: [waitWhileElsewhere, avoidOutdatedData, startWhereLoadIsLow, startApart, start],

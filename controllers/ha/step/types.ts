@@ -309,6 +309,8 @@ export interface GuestView {
   readonly running: boolean;
   /** No agent has reported yet whether the guest is running. */
   readonly isUnreported?: true;
+  /** This site is not the active primary of the guest's mirror, so the guest must stop. */
+  readonly isHeldByMirror?: true;
   /** The guest is running, but has a fault or fails its probe. */
   readonly isUnready?: true;
   /** The guest has run long enough to clear its crash history. Set only after a crash. */
