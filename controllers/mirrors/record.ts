@@ -246,11 +246,11 @@ function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirro
 /** Why no retry can send the guest's data. The node's report ends this at once, before the next run has succeeded. */
 function whyNotSendable(site: Site, record: GuestMirror): string | undefined {
   const [held, { transfer, vmid, volumes = [] } = {}] = [heldOf(record), record.status];
-  if (held === undefined || transfer?.state !== "Failed") return undefined;
-  // A run can fail for another reason before it reads the disks.
+  if (held === undefined) return undefined;
+  // A run can fail for another reason before it reads the disks, and none begins once the guest is bound elsewhere.
   const { disks } = site.inventories.find(({ metadata }) => metadata.name === held.name)?.status ?? {};
   const isMissing = disks?.some((disk) => disk.vmid === vmid && disk.role === "Missing");
-  if (transfer.reason !== "DataMissing" && !isMissing) return undefined;
+  if (!isMissing && (transfer?.state !== "Failed" || transfer.reason !== "DataMissing")) return undefined;
   const lost = volumes.find(({ name }) => !held.volumeNames?.includes(name));
   return lost && `its primary has lost disks on ${held.name}; recover the guest there, or promote it unplanned`;
 }
