@@ -77,7 +77,11 @@ export function holders(
   // Prefer the node that has the former primary's final snapshot, because the peer will not send that snapshot again.
   const last = peer?.phase === "Released" ? peer.snapshotName : undefined;
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
-  const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(entryOf(node));
+  const disks = mirroredDisks(site, record);
+  // A node without quorum receives runs, but reports them only in its inventory.
+  const isUnreported = (node: string) =>
+    entryOf(node) === undefined && disks.some(({ nodeName, role }) => nodeName === node && role === "Copy");
+  const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(entryOf(node)) && !isUnreported(node);
   const isOutdone = (node: string) =>
     isUrgent
       ? !hasNewest(node) && !isConverting(entryOf(node))
@@ -85,7 +89,6 @@ export function holders(
   const keepsOrder = fitting.some((node) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node)));
   // After an etcd restore, a standby can have the disks on which the guest ran in this epoch. They have no data time
   // until they are converted, which only the first node does.
-  const disks = mirroredDisks(site, record);
   const ranLast = (node: string) =>
     peer?.role !== "Primary" &&
     disks[0]?.nodeName === node &&
