@@ -112,7 +112,7 @@ export class Machine extends TestGuest {
     const shown = await host.output("sh", ["-c", TYPE, folder, `${id}>[0-9]`], { input, timeoutMs: PATIENCE_MS });
     const [, answer = "", status] = new RegExp(`${id}<(.*)${id}>(\\d+)`, "s").exec(shown) ?? [];
     assert.equal(status, "0", shown);
-    return answer.replaceAll(/(\[ *\d+\.\d{6}\] |READY boot=)[^\n]*\n|\r/g, "").trim();
+    return answer.replaceAll(/(\[ *\d+\.\d{6}\] |READY boot=|LOCKED boots=)[^\n]*\n|\r/g, "").trim();
   }
 
   async address(): Promise<string> {
