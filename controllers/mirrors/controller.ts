@@ -16,11 +16,12 @@ import {
 import { CONFIG_MAPS, ForbiddenError, InvalidError, type KubeApi, LEASES, type Lease } from "../../lib/kube/index.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { planSite, setFinalizers } from "./plan.ts";
+import { definitionOrWhy } from "./promoted-definition.ts";
 import { isOpen, namesOf } from "./promotions.ts";
 import { awaitsRest } from "./record.ts";
 import { beatsIn, type Site } from "./site.ts";
 import { FINALIZER } from "./summaries.ts";
-import { definitionOrWhy, newGuest } from "./take-over.ts";
+import { newGuest } from "./take-over.ts";
 
 interface Memory {
   /** The hosts' boot IDs and uptimes from a few seconds ago. A host whose uptime has grown since is provably up. */

@@ -2,8 +2,8 @@
 import { API_VERSION, type Finding, type Guest } from "../../crds/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { clusterOf, siteOf } from "./controller.ts";
+import { definitionOrWhy } from "./promoted-definition.ts";
 import { guestOf } from "./site.ts";
-import { definitionOrWhy } from "./take-over.ts";
 
 export interface StandbyCopy {
   /** The Guest that a Promotion would create. It is not stored. */

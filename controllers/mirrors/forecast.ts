@@ -11,9 +11,10 @@ import {
 import { counted, listed } from "../counted.ts";
 import { inStartOrder } from "./order.ts";
 import { awaitsNewerDisks, nodeWithCopy, preflight, startFrom, tooOld, whyNoHandover } from "./preflight.ts";
+import { definitionOrWhy } from "./promoted-definition.ts";
 import { jobTargets } from "./protection.ts";
 import { isConnected, type Obstacle, peerOf, type Site } from "./site.ts";
-import { definitionOrWhy, haSpecHere, newGuest } from "./take-over.ts";
+import { haSpecHere, newGuest } from "./take-over.ts";
 
 export interface SiteObjects
   extends Pick<Site, "namespace" | "cluster" | "nodes" | "groups" | "rules" | "jobs" | "inventories">,

@@ -4,8 +4,8 @@
  */
 import type { GuestMirror, PromotedGuest, Promotion } from "../../crds/index.ts";
 import { PATIENCE_MS, type Turn } from "./progress.ts";
+import { definitionOrWhy } from "./promoted-definition.ts";
 import type { Site } from "./site.ts";
-import { definitionOrWhy } from "./take-over.ts";
 
 export function inStartOrder<T extends { readonly name: string }>(site: Site, guests: readonly T[]): T[] {
   const orderOf = startOrders(site, guests);

@@ -33,11 +33,12 @@ import {
 import { findingsOf } from "./conditions.ts";
 import { isHandingOver } from "./order.ts";
 import type { Progress } from "./progress.ts";
+import { wasStarted } from "./promoted-definition.ts";
 import { advance, begin, isOpen, refusedByApi, summary } from "./promotions.ts";
 import { type Given, nextStatus, type PromotionRequest } from "./record.ts";
 import { guestOf, type Site } from "./site.ts";
 import { FINALIZER, peerStatus, planMirror } from "./summaries.ts";
-import { forcedStop, replacing, startRequest, wasStarted } from "./take-over.ts";
+import { forcedStop, replacing, startRequest } from "./take-over.ts";
 import { giveVmids, lacksVmid } from "./vmids.ts";
 
 export interface Found {

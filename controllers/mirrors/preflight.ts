@@ -13,9 +13,10 @@ import {
 import { named } from "../../lib/named.ts";
 import { onRecord, place, worldOf } from "../ha/index.ts";
 import { mirroredDisks, unrecordedPrimary } from "./disks.ts";
+import { definitionOrWhy } from "./promoted-definition.ts";
 import { guestOf, hasFailedStop, isConnected, isDisarmed, type Obstacle, peerOf, type Site } from "./site.ts";
 import { holders } from "./standby.ts";
-import { definitionOrWhy, haSpecHere, newGuest } from "./take-over.ts";
+import { haSpecHere, newGuest } from "./take-over.ts";
 
 /** The maximum of a Promotion's `acceptDataAgeSeconds`. This value also accepts a standby copy of unknown age. */
 const ANY_AGE_SECONDS = 315_360_000;

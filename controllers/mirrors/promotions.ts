@@ -16,11 +16,12 @@ import { counted, listed } from "../counted.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
 import { awaitsNewerDisks, preflight, whyNoHandover, whyNotDemoted } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
+import { definitionOrWhy } from "./promoted-definition.ts";
 import { jobWrites } from "./protection.ts";
 import { isFresh } from "./record.ts";
 import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
-import { definitionOrWhy, newGuest, preparation } from "./take-over.ts";
+import { newGuest, preparation } from "./take-over.ts";
 import { promoteUnplanned } from "./unplanned.ts";
 
 const START_MS = 300_000;

@@ -17,6 +17,7 @@ import { type Lease, rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
+import { copiedDefinition, returnedDefinition } from "./promoted-definition.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
 import {
   guestOf,
@@ -30,7 +31,7 @@ import {
 } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { type Facts, isTie, type RoleState, roleOf, step } from "./step.ts";
-import { copiedDefinition, isUntouched, returnedDefinition } from "./take-over.ts";
+import { isUntouched } from "./take-over.ts";
 
 /** A running Promotion's input to the GuestMirror of one guest. */
 export interface PromotionRequest {

@@ -1,4 +1,4 @@
-/** The Guest that a Promotion starts: its definition, and the writes that give it the mirror's disks. Pure. */
+/** The writes that give the Guest of a Promotion its spec, its HA settings and the mirror's disks. Pure. */
 import {
   GUESTS,
   type Guest,
@@ -16,115 +16,9 @@ import {
   REQUEST_ANNOTATION,
   type Written,
 } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../lib/errors.ts";
 import { create, patch, type Write } from "../../lib/kube/index.ts";
-import { listed } from "../counted.ts";
-import { accepted, describe, merged, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
-import { coversCopy, withoutLaterVolumes } from "./promoted-volumes.ts";
-import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
-
-/**
- * The spec and settings that a promotion would give the guest at this site.
- * @param isPlanned if false, the peer sends no more data, so the standby copy must already have all volumes
- * @throws QuorateError NameTaken, NotAccepted, DataMissing
- */
-function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): MirroredDefinition {
-  const { metadata, status: { phase, peer: peerStatus, copiedDefinition: copied, refusal } = {} } = record;
-  const guest = guestOf(site, record);
-  if (guest === undefined && site.guests.has(metadata.name))
-    throw new QuorateError(
-      "NameTaken",
-      `another Guest here has the name "${metadata.name}"; it is left as it is, and must be deleted first`,
-    );
-  let latest: MirroredDefinition | undefined;
-  try {
-    if (refusal !== undefined) throw new QuorateError("NotAccepted", refusal);
-    // The peer may have lost its GuestMirror after it released the guest.
-    latest = definitionFrom(site, record, peerStatus?.definition ?? (phase === "Promoting" ? copied : undefined));
-    return isPlanned ? latest : requireCopied(record, latest);
-  } catch (error) {
-    if (isPlanned) throw error;
-    const isCopiedRefused = refusal === undefined && phase === "Promoting" && peerStatus?.definition === undefined;
-    const isOwn = guest !== undefined && (copied === undefined || isCopiedRefused);
-    const earlier = isOwn || copied !== undefined ? definitionFrom(site, record, isOwn ? undefined : copied) : latest;
-    if (earlier === undefined) throw error;
-    // Definitions arrive apart from the data, so the copy may have a volume that only the latest one describes.
-    if (latest !== undefined && !coversCopy(record, earlier) && coversCopy(record, latest))
-      return requireCopied(record, withoutLaterVolumes(record, latest));
-    return requireCopied(record, isOwn ? earlier : withoutLaterVolumes(record, earlier));
-  }
-}
-
-export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = false): MirroredDefinition | Obstacle {
-  try {
-    return definitionHere(site, record, isPlanned);
-  } catch (error) {
-    const { reason, message } = classify(error);
-    return { reason, message };
-  }
-}
-
-/** Merges the peer's guest definition (`text`) into the local Guest's spec, which is kept if `text` is undefined. */
-function definitionFrom(site: Site, record: GuestMirror, text: string | undefined): MirroredDefinition {
-  const [guest, peer] = [guestOf(site, record), peerOf(site, record)];
-  if (text === undefined && guest !== undefined) {
-    // A recreated GuestMirror has no `status.definition`, so derive one from the Guest.
-    const own = record.status?.definition ?? describe(guest, site.resources.get(guest.metadata.name));
-    return { spec: guest.spec, volumes: volumesToSend(guest), isStarted: wasStarted(own) };
-  }
-  if (text === undefined || peer === undefined)
-    throw new QuorateError(
-      "NotAccepted",
-      `ClusterPeer "${record.spec.peerName}" is gone, or has sent no definition yet; see kubectl get clusterpeers`,
-    );
-  const definition = accepted(text, peer, guest?.spec);
-  return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
-}
-
-/**
- * Returns `definition` if the node whose copy a promotion uses has all the volumes that it lists. Until there is such a
- * node, any one will do. Otherwise throws DataMissing, because the guest would start with empty disks in their place.
- */
-function requireCopied(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
-  const [names, held] = [definition.volumes.map(({ name }) => name), heldOf(record)];
-  const nodes = held?.dataTime === undefined ? (record.status?.nodes ?? []) : [held];
-  const lacking = nodes.map(({ volumeNames = [] }) => names.filter((name) => !volumeNames.includes(name)));
-  const [fewest = names] = lacking.sort((a, b) => a.length - b.length);
-  if (names.length > 0 && fewest.length === 0) return definition;
-  throw new QuorateError(
-    "DataMissing",
-    `this site has no complete copy of volumes [${listed(fewest)}]; wait for the next run`,
-  );
-}
-
-/** The peer's latest guest definition (spec and settings) whose volumes are all in a standby copy at this site. */
-export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
-  const { peer, copiedDefinition: before } = record.status ?? {};
-  if (peer?.definition === undefined || peer.definition === before) return before;
-  try {
-    requireCopied(record, definitionFrom(site, record, peer.definition));
-    return peer.definition;
-  } catch {
-    return before;
-  }
-}
-
-/** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */
-export function returnedDefinition(site: Site, record: GuestMirror): string | undefined {
-  const [guest, peer, copied] = [guestOf(site, record), peerOf(site, record), record.status?.copiedDefinition];
-  const own = guest && describe(guest, site.resources.get(guest.metadata.name), site.jobs);
-  try {
-    return peer === undefined || copied === undefined ? own : JSON.stringify(accepted(copied, peer, guest?.spec));
-  } catch {
-    return own;
-  }
-}
-
-/** Reads `isStarted` from this site's `GuestMirror.status.definition`: whether a promotion should start the guest. */
-export function wasStarted(own: string | undefined): boolean {
-  return own !== undefined && (JSON.parse(own) as MirroredDefinition).isStarted;
-}
+import { heldOf, type Site } from "./site.ts";
 
 /** The Guest that a Promotion creates. Its mirror annotation blocks starts until the GuestMirror is Active. */
 export function newGuest({ metadata, spec, status }: GuestMirror, definition: MirroredDefinition): Written<Guest> {

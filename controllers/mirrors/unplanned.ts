@@ -2,9 +2,9 @@
 import type { PromotedGuest } from "../../crds/index.ts";
 import { tooOld } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
+import { definitionOrWhy } from "./promoted-definition.ts";
 import { contactRequest, isFresh, type PromotionRequest } from "./record.ts";
 import { heldOf, isConnected, isConverting, peerOf } from "./site.ts";
-import { definitionOrWhy } from "./take-over.ts";
 
 /** An unplanned Promotion fails after this time if the peer's agents respond but report neither Primary nor Standby. */
 const ANSWER_MS = 20_000;

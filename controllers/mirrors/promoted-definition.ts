@@ -1,0 +1,113 @@
+/** Chooses the definition (spec and settings) with which a Promotion starts a guest. Pure. */
+import type { GuestMirror, MirroredDefinition } from "../../crds/index.ts";
+import { classify } from "../../lib/errors.ts";
+import { listed } from "../counted.ts";
+import { accepted, describe, merged, volumesToSend } from "./definition.ts";
+import { coversCopy, withoutLaterVolumes } from "./promoted-volumes.ts";
+import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
+
+type Candidate = MirroredDefinition | Obstacle;
+
+/**
+ * The definition that a promotion would give the guest at this site, or NameTaken, NotAccepted or DataMissing.
+ * @param isPlanned if false, the peer sends no more data, so the standby copy must already have all volumes
+ */
+export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = false): Candidate {
+  const { metadata, status: { phase, peer, copiedDefinition: copied, refusal } = {} } = record;
+  if (guestOf(site, record) === undefined && site.guests.has(metadata.name))
+    return {
+      reason: "NameTaken",
+      message: `another Guest here has the name "${metadata.name}"; it is left as it is, and must be deleted first`,
+    };
+  // The peer may have lost its GuestMirror after it released the guest.
+  const text = peer?.definition ?? (phase === "Promoting" ? copied : undefined);
+  const latest = refusal === undefined ? definitionFrom(site, record, text) : notAccepted(refusal);
+  if (isPlanned || isCopied(record, latest)) return latest;
+  // Definitions arrive apart from the data, so the copy may have a volume that only the latest one describes.
+  const candidates = [...earlierDefinitions(site, record), trimmed(record, latest)];
+  const [first = latest] = candidates;
+  if ("reason" in first) return first;
+  const chosen = candidates.find((each) => !("reason" in each) && coversCopy(record, each)) ?? first;
+  return "reason" in chosen ? chosen : (missingVolumes(record, chosen) ?? chosen);
+}
+
+/** The definition of the last complete mirror run, or else the local Guest's. Empty if there is neither. */
+function earlierDefinitions(site: Site, record: GuestMirror): Candidate[] {
+  const { phase, peer, copiedDefinition: copied, refusal } = record.status ?? {};
+  const wasTried = refusal === undefined && phase === "Promoting" && peer?.definition === undefined;
+  if (guestOf(site, record) !== undefined && (copied === undefined || wasTried))
+    return [definitionFrom(site, record, undefined)];
+  return copied === undefined ? [] : [trimmed(record, definitionFrom(site, record, copied))];
+}
+
+function trimmed(record: GuestMirror, candidate: Candidate): Candidate {
+  return "reason" in candidate ? candidate : withoutLaterVolumes(record, candidate);
+}
+
+/** Merges the peer's guest definition (`text`) into the local Guest's spec, which is kept if `text` is undefined. */
+function definitionFrom(site: Site, record: GuestMirror, text: string | undefined): Candidate {
+  const [guest, peer] = [guestOf(site, record), peerOf(site, record)];
+  if (text === undefined && guest !== undefined) {
+    // A recreated GuestMirror has no `status.definition`, so derive one from the Guest.
+    const own = record.status?.definition ?? describe(guest, site.resources.get(guest.metadata.name));
+    return { spec: guest.spec, volumes: volumesToSend(guest), isStarted: wasStarted(own) };
+  }
+  if (text === undefined || peer === undefined)
+    return notAccepted(
+      `ClusterPeer "${record.spec.peerName}" is gone, or has sent no definition yet; see kubectl get clusterpeers`,
+    );
+  try {
+    const definition = accepted(text, peer, guest?.spec);
+    return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
+  } catch (error) {
+    const { reason, message } = classify(error);
+    return { reason, message };
+  }
+}
+
+function notAccepted(message: string): Obstacle {
+  return { reason: "NotAccepted", message };
+}
+
+function isCopied(record: GuestMirror, candidate: Candidate): boolean {
+  return !("reason" in candidate) && missingVolumes(record, candidate) === undefined;
+}
+
+/**
+ * DataMissing if the node whose copy a promotion uses lacks a volume of the definition, because the guest would start
+ * with an empty disk in its place. Until there is such a node, any one will do.
+ */
+function missingVolumes(record: GuestMirror, { volumes }: MirroredDefinition): Obstacle | undefined {
+  const [names, held] = [volumes.map(({ name }) => name), heldOf(record)];
+  const nodes = held?.dataTime === undefined ? (record.status?.nodes ?? []) : [held];
+  const lacking = nodes.map(({ volumeNames = [] }) => names.filter((name) => !volumeNames.includes(name)));
+  const [fewest = names] = lacking.sort((a, b) => a.length - b.length);
+  if (names.length > 0 && fewest.length === 0) return undefined;
+  return {
+    reason: "DataMissing",
+    message: `this site has no complete copy of volumes [${listed(fewest)}]; wait for the next run`,
+  };
+}
+
+/** The peer's latest guest definition whose volumes are all in a standby copy at this site. */
+export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
+  const { peer, copiedDefinition: before } = record.status ?? {};
+  if (peer?.definition === undefined || peer.definition === before) return before;
+  return isCopied(record, definitionFrom(site, record, peer.definition)) ? peer.definition : before;
+}
+
+/** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */
+export function returnedDefinition(site: Site, record: GuestMirror): string | undefined {
+  const [guest, peer, copied] = [guestOf(site, record), peerOf(site, record), record.status?.copiedDefinition];
+  const own = guest && describe(guest, site.resources.get(guest.metadata.name), site.jobs);
+  try {
+    return peer === undefined || copied === undefined ? own : JSON.stringify(accepted(copied, peer, guest?.spec));
+  } catch {
+    return own;
+  }
+}
+
+/** Reads `isStarted` from this site's `GuestMirror.status.definition`: whether a promotion should start the guest. */
+export function wasStarted(own: string | undefined): boolean {
+  return own !== undefined && (JSON.parse(own) as MirroredDefinition).isStarted;
+}
