@@ -8,7 +8,6 @@ import {
   latestSet,
   ownerId,
   snapshotName,
-  usableSet,
   type VolumeState,
 } from "../../storage/drivers/index.ts";
 import { epochOn } from "../jobs/index.ts";
@@ -67,7 +66,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
     ...state,
     versions: state.versions.filter(({ job }) => job !== `${vmid}-0`),
   }));
-  const set = usableSet(states, held.length);
+  const set = latestSet(states, held.length);
   for (const { volume, state } of held.filter(isOwn)) {
     const { replication } = driverOf(parts, volume);
     const snapshot = state.versions.find(({ name }) => name === set?.name);

@@ -15,6 +15,7 @@ export { copyAcross, differingBytes, type FileSystem, NEW_ROOT_MARK, requireOwne
 export { requireGuest } from "./guest-mark.ts";
 export { forgetIdleStamp, idleStamp, rememberIdleStamp } from "./idle-stamps.ts";
 export type { IncomingCopies } from "./incoming.ts";
+export { latestSet } from "./latest-set.ts";
 export { mirrorEpochOn } from "./mirror-epoch.ts";
 export {
   checkedJob,
@@ -66,4 +67,3 @@ export {
 export { byStorage, inspectVolumes, Storages } from "./storages.ts";
 export { TRIAL_REMEDY, tryStorage } from "./trial.ts";
 export { StorageTrials } from "./trials.ts";
-export { latestSet, usableSet } from "./usable-set.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { latestSet } from "./usable-set.ts";
+import { latestSet } from "./latest-set.ts";
 
 test("the stale copy of a removed volume is ignored, also after the clock was set back", () => {
   const first = { name: "first", job: "100-0", createdAt: 500, stamp: { volumes: 2 } };

@@ -10,15 +10,9 @@ interface WholeSet {
 }
 
 /**
- * The newest snapshot that the guest can start from, with the volumes that have it. A snapshot is unusable if its
- * replication run delivered it for only some of the run's volumes.
+ * The newest snapshot that arrived for every volume sent with it, even if an earlier run had more volumes.
  * @param wanted the guest's current number of volumes, which may be lower than in an earlier run
  */
-export function usableSet(states: readonly VolumeState[], wanted: number): WholeSet | undefined {
-  return wholeSets(states, wanted).sort((a, b) => b.volumes.length - a.volumes.length)[0];
-}
-
-/** The newest snapshot that arrived for every volume sent with it, even if an earlier run had more volumes. */
 export function latestSet(states: readonly VolumeState[], wanted = states.length): WholeSet | undefined {
   const sets = wholeSets(states, wanted);
   // Clocks can step back, so compare snapshots by their order on a common volume. Creation times are the fallback.
