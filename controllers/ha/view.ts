@@ -227,15 +227,14 @@ function guestViews(
       ...(load === undefined ? {} : { measured: load }),
       ...(runsOn === undefined ? {} : { runsOn }),
     };
-    views[name] = mustStop(mirrors.get(name), guest)
-      ? stoppedByMirror({ ...view, isHeldByMirror: true }, resource)
-      : view;
+    views[name] = mustStop(mirrors.get(name), guest) ? stoppedByMirror(view, resource) : view;
   }
   return views;
 }
 
 /** Forces a mirrored guest to stop while this site is not the mirror's active primary. Start requests are deferred. */
-function stoppedByMirror({ request: _, ...view }: GuestView, { status }: AnyResource): GuestView {
+function stoppedByMirror({ request: _, ...unheld }: GuestView, { status }: AnyResource): GuestView {
+  const view: GuestView = { ...unheld, isHeldByMirror: true };
   if (view.withoutHa === undefined) return view.requested === "Started" ? { ...view, requested: "Stopped" } : view;
   // Delay the stop of a manually started guest until the CRM records it as Started, or no stop command would be sent.
   const isUnnoticed = isOnDemand(view.withoutHa) && view.running && (status?.state ?? "Stopped") === "Stopped";

@@ -29,10 +29,11 @@ const CONNECTED_MS = 15_000;
 
 export class MirrorRules {
   readonly #sites: Sites;
-  /** By guest: the site that a user falsely confirmed as off. Cleared once one site is a standby again. */
-  readonly #falselyConfirmed = new Map<string, World>();
-  /** The same, until all hosts of that site have been off together. After that, it must ask its peer before a start. */
-  readonly #unaware = new Map<string, World>();
+  /**
+   * By guest: the site that a user falsely confirmed as off, until one site is a standby again. Once all its hosts have
+   * been off together (`wasOff`), it must ask its peer before a start.
+   */
+  readonly #falselyConfirmed = new Map<string, { readonly cluster: World; wasOff?: true }>();
   /** Guests being promoted without the old primary's cooperation, so that losing their last writes is expected. */
   readonly #seized = new Set<string>();
   /** By guest: the site that an unplanned Promotion allowed to start it without waiting for the peer's answer. */
@@ -59,7 +60,8 @@ export class MirrorRules {
    * that `cluster` was off. Losing the writes made at the other site is then expected.
    */
   isReleased(cluster: World, guest: string): boolean {
-    const isMisled = this.#unaware.get(guest) === cluster;
+    const confirmed = this.#falselyConfirmed.get(guest);
+    const isMisled = confirmed?.cluster === cluster && !confirmed.wasOff;
     const isSuperseded = cluster.isAtPeer(guest) || (this.#lastPrimary.get(guest)?.cluster ?? cluster) !== cluster;
     return (isMisled || this.#released.get(guest) === cluster) && isSuperseded;
   }
@@ -86,11 +88,11 @@ export class MirrorRules {
           // In this unplanned promotion, the user confirmed that the other site is off, but it is only unreachable. If
           // it may still be the primary, do not count the guest running at both sites as Quorate's fault.
           if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
-            for (const marks of [this.#falselyConfirmed, this.#unaware]) marks.set(guest, sites.peerOf(cluster));
+            this.#falselyConfirmed.set(guest, { cluster: sites.peerOf(cluster) });
         }
     }
-    for (const [guest, { nodes }] of this.#unaware)
-      if (![...nodes.values()].some(({ power }) => power)) this.#unaware.delete(guest);
+    for (const confirmed of this.#falselyConfirmed.values())
+      if (![...confirmed.cluster.nodes.values()].some(({ power }) => power)) confirmed.wasOff = true;
   }
 
   afterEvent(): void {
@@ -134,7 +136,7 @@ export class MirrorRules {
     if (isUnplanned && waitsForPeer(before) && !waitsForPeer(after)) this.#released.set(name, cluster);
     if (phase === before?.status?.phase && epoch === before?.status?.epoch) return;
     if (this.#released.get(name) === cluster) this.#released.delete(name);
-    if (phase === "Following") for (const marks of [this.#falselyConfirmed, this.#unaware]) marks.delete(name);
+    if (phase === "Following") this.#falselyConfirmed.delete(name);
     cluster.env("mirror.phase", { subject: name, role, phase, epoch });
     if (phase === "Active" && epoch > (this.#lastPrimary.get(name)?.epoch ?? 0))
       this.#lastPrimary.set(name, { cluster, epoch });
@@ -159,7 +161,7 @@ export class MirrorRules {
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
     const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
     // If this site was falsely confirmed off, the histories have split already, which excuses a loss.
-    if (runsAtPeer && this.#falselyConfirmed.get(name) === cluster) sites.disks.diverged(name);
+    if (runsAtPeer && this.#falselyConfirmed.get(name)?.cluster === cluster) sites.disks.diverged(name);
     const wasFailover = this.#failedOverTo(content, guest, sites.peerOf(cluster));
     cluster.judge.check("data.promotion-loses", name, content !== guest.newest && { ...shown, wasFailover });
     if (wasFailover) guest.newest = content;

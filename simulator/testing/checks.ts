@@ -5,13 +5,10 @@ import type { Check } from "../scenario.ts";
 /** Asserts that the events fulfil one of a scenario's `checks`. @param recoveryBound in seconds */
 export function verify(check: Check, events: readonly SimEvent[], recoveryBound = 0): void {
   const end = check.within === undefined ? check.before : (check.after ?? 0) + recoveryBound;
-  const found = events.filter((event) => {
-    const inTime = event.t >= (check.after ?? 0) && event.t <= (end ?? Number.POSITIVE_INFINITY);
-    return inTime && Object.entries(check.match).every(([key, value]) => event[key] === value);
-  });
   const seen = events
     .filter((event) => Object.entries(check.match).every(([key, value]) => event[key] === value))
     .map((event) => event.t);
+  const found = seen.filter((t) => t >= (check.after ?? 0) && t <= (end ?? Number.POSITIVE_INFINITY));
   const message = `${JSON.stringify(check)}: found ${found.length}; such events came at ${seen.slice(0, 8).join(", ") || "no time"}`;
   if (check.count === undefined) assert.ok(found.length > 0, message);
   else assert.equal(found.length, check.count, message);
