@@ -164,6 +164,17 @@ describe("the ledger", () => {
   });
 });
 
+it("a gap in renewals restarts the check only with more than two hosts that have joined", () => {
+  const isVerifiedWith = (status) => {
+    const nodes = [{ votes: 1 }, { votes: 1 }, status].map((status, i) => ({ metadata: { name: `n${i}` }, status }));
+    const ledger = { verification: { verifiedBootId: "b" }, setVerification: () => (ledger.verification = {}) };
+    const witnesses = new Witnesses({ bootId: "b", ledger, caches: { nodes: () => nodes }, members: () => [] });
+    witnesses.expire();
+    return witnesses.isVerified;
+  };
+  assert.deepEqual([{}, { votes: 1 }].map(isVerifiedWith), [true, false]);
+});
+
 describe("after a boot, n1", () => {
   const override = (expirationTime) => ({ spec: { quorumOverride: { expirationTime } } });
   for (const [title, given, expected] of [

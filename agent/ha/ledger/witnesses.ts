@@ -69,8 +69,10 @@ export class Witnesses {
    * Two-node clusters skip this: the check would block all guest starts while one agent is down.
    */
   expire(): void {
-    const { caches, ledger } = this.#options;
-    if (this.isVerified && caches.nodes().length > 2)
+    const { caches, ledger, members } = this.#options;
+    // A ClusterNode has no votes until its host joins.
+    const joined = caches.nodes().flatMap(({ metadata, status }) => (status?.votes === undefined ? [] : metadata.name));
+    if (this.isVerified && new Set([...joined, ...members()]).size > 2)
       ledger.setVerification(undefined, ledger.verification.absent ?? []);
   }
 
