@@ -3,6 +3,7 @@
 import {
   ADOPT_ANNOTATION,
   CLUSTER_NODES,
+  CLUSTERS,
   GUESTS,
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
@@ -169,7 +170,8 @@ export function hasOutlivedFence(node: string, { world, ops, health }: Case): bo
 
 /** Whether the excess of a loss was written between the loss of the host and its reset, which was `lateMs` late. */
 export function wasWrittenUntilReset({ details: { excessMs, cutOffMs }, world }: Case, lateMs: number): boolean {
-  return Number(excessMs) <= Math.min(Number(cutOffMs), Math.max(20_000, world.recoveryBound) + lateMs);
+  const fenceDelayMs = world.api.all(CLUSTERS)[0]?.status?.timings?.fenceDelay?.milliseconds ?? 0;
+  return Number(excessMs) <= Math.min(Number(cutOffMs), Math.max(20_000, fenceDelayMs + ROUNDED_MS) + lateMs);
 }
 
 /** Whether a host reset itself without quorum, and has had no agent since the others began a cluster shutdown. */

@@ -220,7 +220,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "another failover followed, or the status was deleted, before the loss could be recorded",
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: (failure) => {
-      const failoverAt = (interruptedFailover(failure)?.t ?? Number.NaN) * 1000;
+      const failoverAt = Number(interruptedFailover(failure)?.t ?? failure.details.recoveredAt) * 1000;
       const { restoredTo, restoredAt } = failure.health;
       return failure.details.isReplaced === true || (restoredTo < failoverAt && failoverAt < restoredAt);
     },

@@ -3,6 +3,7 @@ import { type Failover, HA_RESOURCES } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import { erasesStatus, KNOWN_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
+import type { SimEvent } from "../recorder.ts";
 import type { Stage } from "../stage.ts";
 import type { Health } from "./health.ts";
 import type { LateWrites } from "./last-runs.ts";
@@ -11,8 +12,8 @@ export const RUN_OR_FAILOVER = /^(data\.(start|resume)|service\.recover)$/;
 
 interface Loss {
   readonly node: string;
-  /** The target of the failover since the guest's previous run. A move may have passed its data on to `node`. */
-  readonly recoveredTo: unknown;
+  /** The failover since the guest's previous run. A move may have passed its target's data on to `node`. */
+  readonly recovery: SimEvent | undefined;
   readonly lostMs: number;
   readonly late: LateWrites;
   /** When the guest started from older data, in virtual milliseconds. */
@@ -49,8 +50,8 @@ export class ShownLosses {
     const before = recorder.events
       .filter(({ kind, subject }) => subject === guest && RUN_OR_FAILOVER.test(kind))
       .at(-2);
-    const recoveredTo = before?.kind === "service.recover" ? before.target : node;
-    this.#open.set(guest, { node, recoveredTo, lostMs, late, at: time.now, ops: this.#judge.ops.length, earlier });
+    const recovery = before?.kind === "service.recover" ? before : undefined;
+    this.#open.set(guest, { node, recovery, lostMs, late, at: time.now, ops: this.#judge.ops.length, earlier });
   }
 
   /** Compares actual data losses with those that HAResources report. Call it every simulated second. */
@@ -65,17 +66,18 @@ export class ShownLosses {
     }
   }
 
-  #close(guest: string, { node, recoveredTo, lostMs, late }: Loss, isReplaced: boolean): void {
+  #close(guest: string, { node, recovery, lostMs, late }: Loss, isReplaced: boolean): void {
     this.#open.delete(guest);
     const failover = this.#failover(guest);
     const shown =
-      failover?.targetNodeName === node || failover?.targetNodeName === recoveredTo
+      failover?.targetNodeName === node || failover?.targetNodeName === recovery?.target
         ? failover?.ageOfDataSeconds
         : undefined;
     // The status counts whole seconds.
     const excessMs = failover && lostMs - (shown ?? 0) * 1000;
     const isHidden = excessMs === undefined || excessMs > 1000;
-    this.#judge.check("data.loss-not-shown", guest, isHidden && { node, lostMs, shown, excessMs, ...late, isReplaced });
+    const details = { node, lostMs, shown, excessMs, ...late, isReplaced, recoveredAt: recovery?.t };
+    this.#judge.check("data.loss-not-shown", guest, isHidden && details);
   }
 
   #failover(name: string): Failover | undefined {
