@@ -8180,7 +8180,7 @@ export interface GuestMirrorStatus {
    */
   obstacle?: string;
   /**
-   * At a primary: its Guest is missing, so it asks the peer for the definition.
+   * Its Guest is missing and the peer is a standby, so it asks the peer for the definition.
    */
   needsDefinition?: boolean;
   /**

@@ -116,7 +116,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     catchUp: (roleOf(phase) === "Standby" && given.promotionRequest.isCatchingUp) || undefined,
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
     obstacle: obstacleOf(site, record, guest, standing),
-    needsDefinition: (phase === "Promoting" && lacksDefinition(record, guest)) || undefined,
+    needsDefinition: needsDefinition(record, guest, standing) || undefined,
     contactRequest: contactRequest(site, epoch, given.promotionRequest),
     clearance: clearanceOf(site, record, standing),
     ...scheduleOf(site, record, guest, standing),
@@ -136,6 +136,12 @@ function obstacleOf(site: Site, record: GuestMirror, guest: Guest | undefined, s
   if (state.phase !== "Promoting") return undefined;
   if (lacksDefinition(record, guest)) return NO_DEFINITION;
   return promotedDataTime(site, record, state) === undefined ? MAY_HAVE_RUN : undefined;
+}
+
+/** If both sites are standbys, an etcd restore may have erased the Guest here, and restored an outdated definition. */
+function needsDefinition(record: GuestMirror, guest: Guest | undefined, { phase }: RoleState): boolean {
+  if (phase === "Promoting") return lacksDefinition(record, guest);
+  return phase === "Following" && record.status?.peer?.phase === "Following" && guest === undefined;
 }
 
 function lacksDefinition({ status }: GuestMirror, guest: Guest | undefined): boolean {

@@ -1,5 +1,13 @@
 /** Executes the steps of two-site scenarios. Single-site steps go to their node's site, or their guest's primary. */
-import { findCondition, GUESTS, MIRROR_ANNOTATION, MIRRORS, PROMOTIONS, REPLICATION_JOBS } from "../../crds/index.ts";
+import {
+  findCondition,
+  GUESTS,
+  isErased,
+  MIRROR_ANNOTATION,
+  MIRRORS,
+  PROMOTIONS,
+  REPLICATION_JOBS,
+} from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { change, create, remove } from "../administration.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
@@ -126,7 +134,8 @@ function repair(op: Op, sites: Sites): void {
     runMirror(sites, guest, { setAside: hasLostBase(sites, guest) });
     const isActive = clusters.some((cluster) => sites.record(cluster, guest)?.status?.phase === "Active");
     const isPromoted = clusters.flatMap(openPromotions).some(({ spec }) => spec.guestNames?.includes(guest));
-    const cluster = sites.primaryOf(guest);
+    const former = sites.primaryOf(guest);
+    const cluster = isErased(sites.record(former, guest)?.status?.peer) ? sites.peerOf(former) : former;
     const { reason } = findCondition(sites.record(cluster, guest), "Ready") ?? {};
     if (!isActive && !isPromoted) promote(sites, cluster, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
     startIfNeeded(sites, guest);

@@ -192,7 +192,7 @@ spec:
                   description: 'At a primary: why the guest cannot be stopped or sent for a planned promotion.'
                 needsDefinition:
                   type: boolean
-                  description: 'At a primary: its Guest is missing, so it asks the peer for the definition.'
+                  description: Its Guest is missing and the peer is a standby, so it asks the peer for the definition.
                 handover:
                   type: string
                   maxLength: 64
