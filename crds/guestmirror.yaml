@@ -331,6 +331,10 @@ spec:
                   type: string
                   maxLength: 262144
                   description: 'At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An unplanned Promotion falls back on it.'
+                laggingDefinition:
+                  type: string
+                  maxLength: 262144
+                  description: 'At a standby: the previous `copiedDefinition`, while a second copy still has a volume that was removed since.'
                 promotedDataTime:
                   type: string
                   format: date-time

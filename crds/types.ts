@@ -8209,6 +8209,10 @@ export interface GuestMirrorStatus {
    */
   copiedDefinition?: string;
   /**
+   * At a standby: the previous `copiedDefinition`, while a second copy still has a volume that was removed since.
+   */
+  laggingDefinition?: string;
+  /**
    * While it is Promoting: the time of the copy that it took over. A node with an older one does not stand in.
    */
   promotedDataTime?: string;

@@ -376,6 +376,7 @@ export const WRITERS: readonly Writer[] = [
       ...status("request", "handover", "contactRequest", "clearance", "settings", "definition", "nextSyncTime"),
       ...status(
         "copiedDefinition",
+        "laggingDefinition",
         "promotedDataTime",
         "selected",
         "catchUp",

@@ -22,22 +22,27 @@ export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = fal
   // The peer may have lost its GuestMirror after it released the guest.
   const text = peer?.definition ?? (phase === "Promoting" ? copied : undefined);
   const latest = refusal === undefined ? definitionFrom(site, record, text) : notAccepted(refusal);
-  if (isPlanned || isCopied(record, latest)) return latest;
-  // Definitions arrive apart from the data, so the copy may have a volume that only the latest one describes.
-  const candidates = [...earlierDefinitions(site, record), trimmed(record, latest)];
-  const [first = latest] = candidates;
-  if ("reason" in first) return first;
-  const chosen = candidates.find((each) => !("reason" in each) && coversCopy(record, each)) ?? first;
-  return "reason" in chosen ? chosen : (missingVolumes(record, chosen) ?? chosen);
+  if (isPlanned || matchesCopy(record, latest)) return latest;
+  // Definitions arrive apart from the data, so an earlier one, or a part of the latest, may describe the copy.
+  const candidates = [latest, ...earlierDefinitions(site, record), trimmed(record, latest)];
+  const [best = latest] = candidates.toSorted((a, b) => fitOf(record, b) - fitOf(record, a));
+  return "reason" in best ? best : (missingVolumes(record, best) ?? best);
 }
 
-/** The definition of the last complete mirror run, or else the local Guest's. Empty if there is neither. */
+/** Ranks a definition by whether it lists all of the copy's volumes, and then by whether the copy has all of its. */
+function fitOf(record: GuestMirror, candidate: Candidate): number {
+  if ("reason" in candidate) return -1;
+  return 2 * Number(coversCopy(record, candidate)) + Number(missingVolumes(record, candidate) === undefined);
+}
+
+/** The definitions of the standby copies' runs, or else the local Guest's. Empty if there is neither. */
 function earlierDefinitions(site: Site, record: GuestMirror): Candidate[] {
   const { phase, peer, copiedDefinition: copied, refusal } = record.status ?? {};
   const wasTried = refusal === undefined && phase === "Promoting" && peer?.definition === undefined;
   if (guestOf(site, record) !== undefined && (copied === undefined || wasTried))
     return [definitionFrom(site, record, undefined)];
-  return copied === undefined ? [] : [trimmed(record, definitionFrom(site, record, copied))];
+  const texts = [copied, record.status?.laggingDefinition];
+  return texts.flatMap((text) => (text === undefined ? [] : trimmed(record, definitionFrom(site, record, text))));
 }
 
 function trimmed(record: GuestMirror, candidate: Candidate): Candidate {
@@ -69,8 +74,8 @@ function notAccepted(message: string): Obstacle {
   return { reason: "NotAccepted", message };
 }
 
-function isCopied(record: GuestMirror, candidate: Candidate): boolean {
-  return !("reason" in candidate) && missingVolumes(record, candidate) === undefined;
+function matchesCopy(record: GuestMirror, candidate: Candidate): boolean {
+  return !("reason" in candidate) && missingVolumes(record, candidate) === undefined && coversCopy(record, candidate);
 }
 
 /**
@@ -89,11 +94,21 @@ function missingVolumes(record: GuestMirror, { volumes }: MirroredDefinition): O
   };
 }
 
-/** The peer's latest guest definition whose volumes are all in a standby copy at this site. */
+/** The peer's latest guest definition that lists exactly the volumes of the standby copy. */
 export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
   const { peer, copiedDefinition: before } = record.status ?? {};
   if (peer?.definition === undefined || peer.definition === before) return before;
-  return isCopied(record, definitionFrom(site, record, peer.definition)) ? peer.definition : before;
+  return matchesCopy(record, definitionFrom(site, record, peer.definition)) ? peer.definition : before;
+}
+
+/** The definition that preceded `copied`, for as long as a forwarded copy has a volume that `copied` does not list. */
+export function laggingDefinition(site: Site, record: GuestMirror, copied: string | undefined): string | undefined {
+  const { copiedDefinition: previous, laggingDefinition: before, nodes = [], nodeNames = [] } = record.status ?? {};
+  if (copied === previous && before === undefined) return undefined;
+  const definition = definitionFrom(site, record, copied);
+  const copies = nodes.filter(({ name }) => nodeNames.includes(name));
+  const isCovered = !("reason" in definition) && copies.every((copy) => coversCopy(record, definition, copy));
+  return isCovered ? undefined : (before ?? previous);
 }
 
 /** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */

@@ -23,9 +23,9 @@ export function promotedVolumes(
   return promoted ? listed.filter(({ name }) => promoted.includes(name)) : listed;
 }
 
-/** Whether the definition lists every volume of the copy that is promoted. */
-export function coversCopy(record: GuestMirror, { volumes }: MirroredDefinition): boolean {
-  return (heldOf(record)?.volumeNames ?? []).every((held) => volumes.some(({ name }) => name === held));
+/** Whether the definition lists every volume of `copy`, by default the one that is promoted. */
+export function coversCopy(record: GuestMirror, { volumes }: MirroredDefinition, copy = heldOf(record)): boolean {
+  return (copy?.volumeNames ?? []).every((held) => volumes.some(({ name }) => name === held));
 }
 
 /** Omits the volumes that were added to the spec after the run of the copy that is promoted. */

@@ -17,7 +17,7 @@ import { type Lease, rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
-import { copiedDefinition, returnedDefinition } from "./promoted-definition.ts";
+import { copiedDefinition, laggingDefinition, returnedDefinition } from "./promoted-definition.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
 import {
   guestOf,
@@ -105,6 +105,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     ...(phase === "Promoting" &&
       promoted?.mirrorEpoch === epoch && { vmid: promoted.vmid, nodeNames: [promoted.nodeName] }),
   };
+  const copied = roleOf(phase) === "Standby" || phase === "Promoting" ? copiedDefinition(site, record) : undefined;
   const status = {
     observedGeneration: record.metadata.generation,
     role: roleOf(phase),
@@ -123,7 +124,8 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     ...place,
     sourceDataTime: [...(was.nodes ?? []), was].find(({ dataTime }) => dataTime === place.dataTime)?.sourceDataTime,
     definition: definitionOf(site, record, guest, standing),
-    copiedDefinition: roleOf(phase) === "Standby" || phase === "Promoting" ? copiedDefinition(site, record) : undefined,
+    copiedDefinition: copied,
+    laggingDefinition: copied && laggingDefinition(site, record, copied),
     promotedDataTime: promotedDataTime(site, record, standing),
   };
   return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== undefined));

@@ -19,8 +19,10 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
     // Keep volumes that the primary has removed since the last complete mirror run: a promotion uses that run's spec.
-    const copied = status.copiedDefinition === undefined ? [] : acceptedVolumes(status.copiedDefinition, peer);
-    volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
+    for (const text of [status.copiedDefinition, status.laggingDefinition]) {
+      const copied = text === undefined ? [] : acceptedVolumes(text, peer);
+      volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
+    }
   } catch (error) {
     return { refusal: classify(error).message };
   }

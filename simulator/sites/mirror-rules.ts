@@ -152,7 +152,7 @@ export class MirrorRules {
     const volumes = guest.volumes.filter((id) => !isUnplanned || inRun?.includes(id.volume) !== false);
     const { content } = pool.startable(volumes) ?? {};
     const declared = cluster.api.peek(GUESTS, after.metadata)?.spec.volumes?.map((volume) => volume.name);
-    const dropped = inRun?.filter((volume) => !guest.removed.has(volume) && declared?.includes(volume) === false) ?? [];
+    const dropped = inRun?.filter((volume) => declared?.includes(volume) === false) ?? [];
     cluster.judge.check("data.wrong-disks", name, dropped.length > 0 && { node: holder, dropped });
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;

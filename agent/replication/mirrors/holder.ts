@@ -245,7 +245,11 @@ export class Holder {
     const isFirst = nodes.find(({ name }) => name === target)?.snapshotName === undefined;
     using _slot = await slots.take(isFirst ? "Full" : "Incremental", signal);
     try {
-      const volumes = (await this.#ours(mirror, this.#volumesOf(mirror))).map(({ volume }) => volume);
+      // A removed volume stays listed for a lagging copy, and shares no snapshot with later runs.
+      const inRun = this.#volumesOf(mirror).filter(({ volume }) =>
+        this.#entryOf(mirror)?.volumeNames?.includes(volume),
+      );
+      const volumes = (await this.#ours(mirror, inRun)).map(({ volume }) => volume);
       const parts = { host, clock, storage: (name: string) => storages.of(name) };
       const request = { job: ownerId(vmid, "mirror"), source: node, target, volumes };
       const bytes = await forward(
