@@ -1,5 +1,13 @@
 /** Decides whether a standby accepts a guest's volumes, and which nodes store them. Pure. */
-import { acceptsGuest, byAge, bytesOf, type GuestMirror, isLeaving, type MirroredVolume } from "../../crds/index.ts";
+import {
+  acceptsGuest,
+  byAge,
+  bytesOf,
+  type GuestMirror,
+  isLeaving,
+  type MirroredVolume,
+  rankOf,
+} from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { acceptedVolumes } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
@@ -81,13 +89,15 @@ export function holders(
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
   const disks = mirroredDisks(site, record);
   // A node without quorum receives runs, but reports them only in its inventory.
-  const isUnreported = (node: string) =>
-    entryOf(node) === undefined && disks.some(({ nodeName, role }) => nodeName === node && role === "Copy");
-  const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(entryOf(node)) && !isUnreported(node);
+  const newest = disks.filter((disk) => disk.role === "Copy" && rankOf(disk) === rankOf(disks[0] ?? {}));
+  const hasLastRun = (node: string) =>
+    volumes.length > 0 &&
+    volumes.every(({ name }) => newest.some(({ nodeName, volume }) => nodeName === node && volume === name));
+  const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(entryOf(node));
   const isOutdone = (node: string) =>
     isUrgent
       ? !hasNewest(node) && !isConverting(entryOf(node))
-      : (isEmpty(node) && fitting.some(hasNewest)) || isBehind(node);
+      : !hasLastRun(node) && ((isEmpty(node) && fitting.some(hasNewest)) || isBehind(node));
   const keepsOrder = fitting.some((node) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node)));
   // After an etcd restore, a standby can have the disks on which the guest ran in this epoch. They have no data time
   // until they are converted, which only the first node does.
