@@ -179,15 +179,15 @@ function hasLostMirror(sites: Sites, name: string): boolean {
   );
 }
 
-/** Whether a user must restart a guest with `runStrategy: Manual`, because it or its pool has failed, or a host rebooted. */
-function needsStart(sites: Sites, cluster: World, guest: string): boolean {
-  const { scenario, guests, nodes, judge } = cluster;
+/** Whether a guest with `runStrategy: Manual` or its pool has failed, or a host has rebooted, since its last start. */
+function needsStart({ recorder: { events } }: Sites, cluster: World, guest: string): boolean {
+  const { scenario, guests, nodes } = cluster;
   if (scenario.services[guest]?.run_strategy !== "Manual" || guests.nodesOf(guest).length > 0) return false;
-  const hasFailed = judge.ops.some(({ op, service }) => service === guest && /^guest\.(kill|panic)/.test(op));
-  const isPoolLoss = (op?: Op) => op?.op === "pool.lose" && op.node === boundNode(cluster, guest);
-  const last = sites.recorder.events.findLast(
-    ({ kind, subject, cmd }) => (kind === "data.start" && subject === guest) || isPoolLoss(cmd as Op | undefined),
-  );
-  const lostPool = last?.kind === "inject";
-  return hasFailed || lostPool || guests.failing.has(guest) || [...nodes.values()].some(({ boots }) => boots > 1);
+  const since = events.findLast(({ kind, subject }) => kind === "data.start" && subject === guest)?.t ?? 0;
+  const isFailure = ({ op, service, node }: Op) =>
+    (/^guest\.(kill|panic)/.test(op) && service === guest) ||
+    (op === "pool.lose" && node === boundNode(cluster, guest));
+  const hasFailed = events.some(({ t, kind, cmd }) => t >= since && kind === "inject" && isFailure(cmd as Op));
+  const hasBooted = [...nodes.values()].some(({ boots, poweredAt }) => boots > 1 && poweredAt >= since * 1000);
+  return hasFailed || hasBooted || guests.failing.has(guest);
 }
