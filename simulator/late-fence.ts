@@ -288,7 +288,7 @@ export class LateFence {
     };
   }
 
-  /** Whether each running guest lacks a copy, or a host that may take it. An isolated node then keeps its guests up. */
+  /** Whether each running guest lacks HA, a copy, or a host that may take it. An isolated node then keeps its guests up. */
   #hasOnlyData(node: string): boolean {
     const { api, disks, guests, nodes } = this.#world;
     const others = [...nodes.values()].filter(
@@ -300,7 +300,8 @@ export class LateFence {
     );
     const canFailOver = ({ name, volumes }: Writer) => {
       const eligible = eligibleNodes(name, this.#world, true).filter((host) => others.includes(host));
-      return eligible.length > 0 && others.some((host) => disks.at(host.name).startable(volumes));
+      const hasHa = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name }) !== undefined;
+      return hasHa && eligible.length > 0 && others.some((host) => disks.at(host.name).startable(volumes));
     };
     const running = [...guests.runningOn(node)].map((name) => disks.writers.get(name));
     return running.length > 0 && running.every((guest) => guest && !canFailOver(guest));
