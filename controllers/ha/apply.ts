@@ -89,12 +89,11 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
     case "fenceHardware":
       return false; // see FenceOrders
     default: {
+      if (effect.type === "setResource") await confirmBinding(effect, objects, context);
       const now = { elapsedMs: context.clock.elapsedMs(), wallMs: context.clock.wallMs() };
       const write = writeOf(effect, objects, context, now);
       if (write === undefined) return false;
       if (effect.type === "setNodeOwner" && effect.forced) await requireSameLease(effect.from, objects, context);
-      if (effect.type === "setResource" && effect.record.state === "Error")
-        await confirmOtherBinding(effect, objects, context);
       // Changing `Guest.status.nodeName` lets another node start the guest, so only the current leader may do it.
       if (effect.type === "setNodeOwner") requireMayAct(context);
       await execute(client, write, { signal });
@@ -152,17 +151,18 @@ async function requireSameLease(node: string, { leases }: ClusterObjects, contex
 }
 
 /**
- * Verifies with an uncached read that a Guest which seems bound to another node really is. The watch may lag behind the
- * CRM's own binding, and only a user can end the state Error.
+ * Verifies the cached binding with an uncached read if it leads to the state Error, or makes a move write no binding.
+ * The watch may lag behind the CRM's own binding, and only a user could correct either mistake.
  * @throws QuorateError BindingChanged
  */
-async function confirmOtherBinding(
+async function confirmBinding(
   { guest: name, record }: Extract<CrmEffect, { type: "setResource" }>,
-  { guests }: ClusterObjects,
+  { guests, resources }: ClusterObjects,
   { client, namespace, signal }: ApplyContext,
 ): Promise<void> {
   const cached = guests.find(({ metadata }) => metadata.name === name)?.status?.nodeName;
-  if (cached === record.node) return;
+  const recorded = resources.find(({ metadata }) => metadata.name === name)?.status?.nodeName ?? record.node;
+  if (cached === record.node ? recorded === record.node : record.state !== "Error") return;
   const guest = await client.get(GUESTS, { namespace, name }, { signal });
   if (guest?.status?.nodeName === cached) return;
   throw new QuorateError("BindingChanged", `the binding of Guest "${name}" has changed; its state is decided again`);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findCondition, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { applyCrmEffects } from "./apply.ts";
 import { MemoryLab, namespace } from "./testing/memory-lab.ts";
 
 const web = (lab) => lab.api.get(GUESTS, { namespace, name: "web" });
@@ -44,4 +45,16 @@ test("a step whose write fails still reports, once, the decisions that it has re
     return lab.events.toSorted();
   }
   assert.deepEqual(await eventsOfFailover(1), await eventsOfFailover(0));
+});
+
+test("a move is not recorded without a binding, if only a lagging watch shows the Guest on the target", async () => {
+  const lab = await guarded();
+  const resource = await lab.api.get(HA_RESOURCES, { namespace, name: "web" });
+  const objects = { resources: [resource], guests: [{ ...(await web(lab)), status: { nodeName: "n2" } }] };
+  const record = { state: "Started", node: "n2" };
+  const applied = applyCrmEffects([{ type: "setResource", guest: "web", record }], objects, {
+    client: lab.api,
+    namespace,
+  });
+  await assert.rejects(applied, { reason: "BindingChanged" });
 });
