@@ -195,7 +195,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "lost-in-failover": {
     rules: /^data\.promotion-loses/,
-    because: "a failover at the former primary had chosen these data and reported the loss, but not started the guest",
+    because: "a failover had chosen these data and reported the loss, but not started the guest",
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: ({ details }) => details.wasFailover === true,
   },

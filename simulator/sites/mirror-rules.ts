@@ -21,6 +21,7 @@ import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import { type Content, numberOf } from "../disks/records.ts";
 import { RUN_OR_FAILOVER } from "../disks/shown-losses.ts";
+import type { SimEvent } from "../recorder.ts";
 import type { World } from "../world.ts";
 import { boundNode, openPromotions, type Sites, sharesSnapshot } from "./sites.ts";
 
@@ -162,27 +163,31 @@ export class MirrorRules {
     const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
     // If this site was falsely confirmed off, the histories have split already, which excuses a loss.
     if (runsAtPeer && this.#falselyConfirmed.get(name)?.cluster === cluster) sites.disks.diverged(name);
-    const wasFailover = this.#failedOverTo(content, guest, sites.peerOf(cluster));
+    const wasShown = this.#failedOverTo(content, guest, sites.peerOf(cluster));
+    // A promotion that an etcd restore makes this site repeat keeps the disks of its failover. Their start is judged.
+    const wasFailover = wasShown || pendingFailover(sites, name)?.target === holder;
     cluster.judge.check("data.promotion-loses", name, content !== guest.newest && { ...shown, wasFailover });
-    if (wasFailover) guest.newest = content;
+    if (wasShown) guest.newest = content;
     // A former primary that was falsely confirmed off keeps writing. That split follows, so it excuses no loss here.
     if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
   }
 
   /** Whether a failover since the guest's last run chose `content` at the former primary, and reports its loss. */
-  #failedOverTo(
-    content: Content,
-    { name, volumes, newest }: Writer,
-    { api, disks, recorder, recoveryBound }: World,
-  ): boolean {
-    const last = recorder.events.findLast(({ kind, subject }) => subject === name && RUN_OR_FAILOVER.test(kind));
+  #failedOverTo(content: Content, { name, volumes, newest }: Writer, { api, disks, recoveryBound }: World): boolean {
+    const last = pendingFailover(this.#sites, name);
     const { targetNodeName, ageOfDataSeconds = 0 } =
       api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status?.lastFailover ?? {};
-    if (content === undefined || last?.kind !== "service.recover" || last.target !== targetNodeName) return false;
+    if (content === undefined || last === undefined || last.target !== targetNodeName) return false;
     // The age is measured at the loss of the host, which can write until it is reset.
     const isShown = ageOfDataSeconds > 0 && content.at + ageOfDataSeconds * 1000 + recoveryBound >= (newest?.at ?? 0);
     return isShown && disks.at(String(targetNodeName)).startable(volumes)?.content === content;
   }
+}
+
+/** The failover since the guest's last run, at either site. */
+function pendingFailover({ recorder }: Sites, guest: string): SimEvent | undefined {
+  const last = recorder.events.findLast(({ kind, subject }) => subject === guest && RUN_OR_FAILOVER.test(kind));
+  return last?.kind === "service.recover" ? last : undefined;
 }
 
 function waitsForPeer(record: GuestMirror | undefined): boolean {
