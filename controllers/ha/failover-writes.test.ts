@@ -52,9 +52,7 @@ test("a move is not recorded without a binding, if only a lagging watch shows th
   const resource = await lab.api.get(HA_RESOURCES, { namespace, name: "web" });
   const objects = { resources: [resource], guests: [{ ...(await web(lab)), status: { nodeName: "n2" } }] };
   const record = { state: "Started", node: "n2" };
-  const applied = applyCrmEffects([{ type: "setResource", guest: "web", record }], objects, {
-    client: lab.api,
-    namespace,
-  });
+  const context = { client: lab.api, namespace, signal: new AbortController().signal, mayAct: () => true };
+  const applied = applyCrmEffects([{ type: "setResource", guest: "web", record }], objects, context);
   await assert.rejects(applied, { reason: "BindingChanged" });
 });
