@@ -77,10 +77,13 @@ export function waitsInStartOrder({ subject, details, world: { recorder, time } 
 }
 
 /** Whether the guest's start was ordered on such a host before that could report it, or needs the data there. */
-export function awaitsReset({ subject, world: { api, disks, nodes, clock }, health }: Case): boolean {
+export function awaitsReset({ subject, details, world: { api, disks, nodes, clock }, health }: Case): boolean {
   const { status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: subject }) ?? {};
   const name = status?.nodeName ?? "";
-  const isBroken = nodes.get(name)?.device.brokeInThisBoot === true && health.reportsFailedReset(name, 0);
+  const hasFailed = (node: string) =>
+    nodes.get(node)?.device.brokeInThisBoot === true && health.reportsFailedReset(node, 0);
+  if (status?.state === "Recovery" && Object.keys(details.has ?? {}).every(hasFailed)) return true;
+  const isBroken = hasFailed(name);
   const orderedMsAgo = clock.wallMs() - Date.parse(status?.lastTransitionTime ?? "");
   const { volumes = [], newest } = disks.writers.get(subject) ?? {};
   const data = disks.at(name).startable(volumes);
