@@ -115,7 +115,7 @@ function runMirror(sites: Sites, guest: string, consent: { setAside?: boolean } 
  * - reapplies Mirrors that an etcd restore removed
  * - retries failed ReplicationJobs and Mirrors
  * - lets a Mirror start over if a site has lost the last common snapshot with a pool, or promoted a copy without it
- * - promotes each guest that has no active primary, as an unplanned Promotion only if its GuestMirror advises that
+ * - promotes each guest that has no active primary, as an unplanned Promotion only where a GuestMirror advises that
  */
 function repair(op: Op, sites: Sites): void {
   const clusters = [...sites.clusters.values()];
@@ -132,14 +132,22 @@ function repair(op: Op, sites: Sites): void {
       continue;
     }
     runMirror(sites, guest, { setAside: hasLostBase(sites, guest) });
-    const isActive = clusters.some((cluster) => sites.record(cluster, guest)?.status?.phase === "Active");
-    const isPromoted = clusters.flatMap(openPromotions).some(({ spec }) => spec.guestNames?.includes(guest));
-    const former = sites.primaryOf(guest);
-    const cluster = isErased(sites.record(former, guest)?.status?.peer) ? sites.peerOf(former) : former;
-    const { reason } = findCondition(sites.record(cluster, guest), "Ready") ?? {};
-    if (!isActive && !isPromoted) promote(sites, cluster, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
+    promoteIfAdvised(sites, guest, op.early === true);
     startIfNeeded(sites, guest);
   }
+}
+
+/** @param isEarly hosts may still be booting, with disks that let an erased promotion resume by itself */
+function promoteIfAdvised(sites: Sites, guest: string, isEarly: boolean): void {
+  const clusters = [...sites.clusters.values()];
+  if (clusters.flatMap(openPromotions).some(({ spec }) => spec.guestNames?.includes(guest))) return;
+  const reasonAt = (cluster: World) => findCondition(sites.record(cluster, guest), "Ready")?.reason ?? "";
+  const waiting = clusters.find((cluster) => isErased(sites.record(cluster, guest)?.status?.peer));
+  const advice = isEarly ? ["NoPrimary"] : ["NoPrimary", "WaitsForPeer"];
+  const isActive = clusters.some((cluster) => sites.record(cluster, guest)?.status?.phase === "Active");
+  const primary = sites.primaryOf(guest);
+  if (waiting && advice.includes(reasonAt(waiting))) promote(sites, sites.peerOf(waiting), [guest], true);
+  else if (!isActive) promote(sites, primary, [guest], ["NoPrimary", "NotAtPeer"].includes(reasonAt(primary)));
 }
 
 function startIfNeeded(sites: Sites, guest: string): void {
