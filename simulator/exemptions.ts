@@ -245,7 +245,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "write-unflushed": {
     rules: /^data\.last-holder-removed/,
-    because: "only one write is gone, which the guest had not flushed when this synchronous target lost power",
+    because: "only one write is gone, which the guest had not flushed when its synchronous target lost power",
     see: "how-to/synchronous-replication.md#what-a-failure-loses",
     applies: ({ details }) => details.isUnflushed === true,
   },

@@ -36,23 +36,28 @@ export class Removals {
 
   /** Describes a write in the removed `contents` that no pool has and nobody gave up. */
   lostWrite(node: string, id: VolumeId, contents: readonly Content[]): Details | undefined {
-    const { disks, time } = this.#world;
+    const { disks, recorder, time } = this.#world;
     const volume = volumeName(id);
     const left = [
       ...disks.pools.flatMap((pool) => (pool.state === "Missing" ? [] : pool.contents(id))),
       ...(disks.discarded.get(volume) ?? []),
     ];
     const isKept = (content: Content) => numberOf(content) === 0 || left.some((other) => includes(other, content));
-    const isUnflushed = (content: Content) => disks.sync.droppedOn.get(content) === node && isKept(content?.previous);
+    const writer = disks.writerOf(id.vmid, node);
+    const start = recorder.events.findLast(({ kind, subject }) => kind === "data.start" && subject === writer?.name);
+    const isUnflushed = (content: Content) => {
+      const target = disks.sync.droppedOn.get(content);
+      const wasLeftOut = start?.node === target && start?.record === numberOf(content?.previous);
+      return (target === node || wasLeftOut) && isKept(content?.previous);
+    };
     const missing = contents.filter((content) => !isKept(content));
     const gone = missing.find((content) => !isUnflushed(content)) ?? missing[0];
     if (gone === undefined) return undefined;
     const lost = this.#lost.filter((each) => each.volume === volume);
     const lostAt = lost.findLast((each) => each.contents.some((had) => includes(had, gone)))?.at;
     const replaced = lost.flatMap((each) => each.replaced);
-    const newest = disks.writerOf(id.vmid, node)?.newest;
     const wasReplaced = (content: Content) =>
-      replaced.some((had) => includes(had, content)) && !hasNumber(newest, content);
+      replaced.some((had) => includes(had, content)) && !hasNumber(writer?.newest, content);
     return {
       node,
       record: gone.number,

@@ -1,5 +1,5 @@
 import { isRetainedId } from "../../agent/storage/drivers/index.ts";
-import { CLUSTER_NODES, DISK_INVENTORIES, type DiskReport, GUESTS } from "../../crds/index.ts";
+import { CLUSTER_NODES, CLUSTERS, DISK_INVENTORIES, type DiskReport, GUESTS, isAdopted } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Details } from "../exemption-causes.ts";
 import type { Stage } from "../stage.ts";
@@ -27,8 +27,11 @@ export class TrueReports {
   compare(guest: Writer): (Details | undefined)[] {
     const { api, names, time } = this.#world;
     return names.map((node) => {
-      // Only a host with a ClusterNode has a DiskInventory.
-      if (api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: node }) === undefined)
+      // Only a host with a ClusterNode and an adopted Cluster updates its DiskInventory.
+      if (
+        !api.all(CLUSTERS).some(isAdopted) ||
+        api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: node }) === undefined
+      )
         return void this.#seen.delete(`${guest.name} ${node}`);
       const [key, holds, reports] = [`${guest.name} ${node}`, this.#holds(guest, node), this.#reports(guest, node)];
       const known = this.#seen.get(key);

@@ -48,6 +48,8 @@ export class Results {
   readonly #asked = new Map<string, Content>();
   /** Restores that were reported as completed. The guest's next write must continue from the restored data. */
   readonly #promised = new Map<Writer, Restored & { readonly at: number }>();
+  /** After an etcd restore, an agent repeats its report. That promises nothing new. */
+  readonly #reported = new Set<Restored>();
 
   constructor(world: Stage, rules: DataRules, judge: Judge) {
     this.#world = world;
@@ -164,8 +166,9 @@ export class Results {
     if (guest === undefined) return;
     const restore = guest.restores.findLast(({ record }) => sources.includes(record.previous));
     if (restore === undefined) this.#judge.check("status.restore-false", name, { node });
-    if (restore === undefined || restore !== guest.restores.at(-1) || restore.node !== node || !this.#isSteady(node))
-      return;
+    if (restore === undefined || this.#reported.has(restore)) return;
+    this.#reported.add(restore);
+    if (restore !== guest.restores.at(-1) || restore.node !== node || !this.#isSteady(node)) return;
     this.#promised.set(guest, { ...restore, at: time.now });
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;
     // A volume that was added after these data may have no disk here: the guest may first have used it at the peer.
