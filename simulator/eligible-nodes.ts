@@ -11,9 +11,13 @@ function rulesOf({ scenario, api, nodes }: Ruled) {
   );
   // A selector matches only guests under HA, so the others cannot make its rule conflict with another.
   const hasHa = (guest: string) => scenario.services[guest]?.run_strategy === undefined;
-  const rules = (scenario.rules as readonly (Rule & { by_label?: boolean })[]).map((rule) =>
-    rule.by_label ? { ...rule, guests: rule.guests.filter(hasHa) } : rule,
-  );
+  // The priorities of the other site's nodes cannot make a rule conflict either.
+  const here = (priorities: object) => Object.fromEntries(Object.entries(priorities).filter(([n]) => nodes.has(n)));
+  const rules = (scenario.rules as readonly (Rule & { by_label?: boolean })[]).map((rule) => ({
+    ...rule,
+    ...(rule.by_label && { guests: rule.guests.filter(hasHa) }),
+    ...("nodes" in rule && { nodes: here(rule.nodes) }),
+  }));
   return compileRules(rules, nodes.size, scenario.groups, groupOf).compiled;
 }
 
