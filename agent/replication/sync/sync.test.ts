@@ -151,6 +151,12 @@ test("disks that may be outdated keep their time, also while a refused start loc
   assert.equal(nextStamp([{ stamp, versions: [] }], moment).dataTime, stamp.dataTime);
 });
 
+test("copies that an idle run has only partly restamped pass on their lowest stamp", () => {
+  const disks = (...sequences) => sequences.map((sequence) => ({ stamp: { run: 4, sequence }, versions: [] }));
+  assert.deepEqual(nextStamp(disks(6, 5), { atRest: true, wallMs: 0 }), { run: 4, sequence: 5 });
+  assert.equal(nextStamp(disks(6, 0), { atRest: true, wallMs: 0 }), undefined);
+});
+
 test("a paused guest does not resume at a demoted site", () => {
   const view = { node: "n1", isHeld: true, pauses: false };
   assert.deepEqual(

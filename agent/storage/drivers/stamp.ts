@@ -2,6 +2,7 @@
  * A stamp records how recent the data of a disk or snapshot is: which run of the guest (counted by its starts) wrote
  * it, and how far into that run it reaches. Drivers store stamps, and never interpret them.
  */
+import { rankOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { JobId } from "./names.ts";
 
@@ -111,11 +112,16 @@ export function nextStamp(
   disks: readonly (Stamped & { readonly versions: readonly Stamped[] })[],
   { atRest, mayBeStale, wallMs, after }: Moment,
 ): Stamp | undefined {
-  const own = disks[0]?.stamp;
-  if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
-    return undefined;
+  const [own] = disks.flatMap(({ stamp }) => stamp ?? []).sort((a, b) => rankOf(a) - rankOf(b));
   // A guest start resets a disk's `sequence` to 0. A higher one means unchanged replicated data, so reuse the stamp.
-  if (own.sequence > 0) return own;
+  // Take the lowest, because an idle run restamps the volumes of one snapshot in turn, and can be interrupted.
+  const isReplicated = ({ sequence }: Stamp) => sequence > 0;
+  if (
+    own === undefined ||
+    disks.some(({ stamp }) => stamp?.run !== own.run || isReplicated(stamp) !== isReplicated(own))
+  )
+    return undefined;
+  if (isReplicated(own)) return own;
   const { run } = own;
   const stamps = [after, ...disks.flatMap(({ versions }) => versions.map(({ stamp }) => stamp))];
   const last = stamps.reduce<Stamp>((a, b) => (b?.run === run && b.sequence >= a.sequence ? b : a), own);
