@@ -227,6 +227,18 @@ describe("the volumes of a recovered promotion", () => {
   });
 });
 
+it("a node that receives without quorum stays the target, also after a volume was added", () => {
+  const alive = ["n1", "n2"];
+  const inventories = [300, 10].map((sequence, i) => ({
+    metadata: { name: alive[i] },
+    status: { disks: [{ vmid: 100, uid: "id-web", volume: "a", role: "Copy", run: 1, sequence, mirrorEpoch: 1 }] },
+  }));
+  const nodes = [{ name: "n1" }, { name: "n2", role: "Standby", dataTime: NOW }];
+  const mirror = record("web", {}, { vmid: 100, nodeNames: ["n1"], nodes });
+  const here = site({ alive, inventories, nodes: alive.map((name) => ({ metadata: { name }, spec: {} })) });
+  assert.deepEqual(holders(here, mirror, [{ name: "a" }, { name: "added" }], false, new Map()), ["n1"]);
+});
+
 it("a former primary does not receive on a node whose copy predates the mirror", () => {
   const alive = ["n1", "n2", "n3"];
   const inventories = [{ role: "Copy" }, { role: "Copy", mirrorEpoch: 1 }, { role: "Own", mirrorEpoch: 1 }].map(

@@ -89,10 +89,14 @@ export function holders(
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
   const disks = mirroredDisks(site, record);
   // A node without quorum receives runs, but reports them only in its inventory.
-  const newest = disks.filter((disk) => disk.role === "Copy" && rankOf(disk) === rankOf(disks[0] ?? {}));
-  const hasLastRun = (node: string) =>
-    volumes.length > 0 &&
-    volumes.every(({ name }) => newest.some(({ nodeName, volume }) => nodeName === node && volume === name));
+  // Compare by volume, because an added or removed one is listed without being in the last run.
+  const listed = disks.filter(({ role, volume }) => role !== "Branch" && volumes.some(({ name }) => name === volume));
+  const hasCopyOf = (node: string, disk: MirroredDisk) =>
+    listed.some(
+      (own) =>
+        own.nodeName === node && own.role === "Copy" && own.volume === disk.volume && rankOf(own) >= rankOf(disk),
+    );
+  const hasLastRun = (node: string) => listed.length > 0 && listed.every((disk) => hasCopyOf(node, disk));
   const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(entryOf(node));
   const isOutdone = (node: string) =>
     isUrgent
