@@ -3,7 +3,7 @@ import type { GuestMirror, MirroredDefinition } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
-import { coversCopy, withoutLaterVolumes } from "./promoted-volumes.ts";
+import { coversCopy, withoutLaterVolumes, withRemovedVolumes } from "./promoted-volumes.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 type Candidate = MirroredDefinition | Obstacle;
@@ -23,8 +23,11 @@ export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = fal
   const text = peer?.definition ?? (phase === "Promoting" ? copied : undefined);
   const latest = refusal === undefined ? definitionFrom(site, record, text) : notAccepted(refusal);
   if (isPlanned || matchesCopy(record, latest)) return latest;
-  // Definitions arrive apart from the data, so an earlier one, or a part of the latest, may describe the copy.
-  const candidates = [latest, ...earlierDefinitions(site, record), trimmed(record, latest)];
+  // Definitions arrive apart from the data. If none describes the copy, give the latest one the copy's volumes.
+  const earlier = earlierDefinitions(site, record);
+  const known = earlier.flatMap((each) => ("reason" in each ? [] : each));
+  const fitted = "reason" in latest ? latest : withRemovedVolumes(record, latest, known);
+  const candidates = [latest, ...earlier, trimmed(record, fitted)];
   const [best = latest] = candidates.toSorted((a, b) => fitOf(record, b) - fitOf(record, a));
   return "reason" in best ? best : (missingVolumes(record, best) ?? best);
 }

@@ -45,6 +45,24 @@ export function withoutLaterVolumes(record: GuestMirror, definition: MirroredDef
   };
 }
 
+/** Adds the copy's volumes that were removed from the spec after its run, as the `earlier` definitions have them. */
+export function withRemovedVolumes(
+  record: GuestMirror,
+  definition: MirroredDefinition,
+  earlier: readonly MirroredDefinition[],
+): MirroredDefinition {
+  const { volumeNames = [] } = heldOf(record) ?? {};
+  const [declared, volumes] = [[...(definition.spec.volumes ?? [])], [...definition.volumes]];
+  // Keep each at its position, which can decide the boot disk and the device name.
+  for (const [i, volume] of earlier.flatMap(({ spec }) => [...(spec.volumes ?? []).entries()])) {
+    const { name, storageName, size } = volume;
+    if (!volumeNames.includes(name) || declared.some((other) => other.name === name)) continue;
+    declared.splice(i, 0, volume);
+    volumes.push({ name, storageName, size });
+  }
+  return { ...definition, spec: { ...definition.spec, volumes: declared }, volumes };
+}
+
 /** A definition's mirrored volumes, and those of its spec that had no disk yet and have been received since. */
 function volumesOfDefinition(site: Site, record: GuestMirror, { spec, volumes }: MirroredDefinition): MirroredVolume[] {
   const copies = mirroredDisks(site, record).filter(({ role }) => role !== "Branch");

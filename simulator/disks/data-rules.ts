@@ -226,8 +226,11 @@ export class DataRules implements DiskObserver {
     if (type.plural !== MIGRATIONS.plural || hasSucceeded(before) || !hasSucceeded(after)) return;
     const { spec, status } = after as Migration;
     const { guestName, targetNodeName: node } = spec;
+    const { api, disks, nodes } = this.#world;
     if (status?.sourceNodeName === node || this.#world.isAtPeer(guestName)) return;
-    const { disks, nodes } = this.#world;
+    // The promotion decides which data are the newest, and is judged when it ends.
+    const { phase } = api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guestName })?.status ?? {};
+    if (phase === "Promoting") return;
     const guest = disks.writers.get(guestName);
     if (guest === undefined || !nodes.has(node)) return;
     const has = disks.at(node).startable(guest.volumes)?.content;

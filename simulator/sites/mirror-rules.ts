@@ -152,8 +152,7 @@ export class MirrorRules {
     const inRun = guest.volumes[0] && pool.find(guest.volumes[0])?.content?.volumes;
     const volumes = guest.volumes.filter((id) => !isUnplanned || inRun?.includes(id.volume) !== false);
     const { content } = pool.startable(volumes) ?? {};
-    const declared = cluster.api.peek(GUESTS, after.metadata)?.spec.volumes?.map((volume) => volume.name);
-    const dropped = inRun?.filter((volume) => declared?.includes(volume) === false) ?? [];
+    const dropped = droppedVolumes(cluster, before, guest, holder);
     cluster.judge.check("data.wrong-disks", name, dropped.length > 0 && { node: holder, dropped });
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
@@ -165,7 +164,9 @@ export class MirrorRules {
     if (runsAtPeer && this.#falselyConfirmed.get(name)?.cluster === cluster) sites.disks.diverged(name);
     const wasShown = this.#failedOverTo(content, guest, sites.peerOf(cluster));
     // A promotion that an etcd restore makes this site repeat keeps the disks of its failover. Their start is judged.
-    const wasFailover = wasShown || pendingFailover(sites, name)?.target === holder;
+    const failover = pendingFailover(sites, name);
+    const isErased = failover?.target === holder && cluster.dataRules.health.restoredAt > failover.t * 1000;
+    const wasFailover = wasShown || isErased;
     cluster.judge.check("data.promotion-loses", name, content !== guest.newest && { ...shown, wasFailover });
     if (wasShown) guest.newest = content;
     // A former primary that was falsely confirmed off keeps writing. That split follows, so it excuses no loss here.
@@ -182,6 +183,25 @@ export class MirrorRules {
     const isShown = ageOfDataSeconds > 0 && content.at + ageOfDataSeconds * 1000 + recoveryBound >= (newest?.at ?? 0);
     return isShown && disks.at(String(targetNodeName)).startable(volumes)?.content === content;
   }
+}
+
+/** The volumes of the run on `holder` that the promoted Guest does not declare. */
+function droppedVolumes(
+  { api, disks }: World,
+  mirror: GuestMirror,
+  { volumes, removed }: Writer,
+  holder: string,
+): string[] {
+  const [[first], pool] = [volumes, disks.at(holder)];
+  if (first === undefined) return [];
+  const declared = api.peek(GUESTS, mirror.metadata)?.spec.volumes?.map(({ name }) => name);
+  const { snapshotName } = mirror.status?.nodes?.find(({ name }) => name === holder) ?? {};
+  // An idle guest's last write can predate a run without a removed volume.
+  const isInRun = (volume: string) =>
+    !removed.has(volume) || pool.find({ ...first, volume })?.snapshots.some(({ name }) => name === snapshotName);
+  return (
+    pool.find(first)?.content?.volumes?.filter((name) => declared?.includes(name) === false && isInRun(name)) ?? []
+  );
 }
 
 /** The failover since the guest's last run, at either site. */

@@ -15,7 +15,15 @@ import { type Cast, castOf, STANDBY_ROLES } from "../roles.ts";
 import type { Op } from "../scenario.ts";
 import type { World } from "../world.ts";
 import { createMirror, homeOf } from "./objects.ts";
-import { boundNode, mirroredGuests, openPromotions, type Sites, sharesSnapshot, siteName } from "./sites.ts";
+import {
+  boundNode,
+  hasOwnDisks,
+  mirroredGuests,
+  openPromotions,
+  type Sites,
+  sharesSnapshot,
+  siteName,
+} from "./sites.ts";
 
 type Operation = (op: Op, cluster: World, sites: Sites) => void;
 
@@ -141,13 +149,13 @@ function repair(op: Op, sites: Sites): void {
 function promoteIfAdvised(sites: Sites, guest: string, isEarly: boolean): void {
   const clusters = [...sites.clusters.values()];
   if (clusters.flatMap(openPromotions).some(({ spec }) => spec.guestNames?.includes(guest))) return;
-  const reasonAt = (cluster: World) => findCondition(sites.record(cluster, guest), "Ready")?.reason ?? "";
-  const waiting = clusters.find((cluster) => isErased(sites.record(cluster, guest)?.status?.peer));
-  const advice = isEarly ? ["NoPrimary"] : ["NoPrimary", "WaitsForPeer"];
+  const erased = clusters.find((cluster) => isErased(sites.record(sites.peerOf(cluster), guest)?.status?.peer));
   const isActive = clusters.some((cluster) => sites.record(cluster, guest)?.status?.phase === "Active");
   const primary = sites.primaryOf(guest);
-  if (waiting && advice.includes(reasonAt(waiting))) promote(sites, sites.peerOf(waiting), [guest], true);
-  else if (!isActive) promote(sites, primary, [guest], ["NoPrimary", "NotAtPeer"].includes(reasonAt(primary)));
+  const { reason = "" } = findCondition(sites.record(erased ? sites.peerOf(erased) : primary, guest), "Ready") ?? {};
+  const isAdvised = reason === "NoPrimary" || (reason === "WaitsForPeer" && erased && !hasOwnDisks(erased, guest));
+  if (erased && isAdvised && !isEarly) promote(sites, erased, [guest], true);
+  if (!erased && !isActive) promote(sites, primary, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
 }
 
 function startIfNeeded(sites: Sites, guest: string): void {

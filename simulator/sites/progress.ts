@@ -30,6 +30,7 @@ import type { BoundedLoss } from "./bounded-loss.ts";
 import {
   boundNode,
   hasControllers,
+  hasOwnDisks,
   isFaultless,
   isHealthy,
   mirroredGuests,
@@ -136,14 +137,9 @@ export class Progress {
 
   /** Whether the GuestMirror asks for a confirmation, because the peer has lost both a promotion and its disks. */
   #awaitsChoice(cluster: World, guest: string): boolean {
-    const { disks } = this.#sites;
-    const record = this.#sites.record(cluster, guest);
-    const isOwn = (node: string) => {
-      const data = disks.at(node).startable(disks.writers.get(guest)?.volumes ?? []);
-      return data !== undefined && data.name === undefined;
-    };
-    const { names, judge } = this.#sites.peerOf(cluster);
-    const areLost = judge.ops.some(({ op, empty }) => op === "pool.mend" && empty === true) && !names.some(isOwn);
+    const [record, peer] = [this.#sites.record(cluster, guest), this.#sites.peerOf(cluster)];
+    const wasEmptied = peer.judge.ops.some(({ op, empty }) => op === "pool.mend" && empty === true);
+    const areLost = wasEmptied && !hasOwnDisks(peer, guest);
     const isAsked = findCondition(record, "Ready")?.reason === "WaitsForPeer";
     return isAsked && isErased(record?.status?.peer) && areLost;
   }

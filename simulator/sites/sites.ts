@@ -76,6 +76,12 @@ export function newestOn({ disks }: World, guest: string, hosts: readonly string
   );
 }
 
+/** Whether a host of the site has the guest's disks, and not only a copy. */
+export function hasOwnDisks({ disks, names }: World, guest: string): boolean {
+  const { volumes = [] } = disks.writers.get(guest) ?? {};
+  return names.flatMap((node) => disks.at(node).startable(volumes) ?? []).some(({ name }) => name === undefined);
+}
+
 /** Whether the two sites have a snapshot of the guest in common. @param only the one host to consider at its site */
 export function sharesSnapshot({ clusters, disks }: Sites, guest: string, only = ""): boolean {
   const { volumes = [] } = disks.writers.get(guest) ?? {};

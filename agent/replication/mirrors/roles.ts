@@ -105,7 +105,12 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   const { clock, node, log, replication: ofNode } = parts;
   // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
   for (const volume of volumes) await driverOf(parts, volume).replication.finishRecoveryPoint(volume);
-  const found = await heldOf(volumes, parts);
+  // A disk that the standby did not list was not converted with the others, and may be ahead of their snapshot.
+  const before = await heldOf(volumes, parts);
+  const own = before.filter(isOwn).map(({ state }) => state);
+  const isMixed = own.length > 0 && own.length < before.length && epoch > Math.max(1, epochOn(own));
+  if (isMixed) await release(before, parts);
+  const found = isMixed ? await heldOf(volumes, parts) : before;
   const set = latestSet(
     found.map(({ state }) => state),
     volumes.length,
