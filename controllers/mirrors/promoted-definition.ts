@@ -1,9 +1,9 @@
 /** Chooses the definition (spec and settings) with which a Promotion starts a guest. Pure. */
-import type { GuestMirror, MirroredDefinition } from "../../crds/index.ts";
+import type { GuestMirror, MirroredDefinition, MirroredVolume } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
-import { coversCopy, withoutLaterVolumes, withRemovedVolumes } from "./promoted-volumes.ts";
+import { coversCopy, volumesOfDefinition, withoutLaterVolumes, withRemovedVolumes } from "./promoted-volumes.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 type Candidate = MirroredDefinition | Obstacle;
@@ -23,11 +23,11 @@ export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = fal
   const text = peer?.definition ?? (phase === "Promoting" ? copied : undefined);
   const latest = refusal === undefined ? definitionFrom(site, record, text) : notAccepted(refusal);
   if (isPlanned || matchesCopy(record, latest)) return latest;
-  // Definitions arrive apart from the data. If none describes the copy, give the latest one the copy's volumes.
+  // Definitions arrive apart from the data. If none describes the copy, one is given the copy's volumes.
   const earlier = earlierDefinitions(site, record);
-  const known = earlier.flatMap((each) => ("reason" in each ? [] : each));
-  const fitted = "reason" in latest ? latest : withRemovedVolumes(record, latest, known);
-  const candidates = [latest, ...earlier, trimmed(record, fitted)];
+  const known = [latest, ...earlier].flatMap((each) => ("reason" in each ? [] : each));
+  const completed = (each: Candidate) => ("reason" in each ? each : withRemovedVolumes(record, each, known));
+  const candidates = [latest, ...earlier, trimmed(record, completed(latest)), ...earlier.map(completed)];
   const [best = latest] = candidates.toSorted((a, b) => fitOf(record, b) - fitOf(record, a));
   return "reason" in best ? best : (missingVolumes(record, best) ?? best);
 }
@@ -112,6 +112,13 @@ export function laggingDefinition(site: Site, record: GuestMirror, copied: strin
   const copies = nodes.filter(({ name }) => nodeNames.includes(name));
   const isCovered = !("reason" in definition) && copies.every((copy) => coversCopy(record, definition, copy));
   return isCovered ? undefined : (before ?? previous);
+}
+
+/** The volumes of a definition that the peer has returned. An erased promotion may have created some that it lacks. */
+export function returnedVolumes(site: Site, record: GuestMirror): MirroredVolume[] {
+  const { needsDefinition, peer } = record.status ?? {};
+  const definition = needsDefinition && definitionFrom(site, record, peer?.definition);
+  return !definition || "reason" in definition ? [] : volumesOfDefinition(site, record, definition);
 }
 
 /** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */

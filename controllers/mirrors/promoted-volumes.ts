@@ -45,16 +45,16 @@ export function withoutLaterVolumes(record: GuestMirror, definition: MirroredDef
   };
 }
 
-/** Adds the copy's volumes that were removed from the spec after its run, as the `earlier` definitions have them. */
+/** Adds the copy's volumes that the spec lacks, such as those removed after its run, from the `others`. */
 export function withRemovedVolumes(
   record: GuestMirror,
   definition: MirroredDefinition,
-  earlier: readonly MirroredDefinition[],
+  others: readonly MirroredDefinition[],
 ): MirroredDefinition {
   const { volumeNames = [] } = heldOf(record) ?? {};
   const [declared, volumes] = [[...(definition.spec.volumes ?? [])], [...definition.volumes]];
   // Keep each at its position, which can decide the boot disk and the device name.
-  for (const [i, volume] of earlier.flatMap(({ spec }) => [...(spec.volumes ?? []).entries()])) {
+  for (const [i, volume] of others.flatMap(({ spec }) => [...(spec.volumes ?? []).entries()])) {
     const { name, storageName, size } = volume;
     if (!volumeNames.includes(name) || declared.some((other) => other.name === name)) continue;
     declared.splice(i, 0, volume);
@@ -64,7 +64,11 @@ export function withRemovedVolumes(
 }
 
 /** A definition's mirrored volumes, and those of its spec that had no disk yet and have been received since. */
-function volumesOfDefinition(site: Site, record: GuestMirror, { spec, volumes }: MirroredDefinition): MirroredVolume[] {
+export function volumesOfDefinition(
+  site: Site,
+  record: GuestMirror,
+  { spec, volumes }: MirroredDefinition,
+): MirroredVolume[] {
   const copies = mirroredDisks(site, record).filter(({ role }) => role !== "Branch");
   const added = (spec.volumes ?? []).filter(
     ({ name, storageName, ifMissing }) =>
@@ -106,6 +110,6 @@ function volumesAtPeer(site: Site, record: GuestMirror): MirroredVolume[] {
 }
 
 /** The first volume of each name. */
-function distinct(volumes: readonly MirroredVolume[]): MirroredVolume[] {
+export function distinct(volumes: readonly MirroredVolume[]): MirroredVolume[] {
   return volumes.filter(({ name }, i) => volumes.findIndex((other) => other.name === name) === i);
 }

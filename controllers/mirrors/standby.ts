@@ -11,6 +11,8 @@ import {
 import { classify } from "../../lib/errors.ts";
 import { acceptedVolumes } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
+import { returnedVolumes } from "./promoted-definition.ts";
+import { distinct } from "./promoted-volumes.ts";
 import { isConverting, peerOf, type Site } from "./site.ts";
 
 export type Acceptance = { readonly volumes: MirroredVolume[] } | { readonly refusal: string };
@@ -27,10 +29,10 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
     // Keep volumes that the primary has removed since the last complete mirror run: a promotion uses that run's spec.
-    for (const text of [status.copiedDefinition, status.laggingDefinition]) {
-      const copied = text === undefined ? [] : acceptedVolumes(text, peer);
-      volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
-    }
+    const copied = [status.copiedDefinition, status.laggingDefinition].flatMap((text) =>
+      text === undefined ? [] : acceptedVolumes(text, peer),
+    );
+    volumes = distinct([...volumes, ...copied, ...returnedVolumes(site, record)]);
   } catch (error) {
     return { refusal: classify(error).message };
   }
