@@ -64,6 +64,11 @@ export class UsableCopies {
       const volumes = writer.volumes.map(({ volume }) => volume).join();
       const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
       if (known === undefined && writer.volumes.some((id) => hasJustBegun(disks.at(node).find(id)))) return [];
+      // A job sets a copy aside if it shares no snapshot with the guest's disk.
+      const idsOn = (host = "") =>
+        writer.volumes.flatMap((id) => disks.at(host).find(id)?.snapshots ?? []).map(({ id }) => id);
+      const atSource = idsOn(object.status?.nodeName);
+      if (known === undefined && !idsOn(node).some((id) => atSource.includes(id))) return [];
       if (disks.at(node).startable(writer.volumes) !== undefined) {
         const blank = writer.volumes
           .flatMap((id) => disks.at(node).find(id) ?? [])
