@@ -1,5 +1,5 @@
 /** Lists the volumes of a guest that is being promoted. Pure. */
-import type { Guest, GuestMirror, MirroredDefinition, MirroredVolume } from "../../crds/index.ts";
+import type { Guest, GuestMirror, MirroredDefinition, MirroredVolume, MirrorVolumes } from "../../crds/index.ts";
 import { acceptedVolumes, volumesToSend } from "./definition.ts";
 import { mirroredDisks } from "./disks.ts";
 import { heldOf, peerOf, type Site } from "./site.ts";
@@ -24,8 +24,15 @@ export function promotedVolumes(
 }
 
 /** Whether the definition lists every volume of `copy`, by default the one that is promoted. */
-export function coversCopy(record: GuestMirror, { volumes }: MirroredDefinition, copy = heldOf(record)): boolean {
+export function coversCopy(record: GuestMirror, { volumes }: MirroredDefinition, copy = bestCopy(record)): boolean {
   return (copy?.volumeNames ?? []).every((held) => volumes.some(({ name }) => name === held));
+}
+
+/** The first node's copy. Until a new first node has one, a promotion would wait for the newest other copy. */
+function bestCopy(record: GuestMirror): MirrorVolumes | undefined {
+  const held = heldOf(record);
+  if (held?.volumeNames?.length) return held;
+  return record.status?.nodes?.toSorted((a, b) => (b.dataTime ?? "").localeCompare(a.dataTime ?? ""))[0];
 }
 
 /** Omits the volumes that were added to the spec after the run of the copy that is promoted. */
