@@ -310,6 +310,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "reference/mirrors.md#promotion",
     applies: ({ details }) => details.awaitsChoice === true,
   },
+  "target-diverged": {
+    rules: /^loss\.(job|promoted)-delayed/,
+    because: "the target has unrelated disks from a promotion that an etcd restore erased, and they need consent to go",
+    see: "how-to/replication.md#failed-runs",
+    applies: ({ details }) => details.isErased === true,
+  },
   "namespace-deleted": {
     rules: PROGRESS,
     because: "the cluster's namespace is being deleted",

@@ -10,7 +10,7 @@ import type { Writer } from "../disks/disks.ts";
 import { missingSpan } from "../disks/records.ts";
 import type { World } from "../world.ts";
 import { homeOf } from "./objects.ts";
-import { boundNode, hasControllers, isHealthy, type Sites } from "./sites.ts";
+import { boundNode, hasControllers, hasErasedHistory, isHealthy, type Sites } from "./sites.ts";
 
 /** The replication lag allowed beyond a job's interval. It covers one transfer, and the pause for a guest's move. */
 const GRACE_MS = 30_000;
@@ -69,7 +69,9 @@ export class BoundedLoss {
           !state.hasAdvanced || time.now - Math.max(state.faultAt, state.blockedAt ?? 0) <= limitMs(path);
         const delayMs = Math.min(this.#lagMs(guest, path), time.now - state.idleAt);
         const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs };
-        cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late && { ...late, hadFault });
+        const isErased =
+          late && path.kind !== "mirror" && path.nodes.every((node) => hasErasedHistory(cluster, guest.name, node));
+        cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late && { ...late, hadFault, isErased });
       }
     }
     this.#states = states;

@@ -17,6 +17,7 @@ import type { World } from "../world.ts";
 import { createMirror, homeOf } from "./objects.ts";
 import {
   boundNode,
+  hasErasedHistory,
   hasOwnDisks,
   mirroredGuests,
   openPromotions,
@@ -121,7 +122,7 @@ function runMirror(sites: Sites, guest: string, consent: { setAside?: boolean } 
 /**
  * Repairs both sites and the link between them, and then recovers as an administrator would:
  * - reapplies Mirrors that an etcd restore removed
- * - retries failed ReplicationJobs and Mirrors
+ * - retries failed ReplicationJobs and Mirrors, and lets a job set the disks of an erased promotion aside
  * - lets a Mirror start over if a site has lost the last common snapshot with a pool, or promoted a copy without it
  * - promotes each guest that has no active primary, as an unplanned Promotion only where a GuestMirror advises that
  */
@@ -130,9 +131,7 @@ function repair(op: Op, sites: Sites): void {
   sites.link.isUp = true;
   for (const cluster of clusters) {
     cluster.inject(op);
-    for (const { metadata, status } of cluster.api.all(REPLICATION_JOBS))
-      if (status?.failCount)
-        change(cluster, REPLICATION_JOBS, metadata.name, { spec: { runNow: `${sites.time.now}` } });
+    retryJobs(cluster);
   }
   for (const guest of mirroredGuests(sites)) {
     if (hasLostMirror(sites, guest)) {
@@ -142,6 +141,15 @@ function repair(op: Op, sites: Sites): void {
     runMirror(sites, guest, { setAside: hasLostBase(sites, guest) });
     promoteIfAdvised(sites, guest, op.early === true);
     startIfNeeded(sites, guest);
+  }
+}
+
+function retryJobs(cluster: World): void {
+  for (const { metadata, spec, status } of cluster.api.all(REPLICATION_JOBS)) {
+    const { failCount, targetNodeName: target = "" } = status ?? {};
+    if (!failCount) continue;
+    const consent = hasErasedHistory(cluster, spec.guestName, target) && { setAsideOnNodeName: target };
+    change(cluster, REPLICATION_JOBS, metadata.name, { spec: { ...consent, runNow: `${cluster.time.now}` } });
   }
 }
 

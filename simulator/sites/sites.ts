@@ -82,6 +82,16 @@ export function hasOwnDisks({ disks, names }: World, guest: string): boolean {
   return names.flatMap((node) => disks.at(node).startable(volumes) ?? []).some(({ name }) => name === undefined);
 }
 
+/** Whether the node has disks of a promotion that an etcd restore erased, unrelated to those that the guest uses. */
+export function hasErasedHistory(cluster: World, guest: string, node: string): boolean {
+  const { disks, dataRules } = cluster;
+  const [first] = disks.writers.get(guest)?.volumes ?? [];
+  const [own, used] = [node, boundNode(cluster, guest) ?? node].map((host) => first && disks.at(host).find(first));
+  if (own === undefined || own.replicaOf !== undefined || own === used || dataRules.health.restoredAt < 0) return false;
+  const isPromoted = own.snapshots.some(({ stamp }) => (stamp?.epoch ?? 0) > 1);
+  return isPromoted && used?.snapshots.every(({ id }) => own.snapshots.every((other) => other.id !== id)) === true;
+}
+
 /** Whether the two sites have a snapshot of the guest in common. @param only the one host to consider at its site */
 export function sharesSnapshot({ clusters, disks }: Sites, guest: string, only = ""): boolean {
   const { volumes = [] } = disks.writers.get(guest) ?? {};
