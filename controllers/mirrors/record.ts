@@ -23,6 +23,7 @@ import {
   guestOf,
   hasFailedStop,
   heldOf,
+  isConverting,
   isDisarmed,
   isRestored,
   isStoppedEverywhere,
@@ -68,6 +69,7 @@ const BEFORE_HANDOVER = "promotion-";
 const NO_DEFINITION = "its Guest is missing at the primary; promote it there first";
 /** The `obstacle` of a promoted site whose disks may have writes that the peer lacks. */
 const MAY_HAVE_RUN = "it may have run at the primary, which has yet to activate it again; promote it there first";
+const HAS_NEWER_DATA = "the primary has newer data, and has yet to activate them; promote it there first";
 
 /** Whether the switch between primary and standby is waiting for the guest to stop on all nodes of this site. */
 export function awaitsRest({ status }: GuestMirror): boolean {
@@ -137,7 +139,14 @@ function obstacleOf(site: Site, record: GuestMirror, guest: Guest | undefined, s
     return whyNotSendable(site, record) ?? whyNotStoppable(site, guest);
   if (state.phase !== "Promoting") return undefined;
   if (lacksDefinition(record, guest)) return NO_DEFINITION;
-  return promotedDataTime(site, record, state) === undefined ? MAY_HAVE_RUN : undefined;
+  if (promotedDataTime(site, record, state) === undefined) return MAY_HAVE_RUN;
+  return isAheadOfPeer(record) ? HAS_NEWER_DATA : undefined;
+}
+
+/** Whether the peer asks for the guest with a copy that is too old to take it back without a transfer. */
+function isAheadOfPeer({ status: { phase, peer, dataTime, sourceDataTime = dataTime } = {} }: GuestMirror): boolean {
+  const isAsked = phase === "Promoting" && peer?.request !== undefined;
+  return isAsked && Date.parse(peer.dataTime ?? "") < Date.parse(sourceDataTime ?? "");
 }
 
 /** If both sites are standbys, an etcd restore may have erased the Guest here, and restored an outdated definition. */
@@ -225,6 +234,7 @@ function factsOf(
       hasOtherVolumes(guest, status.definition),
     hasNotRun:
       status.promotedDataTime !== undefined && status.contactRequest?.startsWith(storeMark(site.cluster)) === true,
+    isAheadOfPeer: isAheadOfPeer(record),
     handover: mayStop ? sha256(JSON.stringify([storeMark(site.cluster), sent])).slice(0, 16) : undefined,
     isWithoutPeer:
       guest !== undefined && !isRestored(site) && metadata.annotations?.[WITHOUT_PEER_ANNOTATION] === asked,
@@ -351,7 +361,8 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
     return {
       vmid,
       nodeNames: needed && holders(site, record, needed, promotionRequest.unplanned !== undefined, load),
-      dataTime: (isGivenBack ? dataTime : undefined) ?? times.at(-1),
+      // A former primary's disks have no time until they are converted, and the other nodes' copies may be older.
+      dataTime: (isGivenBack || isConverting(heldOf(record)) ? dataTime : undefined) ?? times.at(-1),
       ...(vmid === undefined && "volumes" in verdict ? {} : verdict),
     };
   }

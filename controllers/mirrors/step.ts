@@ -43,6 +43,8 @@ export interface Facts {
   readonly hasFailed: boolean;
   /** The guest has not run here since this site was promoted. */
   readonly hasNotRun: boolean;
+  /** The peer's copy is older than the promoted one, so the peer could not take the guest back. */
+  readonly isAheadOfPeer?: boolean;
   /** Identifies a planned transfer of the primary role to the peer. Set once this site may stop the guest. */
   readonly handover: string | undefined;
   /** Whether the guest is being mirrored for the first time, by a Mirror at this site. */
@@ -175,7 +177,7 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
     // Wait until the local Promotion has seen the role arrive. It would otherwise request it back, without end.
     if (facts.isRequesting) return undefined;
     // If the peer requests the primary role before the guest has run here, give it up at once: no data has changed.
-    return isAsked(now, facts) && facts.isAtRest && facts.hasNotRun
+    return isAsked(now, facts) && facts.isAtRest && facts.hasNotRun && !facts.isAheadOfPeer
       ? { phase: "Releasing", epoch: now.epoch + 1, handover: undefined }
       : undefined;
   },
