@@ -43,3 +43,24 @@ test("a promotion from copies ends the journal of an earlier restore", async () 
   await activate(volumes, 2, parts);
   assert.equal(await readJournal(host, 100), undefined);
 });
+
+test("a promotion does not roll the guest's disks back to the leftover copy of a removed volume", async () => {
+  using host = new FakeHost();
+  const later = { name: "later", job: "100-1", stamp: { run: 3, sequence: 9 } };
+  const states = {
+    root: { stamp: { run: 3, sequence: 0 }, versions: [mirrored, later] },
+    data: { replicaOf: "100-1", versions: [mirrored] },
+  };
+  const calls = [];
+  const replication = new Proxy(
+    {},
+    { get: (_, call) => async (volume) => void calls.push(`${call} ${volume.volume}`) },
+  );
+  const inspect = async (ids) => ids.map((id) => ({ id, exists: true, ...states[id.volume] }));
+  const driver = { inspect, activate: async () => {}, replication };
+  await activate(volumes, 3, { host, clock: { wallMs: () => 0 }, storages: { of: () => driver } });
+  assert.deepEqual(
+    calls.filter((call) => /^(becomeCopy|rollBack|setAside|observe)/.test(call)),
+    [],
+  );
+});

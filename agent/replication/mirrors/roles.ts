@@ -108,7 +108,9 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   // A disk that the standby did not list was not converted with the others, and may be ahead of their snapshot.
   const before = await heldOf(volumes, parts);
   const own = before.filter(isOwn).map(({ state }) => state);
-  const isMixed = own.length > 0 && own.length < before.length && epoch > Math.max(1, epochOn(own));
+  // A copy from an earlier run is only a leftover, such as of a removed volume, and must not roll the disks back.
+  const isCurrentCopy = (one: HeldData) => !isOwn(one) && own.every((disk) => runOn(disk) <= runOn(one.state));
+  const isMixed = own.length > 0 && before.some(isCurrentCopy) && epoch > Math.max(1, epochOn(own));
   if (isMixed) await release(before, parts);
   const found = isMixed ? await heldOf(volumes, parts) : before;
   const set = latestSet(
@@ -150,4 +152,8 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
     await replication.snapshot([volume], name, job, state.stamp && { ...state.stamp, epoch });
     await replication.hold(volume, job, [name]);
   }
+}
+
+function runOn(state: VolumeState): number {
+  return Math.max(...[state, ...state.versions].map(({ stamp }) => stamp?.run ?? 0));
 }
