@@ -128,3 +128,19 @@ it("a planned promotion of several guests fails if the primary loses their disks
   sites.disks.setPool("a1", "Available", { isEmpty: true });
   assert.equal(await outcomeOf(sites, promotion), "PeerNotReady");
 });
+
+it("an idle guest can be taken back from an unplanned promotion that did not start it", async () => {
+  using sites = await TwoSites.mirrored();
+  await sites.run(15);
+  sites.disks.tick = () => {};
+  await sites.run(45);
+  sites.a.powerOff();
+  await sites.run(40);
+  const promotion = sites.promote(sites.b, "Unplanned");
+  sites.onPhase = (_, phase) => phase === "Promoting" && sites.b.admin.delete(PROMOTIONS, promotion().metadata);
+  await sites.until("b is promoted", () => sites.b.record(GUEST).status.phase === "Promoting");
+  sites.onPhase = () => undefined;
+  sites.a.powerOn();
+  await sites.run(60);
+  assert.deepEqual([await outcomeOf(sites, sites.promote(sites.a)), sites.violations], ["Completed", []]);
+});

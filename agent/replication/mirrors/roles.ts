@@ -4,6 +4,7 @@ import { turnIntoCopy } from "../../guests/owner/index.ts";
 import { journalFile, readJournal } from "../../protection/snapshots/index.ts";
 import {
   type GuestVolume,
+  idleStamp,
   inspectVolumes,
   latestSet,
   ownerId,
@@ -51,8 +52,13 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
       parts,
       { copyOf: ownerId(own[0]?.volume.vmid ?? 0, "mirror") },
     );
-  for (const { volume, replication, newest } of ends)
+  for (const { volume, replication, newest } of ends) {
+    // Idle runs advance only the time of the peer's copy, which would look newer than these identical data.
+    const [{ stamp }, idle] = [newest, await idleStamp(parts.host, volume.vmid)];
+    if (stamp && idle?.run === stamp.run && idle.dataTime > stamp.dataTime)
+      await replication.stamp(volume, { ...stamp, dataTime: idle.dataTime }, newest);
     await replication.becomeCopy(volume, ownerId(volume.vmid, "mirror"), newest);
+  }
 }
 
 /**
