@@ -49,7 +49,7 @@ export class Results {
   /** Restores that were reported as completed. The guest's next write must continue from the restored data. */
   readonly #promised = new Map<Writer, Restored & { readonly at: number }>();
   /** After an etcd restore, an agent repeats its report. That promises nothing new. */
-  readonly #reported = new Set<Restored>();
+  readonly #reportedAt = new Map<Restored, number>();
 
   constructor(world: Stage, rules: DataRules, judge: Judge) {
     this.#world = world;
@@ -166,8 +166,10 @@ export class Results {
     if (guest === undefined) return;
     const restore = guest.restores.findLast(({ record }) => sources.includes(record.previous));
     if (restore === undefined) this.#judge.check("status.restore-false", name, { node });
-    if (restore === undefined || this.#reported.has(restore)) return;
-    this.#reported.add(restore);
+    if (restore === undefined) return;
+    const isRepeated = (this.#reportedAt.get(restore) ?? Infinity) <= this.#rules.health.restoredAt;
+    this.#reportedAt.set(restore, time.now);
+    if (isRepeated) return;
     if (restore !== guest.restores.at(-1) || restore.node !== node || !this.#isSteady(node)) return;
     this.#promised.set(guest, { ...restore, at: time.now });
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;

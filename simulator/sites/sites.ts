@@ -84,12 +84,21 @@ export function hasOwnDisks({ disks, names }: World, guest: string): boolean {
 
 /** Whether the node has disks of a promotion that an etcd restore erased, unrelated to those that the guest uses. */
 export function hasErasedHistory(cluster: World, guest: string, node: string): boolean {
-  const { disks, dataRules } = cluster;
+  const { disks, recorder, dataRules } = cluster;
   const [first] = disks.writers.get(guest)?.volumes ?? [];
   const [own, used] = [node, boundNode(cluster, guest) ?? node].map((host) => first && disks.at(host).find(first));
-  if (own === undefined || own.replicaOf !== undefined || own === used || dataRules.health.restoredAt < 0) return false;
-  const isPromoted = own.snapshots.some(({ stamp }) => (stamp?.epoch ?? 0) > 1);
-  return isPromoted && used?.snapshots.every(({ id }) => own.snapshots.every((other) => other.id !== id)) === true;
+  if (own === undefined || own.replicaOf !== undefined || own === used || !used?.snapshots.length) return false;
+  const { restoredTo, restoredAt } = dataRules.health;
+  const epochs = own.snapshots.map(({ stamp }) => stamp?.epoch);
+  const wasErased = recorder.events.some(
+    ({ t, subject, phase, epoch }) =>
+      subject === guest &&
+      phase === "Promoting" &&
+      epochs.includes(Number(epoch)) &&
+      restoredTo < t * 1000 &&
+      t * 1000 < restoredAt,
+  );
+  return wasErased && used.snapshots.every(({ id }) => own.snapshots.every((other) => other.id !== id));
 }
 
 /** Whether the two sites have a snapshot of the guest in common. @param only the one host to consider at its site */
