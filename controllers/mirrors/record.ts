@@ -144,9 +144,10 @@ function obstacleOf(site: Site, record: GuestMirror, guest: Guest | undefined, s
 }
 
 /** Whether the peer asks for the guest with a copy that is too old to take it back without a transfer. */
-function isAheadOfPeer({ status: { phase, peer, dataTime, sourceDataTime = dataTime } = {} }: GuestMirror): boolean {
+function isAheadOfPeer({ status }: GuestMirror): boolean {
+  const { phase, peer, dataTime, sourceDataTime } = status ?? {};
   const isAsked = phase === "Promoting" && peer?.request !== undefined;
-  return isAsked && Date.parse(peer.dataTime ?? "") < Date.parse(sourceDataTime ?? "");
+  return isAsked && Date.parse(peer.dataTime ?? "") < Date.parse(sourceDataTime ?? dataTime ?? "");
 }
 
 /** If both sites are standbys, an etcd restore may have erased the Guest here, and restored an outdated definition. */
