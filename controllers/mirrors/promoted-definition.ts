@@ -3,7 +3,7 @@ import type { GuestMirror, MirroredDefinition, MirroredVolume } from "../../crds
 import { classify } from "../../lib/errors.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
-import { coversCopy, volumesOfDefinition, withoutLaterVolumes, withRemovedVolumes } from "./promoted-volumes.ts";
+import { addedVolumes, coversCopy, withoutLaterVolumes, withRemovedVolumes } from "./promoted-volumes.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 type Candidate = MirroredDefinition | Obstacle;
@@ -114,11 +114,12 @@ export function laggingDefinition(site: Site, record: GuestMirror, copied: strin
   return isCovered ? undefined : (before ?? previous);
 }
 
-/** The volumes of a definition that the peer has returned. An erased promotion may have created some that it lacks. */
-export function returnedVolumes(site: Site, record: GuestMirror): MirroredVolume[] {
-  const { needsDefinition, peer } = record.status ?? {};
-  const definition = needsDefinition && definitionFrom(site, record, peer?.definition);
-  return !definition || "reason" in definition ? [] : volumesOfDefinition(site, record, definition);
+/** The volumes that the peer has only declared, and whose disks a promotion created that an etcd restore has erased. */
+export function erasedVolumes(site: Site, record: GuestMirror): MirroredVolume[] {
+  const { needsDefinition, phase, promotedDataTime, peer: { definition: text } = {} } = record.status ?? {};
+  const mayBeErased = needsDefinition || (phase === "Promoting" && promotedDataTime === undefined);
+  const definition = mayBeErased && text !== undefined && definitionFrom(site, record, text);
+  return !definition || "reason" in definition ? [] : addedVolumes(site, record, definition);
 }
 
 /** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */

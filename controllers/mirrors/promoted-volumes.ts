@@ -13,11 +13,13 @@ export function promotedVolumes(
   record: GuestMirror,
   guest: Guest | undefined,
   { definition, isPrepared }: { readonly definition?: MirroredDefinition; readonly isPrepared?: true },
+  erased: readonly MirroredVolume[] = [],
 ): MirroredVolume[] {
   const isRefused = !record.status?.volumes?.length && definition !== undefined;
   const listed = distinct([
     ...(isRefused ? [] : knownVolumes(site, record, guest)),
-    ...(definition === undefined ? [] : volumesOfDefinition(site, record, definition)),
+    ...(definition === undefined ? [] : [...definition.volumes, ...addedVolumes(site, record, definition)]),
+    ...erased,
   ]);
   const promoted = isPrepared && heldOf(record)?.volumeNames;
   return promoted ? listed.filter(({ name }) => promoted.includes(name)) : listed;
@@ -70,18 +72,14 @@ export function withRemovedVolumes(
   return { ...definition, spec: { ...definition.spec, volumes: declared }, volumes };
 }
 
-/** A definition's mirrored volumes, and those of its spec that had no disk yet and have been received since. */
-export function volumesOfDefinition(
-  site: Site,
-  record: GuestMirror,
-  { spec, volumes }: MirroredDefinition,
-): MirroredVolume[] {
+/** The volumes of a definition's spec that have a disk at this site. They may have had none when it was sent. */
+export function addedVolumes(site: Site, record: GuestMirror, { spec }: MirroredDefinition): MirroredVolume[] {
   const copies = mirroredDisks(site, record).filter(({ role }) => role !== "Branch");
   const added = (spec.volumes ?? []).filter(
     ({ name, storageName, ifMissing }) =>
       ifMissing !== "CreateEmpty" && copies.some((copy) => copy.volume === name && copy.storageName === storageName),
   );
-  return [...volumes, ...added.map(({ name, storageName, size }) => ({ name, storageName, size }))];
+  return added.map(({ name, storageName, size }) => ({ name, storageName, size }));
 }
 
 /**

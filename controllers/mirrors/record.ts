@@ -17,7 +17,7 @@ import { type Lease, rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
-import { copiedDefinition, laggingDefinition, returnedDefinition } from "./promoted-definition.ts";
+import { copiedDefinition, erasedVolumes, laggingDefinition, returnedDefinition } from "./promoted-definition.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
 import {
   guestOf,
@@ -368,7 +368,9 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
     };
   }
   const volumes =
-    phase === "Promoting" ? promotedVolumes(site, record, guest, promotionRequest) : record.status?.volumes;
+    phase === "Promoting"
+      ? promotedVolumes(site, record, guest, promotionRequest, erasedVolumes(site, record))
+      : record.status?.volumes;
   if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
     const oldest = promotionRequest.oldestData ?? Date.parse(takenTime ?? "");
     const [other] = nodes

@@ -11,7 +11,7 @@ import {
 import { classify } from "../../lib/errors.ts";
 import { acceptedVolumes } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
-import { returnedVolumes } from "./promoted-definition.ts";
+import { erasedVolumes } from "./promoted-definition.ts";
 import { distinct } from "./promoted-volumes.ts";
 import { isConverting, peerOf, type Site } from "./site.ts";
 
@@ -32,7 +32,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
     const copied = [status.copiedDefinition, status.laggingDefinition].flatMap((text) =>
       text === undefined ? [] : acceptedVolumes(text, peer),
     );
-    volumes = distinct([...volumes, ...copied, ...returnedVolumes(site, record)]);
+    volumes = distinct([...volumes, ...copied, ...erasedVolumes(site, record)]);
   } catch (error) {
     return { refusal: classify(error).message };
   }
