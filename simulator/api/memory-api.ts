@@ -6,6 +6,7 @@ import {
   GoneError,
   type KubeApi,
   type KubeObject,
+  NAMESPACES,
   NotFoundError,
   type ObjectKey,
   type ResourceType,
@@ -82,6 +83,7 @@ export class MemoryApi {
   readonly #uidPrefix: string;
   readonly #latencyMs: number;
   #uids = 0;
+  #restores = 0;
   readonly #watches = new Map<string, Set<{ readonly watch: Watch; readonly caller: Caller }>>();
 
   constructor(
@@ -110,6 +112,7 @@ export class MemoryApi {
     const restore = this.#store.backup();
     return () => {
       restore();
+      this.#restores += 1;
       this.breakWatches();
     };
   }
@@ -129,11 +132,14 @@ export class MemoryApi {
    * @param delay when to delete an object, as a fraction of `NAMESPACE_ENDS_MS`
    */
   deleteAll(namespace: string, delay: (kind: string) => number): void {
+    const isTerminating = () => this.peek(NAMESPACES, { name: namespace })?.metadata.deletionTimestamp !== undefined;
+    const restores = this.#restores;
     for (const { type, object } of this.#store.everything()) {
       if (object.metadata.namespace !== namespace) continue;
       this.#after(delay(type.kind) * NAMESPACE_ENDS_MS, () => {
         const now = this.#entry(type, object.metadata)?.object;
-        if (now === undefined) return;
+        // An etcd restore can undo the namespace's deletion.
+        if (now === undefined || (this.#restores !== restores && !isTerminating())) return;
         this.#store.write(type, now, [], "DELETED");
         this.#onWrite({ type, before: now, after: undefined, manager: "" });
       });
