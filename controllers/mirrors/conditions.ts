@@ -12,7 +12,7 @@ import {
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { lateFrom } from "../replication/index.ts";
 import { whyNotDemoted } from "./preflight.ts";
-import { isUnselected } from "./record.ts";
+import { isUnselected } from "./schedule.ts";
 import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
 import { isUntouched } from "./take-over.ts";

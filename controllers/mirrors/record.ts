@@ -8,17 +8,16 @@ import {
   MIRROR_ENDED_ANNOTATION,
   type MirroredDefinition,
   type MirroredVolume,
-  type MirrorSettings,
   storeMark,
   uidsOf,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
-import { type Lease, rfc3339 } from "../../lib/kube/index.ts";
-import { dueAfter } from "../../lib/schedule/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
 import { copiedDefinition, erasedVolumes, laggingDefinition, returnedDefinition } from "./promoted-definition.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
+import { isCaughtUp, scheduleOf } from "./schedule.ts";
 import {
   guestOf,
   hasFailedStop,
@@ -61,9 +60,6 @@ export interface Given {
   readonly vmid: number | undefined;
   readonly load: Map<string, number>;
 }
-
-/** The prefix of `settings.runNow` that triggers a mirror run before a planned promotion stops the guest. */
-const BEFORE_HANDOVER = "promotion-";
 
 /** The `obstacle` of a promoted site that has lost its Guest. */
 const NO_DEFINITION = "its Guest is missing at the primary; promote it there first";
@@ -253,16 +249,6 @@ function hasOtherVolumes(guest: Guest | undefined, definition: string | undefine
   return names((JSON.parse(definition) as MirroredDefinition).volumes) !== names(volumesToSend(guest));
 }
 
-/** Whether a mirror run has succeeded since the peer requested a planned promotion. */
-function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirror): boolean {
-  const hasRun =
-    sent !== undefined &&
-    sent.epoch === epoch &&
-    peer?.request !== undefined &&
-    sent.runNow?.startsWith(runBefore(peer.request)) === true;
-  return hasRun && transfer?.state !== "Failed";
-}
-
 /** Why no retry can send the guest's data. The node's report ends this at once, before the next run has succeeded. */
 function whyNotSendable(site: Site, record: GuestMirror): string | undefined {
   const [held, { transfer, vmid, volumes = [] } = {}] = [heldOf(record), record.status];
@@ -287,20 +273,6 @@ function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefin
     : undefined;
 }
 
-function runBefore(request: string): string {
-  return `${BEFORE_HANDOVER}${request}`.slice(0, 58);
-}
-
-/**
- * The `settings.runNow` value that triggers a mirror run for the peer's planned promotion. The value changes once,
- * after the first failed attempt to switch roles, to trigger an immediate retry.
- */
-function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: RoleState): string {
-  const again = `${runBefore(request)}-again`;
-  const isAbandoned = phase === "Active" && (before === "Stopping" || before === "Sending");
-  return isAbandoned || settings?.runNow === again ? again : runBefore(request);
-}
-
 /**
  * The evidence that the peer cannot have become primary. An unplanned promotion requires all hosts here to be off, so
  * one host that has stayed up rules it out. `witnesses` has the boot IDs of such hosts: they were up when the primary
@@ -315,37 +287,6 @@ function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): 
   const { before, renewed } = site.overlap;
   if (!renewed.some((boot) => clearance.witnesses.includes(boot))) return clearance;
   return { witnesses: site.boots.filter((boot) => before.includes(boot) || clearance.witnesses.includes(boot)) };
-}
-
-/** Whether a Mirror at this site once selected the guest, and none does now. False if only the peer has a Mirror. */
-export function isUnselected(site: Site, record: GuestMirror, guest: Guest | undefined): boolean {
-  return record.status?.selected === true && guest !== undefined && mirrorOf(site, record, guest) === undefined;
-}
-
-function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState) {
-  const { phase, epoch } = standing;
-  const { peer, sent, ...was } = record.status ?? {};
-  const mirror = mirrorOf(site, record, guest);
-  const isLeft = isUnselected(site, record, guest);
-  const { peerName: _peer, guestNames: _names, guestSelector: _selector, ...own } = mirror?.spec ?? {};
-  const found =
-    mirror === undefined ? ((isLeft ? undefined : peer?.settings) ?? was.settings) : (own as MirrorSettings);
-  const mirrorName = mirror?.metadata.name ?? (isLeft ? undefined : peer?.mirrorName) ?? was.mirrorName;
-  if (found === undefined) return { mirrorName };
-  const { runNow: asked, ...rest } = found;
-  const request = roleOf(phase) === "Primary" && peer?.epoch === epoch ? peer.request : undefined;
-  const runNow =
-    request === undefined ? (asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked) : runFor(request, was, standing);
-  const settings = { ...rest, ...(runNow !== undefined && { runNow }), ...(isLeft && { suspend: true }) };
-  const isScheduled =
-    phase === "Active" && sent?.epoch === epoch && !settings.suspend && settings.intervalSeconds === undefined;
-  const due = isScheduled ? dueAfter(settings, Math.min(Date.parse(sent.dataTime), site.wallMs)) : undefined;
-  return {
-    mirrorName,
-    settings,
-    selected: mirror !== undefined || was.selected,
-    nextSyncTime: due && "dueMs" in due && due.dueMs < Infinity ? rfc3339(due.dueMs) : undefined,
-  };
 }
 
 function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState, given: Given) {

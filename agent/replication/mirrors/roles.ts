@@ -111,14 +111,11 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   const { clock, node, log, replication: ofNode } = parts;
   // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
   for (const volume of volumes) await driverOf(parts, volume).replication.finishRecoveryPoint(volume);
-  // A disk that the standby did not list was not converted with the others, and may be ahead of their snapshot.
-  const before = await heldOf(volumes, parts);
-  const own = before.filter(isOwn).map(({ state }) => state);
-  // A copy from an earlier run is only a leftover, such as of a removed volume, and must not roll the disks back.
-  const isCurrentCopy = (one: HeldData) => !isOwn(one) && own.every((disk) => runOn(disk) <= runOn(one.state));
-  const isMixed = own.length > 0 && before.some(isCurrentCopy) && epoch > Math.max(1, epochOn(own));
-  if (isMixed) await release(before, parts);
-  const found = isMixed ? await heldOf(volumes, parts) : before;
+  let found = await heldOf(volumes, parts);
+  if (isPartlyReleased(found, epoch)) {
+    await release(found, parts);
+    found = await heldOf(volumes, parts);
+  }
   const set = latestSet(
     found.map(({ state }) => state),
     volumes.length,
@@ -158,6 +155,14 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
     await replication.snapshot([volume], name, job, state.stamp && { ...state.stamp, epoch });
     await replication.hold(volume, job, [name]);
   }
+}
+
+/** Whether disks that the standby did not list were left out when the others became copies. They may be ahead. */
+function isPartlyReleased(held: readonly HeldData[], epoch: number): boolean {
+  const own = held.filter(isOwn).map(({ state }) => state);
+  // A copy from an earlier run is only a leftover, such as of a removed volume, and must not roll the disks back.
+  const isCurrentCopy = (one: HeldData) => !isOwn(one) && own.every((disk) => runOn(disk) <= runOn(one.state));
+  return own.length > 0 && held.some(isCurrentCopy) && epoch > Math.max(1, epochOn(own));
 }
 
 function runOn(state: VolumeState): number {

@@ -1,0 +1,64 @@
+/** Decides when a mirrored guest is sent: by its Mirror's settings, and before a planned promotion. Pure. */
+import type { Guest, GuestMirror, GuestMirrorStatus, MirrorSettings } from "../../crds/index.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
+import { dueAfter } from "../../lib/schedule/index.ts";
+import { mirrorOf, type Site } from "./site.ts";
+import { type RoleState, roleOf } from "./step.ts";
+
+/** The prefix of `settings.runNow` that triggers a mirror run before a planned promotion stops the guest. */
+const BEFORE_HANDOVER = "promotion-";
+
+/** Whether a Mirror at this site once selected the guest, and none does now. False if only the peer has a Mirror. */
+export function isUnselected(site: Site, record: GuestMirror, guest: Guest | undefined): boolean {
+  return record.status?.selected === true && guest !== undefined && mirrorOf(site, record, guest) === undefined;
+}
+
+export function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState) {
+  const { phase, epoch } = standing;
+  const { peer, sent, ...was } = record.status ?? {};
+  const mirror = mirrorOf(site, record, guest);
+  const isLeft = isUnselected(site, record, guest);
+  const { peerName: _peer, guestNames: _names, guestSelector: _selector, ...own } = mirror?.spec ?? {};
+  const found =
+    mirror === undefined ? ((isLeft ? undefined : peer?.settings) ?? was.settings) : (own as MirrorSettings);
+  const mirrorName = mirror?.metadata.name ?? (isLeft ? undefined : peer?.mirrorName) ?? was.mirrorName;
+  if (found === undefined) return { mirrorName };
+  const { runNow: asked, ...rest } = found;
+  const request = roleOf(phase) === "Primary" && peer?.epoch === epoch ? peer.request : undefined;
+  const runNow =
+    request === undefined ? (asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked) : runFor(request, was, standing);
+  const settings = { ...rest, ...(runNow !== undefined && { runNow }), ...(isLeft && { suspend: true }) };
+  const isScheduled =
+    phase === "Active" && sent?.epoch === epoch && !settings.suspend && settings.intervalSeconds === undefined;
+  const due = isScheduled ? dueAfter(settings, Math.min(Date.parse(sent.dataTime), site.wallMs)) : undefined;
+  return {
+    mirrorName,
+    settings,
+    selected: mirror !== undefined || was.selected,
+    nextSyncTime: due && "dueMs" in due && due.dueMs < Infinity ? rfc3339(due.dueMs) : undefined,
+  };
+}
+
+/** Whether a mirror run has succeeded since the peer requested a planned promotion. */
+export function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirror): boolean {
+  const hasRun =
+    sent !== undefined &&
+    sent.epoch === epoch &&
+    peer?.request !== undefined &&
+    sent.runNow?.startsWith(runBefore(peer.request)) === true;
+  return hasRun && transfer?.state !== "Failed";
+}
+
+function runBefore(request: string): string {
+  return `${BEFORE_HANDOVER}${request}`.slice(0, 58);
+}
+
+/**
+ * The `settings.runNow` value that triggers a mirror run for the peer's planned promotion. The value changes once,
+ * after the first failed attempt to switch roles, to trigger an immediate retry.
+ */
+function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: RoleState): string {
+  const again = `${runBefore(request)}-again`;
+  const isAbandoned = phase === "Active" && (before === "Stopping" || before === "Sending");
+  return isAbandoned || settings?.runNow === again ? again : runBefore(request);
+}
