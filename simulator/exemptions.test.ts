@@ -89,15 +89,19 @@ test("an early step runs right after the failover on its episode's host, and adv
   assert.deepEqual([on.cmd.node, delay.t - on.t], ["n1", 3]);
 });
 
+const withFenceDelay = (milliseconds: number) => ({
+  api: { all: () => [{ status: { timings: { fenceDelay: { milliseconds } } } }] },
+});
+
 test("only a host that wrote after it was lost excuses an understated loss", () => {
   const { applies } = EXEMPTIONS["written-until-reset"];
-  const excuses = (cutOffMs: number) => applies({ details: { excessMs: 5000, cutOffMs }, world: { recoveryBound: 0 } });
+  const excuses = (cutOffMs: number) => applies({ details: { excessMs: 5000, cutOffMs }, world: withFenceDelay(0) });
   assert.deepEqual([0, 4000, 5000].map(excuses), [false, false, true]);
 });
 
 test("a broken watchdog excuses only the writes since it should have fired", () => {
   const { applies } = EXEMPTIONS["written-without-reset"];
   const details = { excessMs: 30_000, cutOffMs: 60_000 };
-  const excuses = (overdueMs) => applies({ details: { ...details, overdueMs }, world: { recoveryBound: 20_000 } });
+  const excuses = (overdueMs) => applies({ details: { ...details, overdueMs }, world: withFenceDelay(19_000) });
   assert.deepEqual([0, 9000, 10_000].map(excuses), [false, false, true]);
 });
