@@ -3,6 +3,7 @@ import type { GuestMirror, MirroredDefinition, MirroredVolume } from "../../crds
 import { classify } from "../../lib/errors.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
+import { mirroredDisks } from "./disks.ts";
 import { addedVolumes, coversCopy, withoutLaterVolumes, withRemovedVolumes } from "./promoted-volumes.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
@@ -116,10 +117,14 @@ export function laggingDefinition(site: Site, record: GuestMirror, copied: strin
 
 /** The volumes that the peer has only declared, and whose disks a promotion created that an etcd restore has erased. */
 export function erasedVolumes(site: Site, record: GuestMirror): MirroredVolume[] {
-  const { needsDefinition, phase, promotedDataTime, peer: { definition: text } = {} } = record.status ?? {};
+  const { needsDefinition, phase, epoch, promotedDataTime, peer: { definition: text } = {} } = record.status ?? {};
   const mayBeErased = needsDefinition || (phase === "Promoting" && promotedDataTime === undefined);
   const definition = mayBeErased && text !== undefined && definitionFrom(site, record, text);
-  return !definition || "reason" in definition ? [] : addedVolumes(site, record, definition);
+  if (!definition || "reason" in definition) return [];
+  // A disk has no epoch until its first mirror run. One of an earlier epoch or run is only a leftover.
+  const disks = mirroredDisks(site, record);
+  const current = disks.filter(({ run, mirrorEpoch = epoch }) => run === disks[0]?.run && mirrorEpoch === epoch);
+  return addedVolumes(site, record, definition).filter(({ name }) => current.some(({ volume }) => volume === name));
 }
 
 /** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */
