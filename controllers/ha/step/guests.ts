@@ -15,7 +15,7 @@ import { fenceWhenKnownOff, fenceWithNode, freezeForRestart, thaw, waitForNode, 
 import { place, placesOf } from "./placement.ts";
 import { leaveMaintainedNode, recover } from "./recovery.ts";
 import { applyRequest } from "./requests.ts";
-import type { DecidedState, Outcome } from "./types.ts";
+import type { DecidedState, GuestRecord, Outcome } from "./types.ts";
 import { giveUpBoundElsewhere, waitWhileElsewhere, waitWhileOnlyElsewhere } from "./whereabouts.ts";
 import {
   afterBackoff,
@@ -56,7 +56,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     giveUpBoundElsewhere,
     waitWhileOnlyElsewhere,
     onAnswer(startEnded),
-    forgetCrashes,
+    forgetFailures,
     stayWhileDisarmed,
     leaveFailedStorage,
     markHome,
@@ -195,27 +195,29 @@ function stopUnwanted({ view }: Case): Change | undefined {
 
 function startEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
-  const { node, triedNodes: tried } = record;
   // Detect a start that failed for lack of current disks. The agent reports this as `WrongData` only if the command
   // named the required data, which commands from older Quorate releases do not.
-  const lacksData = record.command.data === undefined && !hasNewest(id, node, world);
+  const lacksData = record.command.data === undefined && !hasNewest(id, record.node, world);
   if (outcome === "WrongData" || (outcome === "Failed" && lacksData)) return placeAgain(guest);
   if (outcome === "Failed") return startElsewhere(guest, world);
   if (outcome === "WrongNode") return fail(guest, { what: "start", reason: "wrong-node" });
-  if (outcome !== "Ok" || record.crashed) return undefined;
-  if (tried.length === 0) return record.balanceBackoff && { record: { balanceBackoff: undefined }, continues: true };
-  const events = [haEvent("guest.start-ok-after-failures", id, { node, tried })];
-  return { events, record: { triedNodes: [], relocations: 0 }, continues: true };
+  if (outcome !== "Ok" || record.triedNodes.length > 0) return undefined;
+  return record.balanceBackoff && { record: { balanceBackoff: undefined }, continues: true };
 }
 
 /**
- * Resets a crashed guest's relocation count once it has stayed up. If each successful start reset the count, a guest
- * that keeps crashing would never reach `maxRelocations`.
+ * Resets the relocation count once a start has lasted. If every successful start reset it, `maxRelocations` would stop
+ * neither a guest that keeps crashing, nor guests that are kept together and each fail on the other's node.
  */
-function forgetCrashes({ id, record, view }: Case): Change | undefined {
-  if (!record.crashed || !view.isStable || !isDone(record)) return undefined;
+function forgetFailures({ id, record, view }: Case, world: World): Change | undefined {
+  if (record.triedNodes.length === 0 || !isDone(record) || (record.crashed && !view.isStable)) return undefined;
+  if (world.rules.together.get(id)?.some((partner) => isStarting(world.guests.get(partner)))) return undefined;
   const events = [haEvent("guest.start-ok-after-failures", id, { node: record.node, tried: record.triedNodes })];
   return { events, record: { triedNodes: [], relocations: 0, crashed: undefined }, continues: true };
+}
+
+function isStarting(record: GuestRecord | undefined): boolean {
+  return record?.state === "Relocate" || (record?.state === "Started" && !isDone(record));
 }
 
 /** Skips the rules that move a guest while `spec.ha.disarm` suspends HA. */
