@@ -157,7 +157,6 @@ export {
 export { guestsBoundTo, guestsByName, guestsByVmid, jobsByGuest } from "./rules/guest-index.ts";
 export { manualLock, manualLockMessage } from "./rules/guest-lock.ts";
 export { isHalted } from "./rules/halted.ts";
-export { isLeaving, nobodyStays } from "./rules/leaving-nodes.ts";
 export * from "./rules/ledger.ts";
 export * from "./rules/leftover-disks.ts";
 export {
@@ -205,6 +204,7 @@ export {
   whyEtcdNeeds,
   whyQuorumNeeds,
 } from "./rules/maintenance.ts";
+export { hasJoinedCluster, isLeaving, nobodyStays } from "./rules/members.ts";
 export {
   isCleared,
   isErased,

@@ -7,6 +7,7 @@ import {
   type Guest,
   guestsByName,
   type HAResource,
+  hasJoinedCluster,
   isCordoned,
   isLeaving,
   isOnDemand,
@@ -162,7 +163,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
 function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: ClusterObjects): boolean {
   const { version = 0, overrideRisk } = cluster.status?.config ?? {};
   const isBehind = nodes.some(({ status }) => (status?.corosync?.configVersion ?? 0) > version);
-  return node?.status?.votes !== undefined || isBehind || overrideRisk?.version !== 0;
+  return hasJoinedCluster(node) || isBehind || overrideRisk?.version !== 0;
 }
 
 /** Whether the node is being removed from a cluster that continues to exist. */

@@ -2,6 +2,7 @@
 import {
   type Guest,
   type GuestMirror,
+  hasJoinedCluster,
   isLeaving,
   isSelected,
   MANAGERS,
@@ -12,7 +13,6 @@ import {
   type ReplicationJob,
 } from "../../crds/index.ts";
 import { create } from "../../lib/kube/index.ts";
-import { hasHadAgent } from "../policies/index.ts";
 import { storageProblem } from "../replication/index.ts";
 import { ifRefused, recordEvent, type Work } from "../runtime/index.ts";
 import { peerOf, type Site } from "./site.ts";
@@ -44,7 +44,7 @@ export function jobTargets(
   const copies = record.status?.nodeNames?.filter((node) => node !== source) ?? [];
   const copiesOn = (node: string) => site.guestMirrors.filter(({ status }) => status?.nodeNames?.includes(node)).length;
   const others = site.nodes
-    .filter((node) => site.alive.includes(node.metadata.name) || hasHadAgent(node))
+    .filter((node) => site.alive.includes(node.metadata.name) || hasJoinedCluster(node))
     .flatMap((node) => (isLeaving(node) ? [] : node.metadata.name))
     .filter((node) => node !== source && allowed?.includes(node) !== false)
     .filter((node) => storageProblem(guest as Guest, node, site.cluster) === undefined)

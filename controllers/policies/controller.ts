@@ -2,6 +2,7 @@ import {
   CLUSTER_UID,
   findCondition,
   HA_POLICIES,
+  hasJoinedCluster,
   isAdopted,
   type KubeObject,
   placedVolumes,
@@ -10,7 +11,7 @@ import {
 } from "../../crds/index.ts";
 import { unattended } from "../ha/index.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
-import { hasHadAgent, hasJoined, isOnline } from "./copies.ts";
+import { hasJoined, isOnline } from "./copies.ts";
 import { planHa } from "./ha.ts";
 import { planReplication } from "./replication.ts";
 import { statusWork } from "./status.ts";
@@ -27,7 +28,7 @@ export function policyController(): Controller<never, Record<never, never>> {
       inventories: (inventory) => String(inventory?.status !== undefined),
       groups: (group) => group?.metadata.name ?? "",
       clusters: (cluster) => fingerprintOf(cluster, cluster && [isAdopted(cluster), cluster.spec.storages]),
-      nodes: (node) => fingerprintOf(node, [node?.spec.detach, isOnline(node), hasHadAgent(node)]),
+      nodes: (node) => fingerprintOf(node, [node?.spec.detach, isOnline(node), hasJoinedCluster(node)]),
       guests: (guest) => fingerprintOf(guest, [guest?.status?.nodeName, guest && placedVolumes(guest)]),
       resources: (resource) =>
         fingerprintOf(resource, [resource?.spec, resource?.status?.state, findCondition(resource, "Ready")?.status]),

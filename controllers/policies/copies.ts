@@ -55,11 +55,6 @@ export function isOnline(node: ClusterNode | undefined): boolean {
   return findCondition(node, "AgentReady")?.status === "True";
 }
 
-/** A ClusterNode may be declared long before its host exists. */
-export function hasHadAgent(node: ClusterNode | undefined): boolean {
-  return isOnline(node) || ["AgentLost", "Fenced"].includes(findCondition(node, "AgentReady")?.reason ?? "");
-}
-
 /** Whether a synchronous job is in sync, or its guest can only be replicated asynchronously. */
 export function hasJoined(job: ReplicationJob | undefined): boolean {
   const { status, reason } = findCondition(job, IN_SYNC) ?? {};

@@ -4,6 +4,7 @@ import {
   type ClusterNode,
   type DiskInventory,
   type Guest,
+  hasJoinedCluster,
   isLeaving,
   isSelected,
   MANAGERS,
@@ -16,16 +17,7 @@ import {
 import { patch, remove } from "../../lib/kube/index.ts";
 import { adoptedCopies, storageProblem } from "../replication/index.ts";
 import { inOrder, type Work } from "../runtime/index.ts";
-import {
-  type Copying,
-  copyingOf,
-  copyTimeOf,
-  hasHadAgent,
-  hasJoined,
-  isOlder,
-  isOnline,
-  isUpToDate,
-} from "./copies.ts";
+import { type Copying, copyingOf, copyTimeOf, hasJoined, isOlder, isOnline, isUpToDate } from "./copies.ts";
 import { createManaged, follow, isManaged } from "./managed.ts";
 import { type Candidate, chooseTargets, type Load } from "./targets.ts";
 
@@ -162,7 +154,7 @@ function targetsFor(
     const { name } = node.metadata;
     const fits = !others.includes(name) && !isLeaving(node) && isSelected(nodeSelector, node);
     if (!fits || storageProblem(guest, name, cluster) !== undefined) return [];
-    if (!hasHadAgent(node) && !made.some(({ target }) => target === name)) return [];
+    if (!isOnline(node) && !hasJoinedCluster(node) && !made.some(({ target }) => target === name)) return [];
     return [{ node: name, place: placeOf(name), isOnline: isOnline(node) }];
   });
   const needsOwn = spec.mode === "Synchronous" && !byHand.some(({ job }) => isAsStrict(job, spec));

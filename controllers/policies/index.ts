@@ -1,4 +1,3 @@
 /** Generates ReplicationJobs and HAResources from policies. Manually created objects are never changed. */
 export { policyController } from "./controller.ts";
-export { hasHadAgent } from "./copies.ts";
 export { showPolicies } from "./metrics.ts";

@@ -45,15 +45,15 @@ describe("a ReplicationPolicy", () => {
     assert.deepEqual(world.written, [], "at rest nothing is written");
   });
 
-  it("chooses a declared node only once it has had an agent", () => {
+  it("chooses a declared node only once it has joined", () => {
     const world = new World();
     const agent = (reason) => ({ conditions: [{ type: "AgentReady", status: "False", reason, message: "" }] });
-    world.status("ClusterNode", "n2", agent("NoAgent"));
+    world.status("ClusterNode", "n2", { ...agent("NoAgent"), votes: undefined });
     world.guest("web1", "n1", { tier: "web" });
     world.apply(KIND, "web", { guestSelector: WEB, targets: { count: 2 } });
     world.settle();
     assert.deepEqual(world.names("ReplicationJob"), ["web1.n3"]);
-    world.status("ClusterNode", "n2", agent("Fenced"));
+    world.status("ClusterNode", "n2", { ...agent("Fenced"), votes: 1 });
     world.settle();
     assert.deepEqual(world.names("ReplicationJob").sort(), ["web1.n2", "web1.n3"]);
   });

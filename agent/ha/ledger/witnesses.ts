@@ -1,4 +1,4 @@
-import { type ClusterNode, HOST_OFF_ANNOTATION } from "../../../crds/index.ts";
+import { type ClusterNode, HOST_OFF_ANNOTATION, hasJoinedCluster } from "../../../crds/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Ledger } from "./ledger.ts";
@@ -70,8 +70,7 @@ export class Witnesses {
    */
   expire(): void {
     const { caches, ledger, members } = this.#options;
-    // A ClusterNode has no votes until its host joins.
-    const joined = caches.nodes().flatMap(({ metadata, status }) => (status?.votes === undefined ? [] : metadata.name));
+    const joined = caches.nodes().flatMap((node) => (hasJoinedCluster(node) ? node.metadata.name : []));
     if (this.isVerified && new Set([...joined, ...members()]).size > 2)
       ledger.setVerification(undefined, ledger.verification.absent ?? []);
   }

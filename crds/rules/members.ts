@@ -1,5 +1,10 @@
-/** Determines which ClusterNodes are being removed from their cluster. Shared by all controllers. */
+/** Determines which ClusterNodes have joined their cluster, and which are being removed from it. */
 import type { ClusterNode } from "../types.ts";
+
+/** Whether corosync.conf lists the node. A ClusterNode may be declared long before its host exists. */
+export function hasJoinedCluster(node: ClusterNode | undefined): boolean {
+  return node?.status?.votes !== undefined;
+}
 
 /** Whether the node is leaving its cluster: the ClusterNode is being deleted, or has `spec.detach`. */
 export function isLeaving({ metadata, spec }: Pick<ClusterNode, "metadata" | "spec">): boolean {
