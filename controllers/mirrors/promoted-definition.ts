@@ -4,8 +4,14 @@ import { classify } from "../../lib/errors.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
 import { mirroredDisks } from "./disks.ts";
-import { addedVolumes, coversCopy, withoutLaterVolumes, withRemovedVolumes } from "./promoted-volumes.ts";
-import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
+import {
+  addedVolumes,
+  coversCopy,
+  missingFromCopy,
+  withoutLaterVolumes,
+  withRemovedVolumes,
+} from "./promoted-volumes.ts";
+import { guestOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 type Candidate = MirroredDefinition | Obstacle;
 
@@ -82,19 +88,13 @@ function matchesCopy(record: GuestMirror, candidate: Candidate): boolean {
   return !("reason" in candidate) && missingVolumes(record, candidate) === undefined && coversCopy(record, candidate);
 }
 
-/**
- * DataMissing if the node whose copy a promotion uses lacks a volume of the definition, because the guest would start
- * with an empty disk in its place. Until there is such a node, any one will do.
- */
-function missingVolumes(record: GuestMirror, { volumes }: MirroredDefinition): Obstacle | undefined {
-  const [names, held] = [volumes.map(({ name }) => name), heldOf(record)];
-  const nodes = held?.dataTime === undefined ? (record.status?.nodes ?? []) : [held];
-  const lacking = nodes.map(({ volumeNames = [] }) => names.filter((name) => !volumeNames.includes(name)));
-  const [fewest = names] = lacking.sort((a, b) => a.length - b.length);
-  if (names.length > 0 && fewest.length === 0) return undefined;
+/** DataMissing if the copy lacks a volume of the definition, because the guest would get an empty disk in its place. */
+function missingVolumes(record: GuestMirror, definition: MirroredDefinition): Obstacle | undefined {
+  const missing = missingFromCopy(record, definition);
+  if (definition.volumes.length > 0 && missing.length === 0) return undefined;
   return {
     reason: "DataMissing",
-    message: `this site has no complete copy of volumes [${listed(fewest)}]; wait for the next run`,
+    message: `this site has no complete copy of volumes [${listed(missing)}]; wait for the next run`,
   };
 }
 
@@ -124,7 +124,7 @@ export function erasedVolumes(site: Site, record: GuestMirror): MirroredVolume[]
   // A disk has no epoch until its first mirror run. One of an earlier epoch or run is only a leftover.
   const disks = mirroredDisks(site, record);
   const current = disks.filter(({ run, mirrorEpoch = epoch }) => run === disks[0]?.run && mirrorEpoch === epoch);
-  return addedVolumes(site, record, definition).filter(({ name }) => current.some(({ volume }) => volume === name));
+  return addedVolumes(definition, current);
 }
 
 /** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */

@@ -1,7 +1,7 @@
 /** Lists the volumes of a guest that is being promoted. Pure. */
 import type { Guest, GuestMirror, MirroredDefinition, MirroredVolume, MirrorVolumes } from "../../crds/index.ts";
 import { acceptedVolumes, volumesToSend } from "./definition.ts";
-import { mirroredDisks } from "./disks.ts";
+import { type MirroredDisk, mirroredDisks } from "./disks.ts";
 import { heldOf, peerOf, type Site } from "./site.ts";
 
 /**
@@ -18,7 +18,9 @@ export function promotedVolumes(
   const isRefused = !record.status?.volumes?.length && definition !== undefined;
   const listed = distinct([
     ...(isRefused ? [] : knownVolumes(site, record, guest)),
-    ...(definition === undefined ? [] : [...definition.volumes, ...addedVolumes(site, record, definition)]),
+    ...(definition === undefined
+      ? []
+      : [...definition.volumes, ...addedVolumes(definition, mirroredDisks(site, record))]),
     ...erased,
   ]);
   const promoted = isPrepared && heldOf(record)?.volumeNames;
@@ -28,6 +30,12 @@ export function promotedVolumes(
 /** Whether the definition lists every volume of `copy`, by default the one that is promoted. */
 export function coversCopy(record: GuestMirror, { volumes }: MirroredDefinition, copy = bestCopy(record)): boolean {
   return (copy?.volumeNames ?? []).every((held) => volumes.some(({ name }) => name === held));
+}
+
+/** The volumes of the definition that the promoted copy lacks. */
+export function missingFromCopy(record: GuestMirror, { volumes }: MirroredDefinition): string[] {
+  const { volumeNames = [] } = bestCopy(record) ?? {};
+  return volumes.flatMap(({ name }) => (volumeNames.includes(name) ? [] : name));
 }
 
 /** The first node's copy. Until a new first node has one, a promotion would wait for the newest other copy. */
@@ -72,9 +80,9 @@ export function withRemovedVolumes(
   return { ...definition, spec: { ...definition.spec, volumes: declared }, volumes };
 }
 
-/** The volumes of a definition's spec that have a disk at this site. They may have had none when it was sent. */
-export function addedVolumes(site: Site, record: GuestMirror, { spec }: MirroredDefinition): MirroredVolume[] {
-  const copies = mirroredDisks(site, record).filter(({ role }) => role !== "Branch");
+/** The volumes of a definition's spec that have one of these disks. They may have had none when it was sent. */
+export function addedVolumes({ spec }: MirroredDefinition, disks: readonly MirroredDisk[]): MirroredVolume[] {
+  const copies = disks.filter(({ role }) => role !== "Branch");
   const added = (spec.volumes ?? []).filter(
     ({ name, storageName, ifMissing }) =>
       ifMissing !== "CreateEmpty" && copies.some((copy) => copy.volume === name && copy.storageName === storageName),

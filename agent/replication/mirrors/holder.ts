@@ -16,7 +16,7 @@ import { type GuestVolume, latestSet, ownerId, volumeName } from "../../storage/
 import { epochOn, forward } from "../jobs/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { usedBy } from "./quota.ts";
-import { activate, type HeldData, heldOf, isOwn, recordEpoch, release } from "./roles.ts";
+import { activate, type HeldData, heldOf, isOwn, recordEpoch, release, runOn } from "./roles.ts";
 import { failureOf } from "./status.ts";
 import { driverOf, isReleased, mayRunHere, mirroredVolumes } from "./volumes.ts";
 
@@ -291,14 +291,13 @@ function entryOf(name: string, held: readonly HeldData[], wanted: number): Mirro
   const { sourceDataTime } = times.find(({ stamp }) => Date.parse(stamp?.dataTime ?? "") === dataMs)?.stamp ?? {};
   const mirrorJob = ownerId(used[0].volume.vmid, "mirror");
   const volumeCount = times.find(({ job, stamp }) => job === mirrorJob && stamp)?.stamp?.volumes;
-  const runs = states.flatMap((state) => [state, ...state.versions.slice(-1)]).map(({ stamp }) => stamp?.run ?? 0);
   return {
     name,
     ...(role && { role }),
     epoch: epochOn(states),
     ...(snapshotName !== undefined && { snapshotName, dataTime: rfc3339(dataMs) }),
     ...(sourceDataTime !== undefined && { sourceDataTime }),
-    run: Math.max(...runs),
+    run: Math.max(...states.map(runOn)),
     ...(volumeCount !== undefined && { volumeCount }),
     volumeNames: held
       .filter((one) => isOwn(one) || set?.volumes.includes(one.state))

@@ -36,8 +36,8 @@ export function isOwn({ state }: HeldData): boolean {
  */
 export async function release(held: readonly HeldData[], parts: MirrorParts): Promise<void> {
   const vmid = held[0]?.volume.vmid;
-  if (vmid !== undefined && (await readJournal(parts.host, vmid)) !== undefined)
-    return abandonRestore(vmid, held, parts);
+  if (vmid === undefined) return;
+  if ((await readJournal(parts.host, vmid)) !== undefined) return abandonRestore(vmid, held, parts);
   const own = held.filter(isOwn);
   const ends = [];
   for (const { volume, state } of own) {
@@ -50,11 +50,12 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
     return turnIntoCopy(
       own.map(({ volume, state }) => [volume, state] as const),
       parts,
-      { copyOf: ownerId(own[0]?.volume.vmid ?? 0, "mirror") },
+      { copyOf: ownerId(vmid, "mirror") },
     );
+  // Idle runs advance only the time of the peer's copy, which would look newer than these identical data.
+  const idle = await idleStamp(parts.host, vmid);
   for (const { volume, replication, newest } of ends) {
-    // Idle runs advance only the time of the peer's copy, which would look newer than these identical data.
-    const [{ stamp }, idle] = [newest, await idleStamp(parts.host, volume.vmid)];
+    const { stamp } = newest;
     if (stamp && idle?.run === stamp.run && idle.dataTime > stamp.dataTime)
       await replication.stamp(volume, { ...stamp, dataTime: idle.dataTime }, newest);
     await replication.becomeCopy(volume, ownerId(volume.vmid, "mirror"), newest);
@@ -165,6 +166,7 @@ function isPartlyReleased(held: readonly HeldData[], epoch: number): boolean {
   return own.length > 0 && held.some(isCurrentCopy) && epoch > Math.max(1, epochOn(own));
 }
 
-function runOn(state: VolumeState): number {
+/** The latest guest run that wrote to this volume. */
+export function runOn(state: VolumeState): number {
   return Math.max(...[state, ...state.versions].map(({ stamp }) => stamp?.run ?? 0));
 }
