@@ -234,7 +234,8 @@ export class Progress {
       const open = (status?.guests ?? []).filter(({ phase }) => phase !== "Failed").map(({ name }) => name);
       const running = spec.type === "Planned" ? open.filter(runsAtPeer) : [];
       return open
-        .filter((guest) => running.length > 0 && hasArrived(guest) && !this.#stopped.has(guest))
+        .filter((guest) => running.length > 0 && !running.includes(guest))
+        .filter((guest) => hasArrived(guest) && !this.#stopped.has(guest))
         .map((guest) => ({
           kind: "progress.promotion-downtime" as const,
           cluster,
