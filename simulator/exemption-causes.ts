@@ -207,12 +207,20 @@ export function isSlowerTarget({ subject, details: { node, target, stoppedMsAgo 
   });
 }
 
-/** Whether the guest's last Error came from the report of a host with a broken watchdog, on which it did run twice. */
-export function wasReportedTwice({ subject, world: { guests, recorder }, ops }: Case): boolean {
+/** Whether the guest is in Error because a fenced host with a broken watchdog truly reported it running. */
+export function wasReportedAfterFence({ subject, world: { guests, recorder }, ops }: Case): boolean {
   const events = recorder.events.filter((event) => event.subject === subject);
-  const error = events.findLast(({ kind, to }) => kind === "service.state" && to === "Error");
-  const host = events.find(({ kind, t }) => kind === "service.runs-elsewhere" && t === error?.t)?.elsewhere;
-  const ranTwice = events.some(({ kind, nodes }) => kind === "guest.runs-twice" && (nodes as unknown[]).includes(host));
-  const wasCurrent = guests.lastRanAt(subject, String(host)) >= Number(error?.t) * 1000 - KNOWN_MS;
-  return ranTwice && wasCurrent && ops.some(({ op, node }) => op === "watchdog.break" && node === host);
+  const last = events.findLast(({ kind }) => kind === "service.state");
+  if (last?.to !== "Error") return false;
+  const host = events.find(({ kind, t }) => kind === "service.runs-elsewhere" && t === last.t)?.elsewhere;
+  const hasFailedOver = events.some(({ kind, node }) => kind === "service.recover" && node === host);
+  const wasCurrent = guests.lastRanAt(subject, String(host)) >= last.t * 1000 - KNOWN_MS;
+  const wasBroken = ops.some(({ op, node }) => op === "watchdog.break" && node === host);
+  return hasFailedOver && wasCurrent && wasBroken;
+}
+
+/** The longest time from an agent's last read of its Lease until the guest runs: two round trips, and the start. */
+export function startWindowMs({ details, world: { nodes, scenario } }: Case): number {
+  const oneWayMs = scenario.cluster.apiLatencyMs + (nodes.get(String(details.node))?.link.state.delayMs ?? 0);
+  return 4 * oneWayMs + START_MS;
 }

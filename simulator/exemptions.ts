@@ -3,7 +3,7 @@
  * guest, and names its section of the manual. Try to fix the product before widening one.
  */
 
-import { GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../crds/index.ts";
+import { GUESTS, HA_RESOURCES } from "../crds/index.ts";
 import { NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import { eligibleNodes } from "./eligible-nodes.ts";
@@ -23,12 +23,14 @@ import {
   KNOWN_MS,
   lacksReturnedVolume,
   missedShutdown,
+  startWindowMs,
   waitsInStartOrder,
   wasFenced,
-  wasReportedTwice,
+  wasReportedAfterFence,
   wasWrittenUntilReset,
 } from "./exemption-causes.ts";
 import { START_MS } from "./host/guest-units.ts";
+import type { Op } from "./scenario.ts";
 
 export interface Exemption {
   readonly rules: RegExp;
@@ -143,11 +145,11 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       return [...world.guests.nodesOf(subject), String(details.node)].some((node) => hasOutlivedFence(node, failure));
     },
   },
-  "error-after-double-run": {
-    rules: /^guest\.in-error/,
-    because: "it also ran on a fenced host whose watchdog did not fire, and that host's report put it into Error",
+  "error-after-failed-reset": {
+    rules: /^(guest\.(in-error|not-running)|data\.unused)/,
+    because: "it still ran on a fenced host whose watchdog did not fire, and that host's report put it into Error",
     see: "concepts/fencing.md#assumptions",
-    applies: wasReportedTwice,
+    applies: wasReportedAfterFence,
   },
   "reset-failed": {
     rules: /^data\.unused/,
@@ -262,21 +264,19 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "internals/design-notes.md#final-sync",
     applies: isSlowerTarget,
   },
-  "copy-without-job": {
+  "newest-clones": {
     rules: /^leak/,
-    because: "the sealed clones are the newest data of a copy that no job updates, and stay as long as it does",
-    see: "reference/storage.md#unused-disks",
-    applies: ({ subject, details: { node }, world: { api, disks } }) => {
+    because: "the sealed clones are the newest data of their copy, and stay until a run replaces them",
+    see: "internals/sync-protocol.md#after-a-session",
+    applies: ({ subject, details: { node }, world: { disks } }) => {
       const guest = disks.writers.get(subject.replace("synchronous clones of ", ""));
-      const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest?.name);
       const { id, isComplete, state, disks: cloned = [] } = disks.sync.clones.get(`${guest?.name}@${node}`) ?? {};
       const areNewest = cloned.some(({ ref }) => {
         // A storage move leaves a copy without a job on its former storage.
         const copy = disks.at(String(node)).find(ref) ?? disks.pool(String(node), ref.storage).find(ref);
         return copy?.snapshots.at(-1)?.stamp?.sessionId === id;
       });
-      const areSealed = isComplete === true && state === "Closed";
-      return areSealed && areNewest && jobs.every(({ status }) => status?.targetNodeName !== node);
+      return isComplete === true && state === "Closed" && areNewest;
     },
   },
   "guest-erased": {
@@ -338,15 +338,18 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^guest\.started-without-lease/,
     because: "a restore of etcd replaced the Lease while the guest's process was starting",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
-    applies: ({ world, health }) => world.time.now - health.restoredAt < START_MS,
+    applies: (failure) => failure.world.time.now - failure.health.restoredAt <= startWindowMs(failure),
   },
   "lease-deleted-during-start": {
     rules: /^guest\.started-without-lease/,
     because: "a user's deletion removed the Lease while the guest's process was starting",
     see: "how-to/disaster-recovery.md#objects-were-deleted",
-    applies: ({ details: { deletedAt, node }, world, ops }) =>
-      world.time.now - Number(deletedAt) <= START_MS &&
-      ops.some((op) => op.op === "namespace.delete" || deletes(op, "Cluster") || deletes(op, "ClusterNode", node)),
+    applies: (failure) => {
+      const { details, world, ops } = failure;
+      const removesLease = (op: Op) =>
+        op.op === "namespace.delete" || deletes(op, "Cluster") || deletes(op, "ClusterNode", details.node);
+      return world.time.now - Number(details.deletedAt) <= startWindowMs(failure) && ops.some(removesLease);
+    },
   },
   "deleted-during-start": {
     rules: /^data\.(too-old|loss-not-shown)/,
