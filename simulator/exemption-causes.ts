@@ -213,7 +213,12 @@ export function wasReportedAfterFence({ subject, world: { guests, recorder }, op
   const last = events.findLast(({ kind }) => kind === "service.state");
   if (last?.to !== "Error") return false;
   const host = events.find(({ kind, t }) => kind === "service.runs-elsewhere" && t === last.t)?.elsewhere;
-  const hasFailedOver = events.some(({ kind, node }) => kind === "service.recover" && node === host);
+  // A guest that has returned to the host since the failover is not the instance that outlived the fence.
+  const lastThere = events.findLast(
+    ({ kind, node, to }) =>
+      node === host && (kind === "service.recover" || (kind === "service.state" && to === "Started")),
+  );
+  const hasFailedOver = lastThere?.kind === "service.recover";
   const wasCurrent = guests.lastRanAt(subject, String(host)) >= last.t * 1000 - KNOWN_MS;
   const wasBroken = ops.some(({ op, node }) => op === "watchdog.break" && node === host);
   return hasFailedOver && wasCurrent && wasBroken;

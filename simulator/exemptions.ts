@@ -3,7 +3,7 @@
  * guest, and names its section of the manual. Try to fix the product before widening one.
  */
 
-import { GUESTS, HA_RESOURCES } from "../crds/index.ts";
+import { GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../crds/index.ts";
 import { NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import { eligibleNodes } from "./eligible-nodes.ts";
@@ -268,7 +268,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^leak/,
     because: "the sealed clones are the newest data of their copy, and stay until a run replaces them",
     see: "internals/sync-protocol.md#after-a-session",
-    applies: ({ subject, details: { node }, world: { disks } }) => {
+    applies: ({ subject, details: { node }, world: { api, clock, disks } }) => {
       const guest = disks.writers.get(subject.replace("synchronous clones of ", ""));
       const { id, isComplete, state, disks: cloned = [] } = disks.sync.clones.get(`${guest?.name}@${node}`) ?? {};
       const areNewest = cloned.some(({ ref }) => {
@@ -276,7 +276,11 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
         const copy = disks.at(String(node)).find(ref) ?? disks.pool(String(node), ref.storage).find(ref);
         return copy?.snapshots.at(-1)?.stamp?.sessionId === id;
       });
-      return isComplete === true && state === "Closed" && areNewest;
+      const isOverdue = api
+        .all(REPLICATION_JOBS)
+        .filter(({ spec, status }) => spec.guestName === guest?.name && status?.targetNodeName === node)
+        .some(({ status }) => status?.failCount || Date.parse(status?.nextSyncTime ?? "") < clock.wallMs() - GRACE_MS);
+      return isComplete === true && state === "Closed" && areNewest && !isOverdue;
     },
   },
   "guest-erased": {
