@@ -15,6 +15,7 @@ export const REFERENCE_POLICY: CrmPolicy = {
   apartBeforePreference: false,
   startWaitsForAgents: false,
   pausesAfterFailure: false,
+  avoidsFailedNodes: false,
   balanceSettles: false,
   moveClearsHome: false,
   apartHoldsForSets: false,

@@ -10,12 +10,20 @@ import { avoidOutdatedData, leaveFailedStorage, placeAgain, returnToData } from 
 import { haEvent } from "./events.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
 import { awaitsBinding } from "./live-move.ts";
-import { markHome, moveEnded, moveWhereItBelongs, startElsewhere, unblockMove, waitUntilItLeft } from "./moves.ts";
+import {
+  endReturnBackoff,
+  markHome,
+  moveEnded,
+  moveWhereItBelongs,
+  startElsewhere,
+  unblockMove,
+  waitUntilItLeft,
+} from "./moves.ts";
 import { fenceWhenKnownOff, fenceWithNode, freezeForRestart, thaw, waitForNode, whileOnline } from "./node-loss.ts";
 import { place, placesOf } from "./placement.ts";
 import { leaveMaintainedNode, recover } from "./recovery.ts";
 import { applyRequest } from "./requests.ts";
-import type { DecidedState, GuestRecord, Outcome } from "./types.ts";
+import type { DecidedState, Outcome } from "./types.ts";
 import { giveUpBoundElsewhere, waitWhileElsewhere, waitWhileOnlyElsewhere } from "./whereabouts.ts";
 import {
   afterBackoff,
@@ -57,6 +65,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     waitWhileOnlyElsewhere,
     onAnswer(startEnded),
     forgetFailures,
+    endReturnBackoff,
     stayWhileDisarmed,
     leaveFailedStorage,
     markHome,
@@ -200,24 +209,17 @@ function startEnded(outcome: Outcome, guest: Case, world: World): Change | undef
   const lacksData = record.command.data === undefined && !hasNewest(id, record.node, world);
   if (outcome === "WrongData" || (outcome === "Failed" && lacksData)) return placeAgain(guest);
   if (outcome === "Failed") return startElsewhere(guest, world);
-  if (outcome === "WrongNode") return fail(guest, { what: "start", reason: "wrong-node" });
-  if (outcome !== "Ok" || record.triedNodes.length > 0) return undefined;
-  return record.balanceBackoff && { record: { balanceBackoff: undefined }, continues: true };
+  return outcome === "WrongNode" ? fail(guest, { what: "start", reason: "wrong-node" }) : undefined;
 }
 
 /**
- * Resets the relocation count once a start has lasted. If every successful start reset it, `maxRelocations` would stop
- * neither a guest that keeps crashing, nor guests that are kept together and each fail on the other's node.
+ * Resets the relocation count once a start has lasted. If every successful start reset it, a guest that keeps crashing
+ * would never reach `maxRelocations`.
  */
-function forgetFailures({ id, record, view }: Case, world: World): Change | undefined {
+function forgetFailures({ id, record, view }: Case): Change | undefined {
   if (record.triedNodes.length === 0 || !isDone(record) || (record.crashed && !view.isStable)) return undefined;
-  if (world.rules.together.get(id)?.some((partner) => isStarting(world.guests.get(partner)))) return undefined;
   const events = [haEvent("guest.start-ok-after-failures", id, { node: record.node, tried: record.triedNodes })];
   return { events, record: { triedNodes: [], relocations: 0, crashed: undefined }, continues: true };
-}
-
-function isStarting(record: GuestRecord | undefined): boolean {
-  return record?.state === "Relocate" || (record?.state === "Started" && !isDone(record));
 }
 
 /** Skips the rules that move a guest while `spec.ha.disarm` suspends HA. */

@@ -161,12 +161,10 @@ function failedMove(id: string, backoff: GuestRecord["moveBackoff"], world: Worl
 export function startElsewhere(guest: Case, world: World): Change {
   const { id, record, view } = guest;
   const triedNodes = [...record.triedNodes, record.node];
-  const isFirst = record.triedNodes.length === 0;
-  const balanceBackoff =
-    world.policy.pausesAfterFailure && isFirst ? nextBalance(record, world) : record.balanceBackoff;
+  const returnBackoff = nextReturn(record, world);
   // A failure that follows a successful result for the same start command means that the guest has crashed.
   const crashed = isDone(record) ? { crashed: true as const } : {};
-  const tried = { triedNodes, relocations: triedNodes.length, balanceBackoff, ...crashed };
+  const tried = { triedNodes, relocations: triedNodes.length, returnBackoff, ...crashed };
   if (triedNodes.length > view.maxRelocations) {
     const givenUp = haEvent("guest.start-failed", id, { next: "error", tried: triedNodes }, "err");
     return { events: [givenUp], to: "Error", record: tried };
@@ -232,10 +230,23 @@ function nextMove({ moveBackoff }: GuestRecord, world: World): GuestRecord["move
   return pause((moveBackoff?.failures ?? 0) + 1, world.parameters.moveRetryDelay, world);
 }
 
-/** The first rebalancing backoff, in multiples of `moveRetryDelay`: five minutes by default. */
-const BALANCE_PAUSES = 30;
+/** The first backoff after a failed start, in multiples of `moveRetryDelay`: five minutes by default. */
+const RETURN_PAUSES = 30;
 
-/** The backoff that keeps rebalancing from repeatedly moving a guest to a node where it fails to start. */
-function nextBalance({ balanceBackoff }: GuestRecord, world: World): GuestRecord["balanceBackoff"] {
-  return pause((balanceBackoff?.failures ?? 0) + 1, BALANCE_PAUSES * world.parameters.moveRetryDelay, world);
+/** The backoff that keeps rules and rebalancing from repeatedly moving a guest to a node where it fails. */
+function nextReturn({ returnBackoff, triedNodes, node }: GuestRecord, world: World): GuestRecord["returnBackoff"] {
+  if (!world.policy.pausesAfterFailure) return undefined;
+  const { failures = 0, nodes = [] } = returnBackoff ?? {};
+  // The retries of one start count as one failure.
+  const count = triedNodes.length === 0 ? failures + 1 : Math.max(1, failures);
+  const first = RETURN_PAUSES * world.parameters.moveRetryDelay;
+  return { ...pause(count, first, world), nodes: [...new Set([...nodes, node])] };
+}
+
+/** Forgets the nodes of failed starts once a start after the backoff has lasted. */
+export function endReturnBackoff({ record }: Case, { now, parameters }: World): Change | undefined {
+  const { returnBackoff, since } = record;
+  if (returnBackoff === undefined || since < returnBackoff.notBefore) return undefined;
+  const hasLasted = isDone(record) && now - since > RETURN_PAUSES * parameters.moveRetryDelay;
+  return hasLasted ? { record: { returnBackoff: undefined }, continues: true } : undefined;
 }

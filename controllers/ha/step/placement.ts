@@ -42,7 +42,7 @@ export interface Placement {
 }
 
 /** The part of the CRM's state of a guest that placement reads. `node` is "" for a new guest. */
-type Placed = Pick<GuestRecord, "node" | "home" | "triedNodes" | "crashed" | "forwarding">;
+type Placed = Pick<GuestRecord, "node" | "home" | "triedNodes" | "crashed" | "forwarding" | "returnBackoff">;
 
 /** Chooses a node for the guest. Shared by initial placement, the CRM and the plugin's explanations. */
 export function place(id: string, record: Placed, purpose: Purpose, world: World): Placement {
@@ -81,10 +81,13 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
   // outdated copy there, because a move would not transfer that copy.
   if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
   const { newest, preferred } = shortlist(id, record, purpose, world);
-  const [best] = newest;
-  if (best === undefined) return undefined;
-  if (mayStay && !mayFailBack(id, world) && newest.some(({ nodes }) => nodes.includes(current))) return current;
-  if (purpose === "retry" && best.nodes.every((node) => triedNodes.includes(node))) return current;
+  if (newest.length === 0) return undefined;
+  const usable = newest.flatMap(({ nodes }) => nodes);
+  // `failback: Never` overrides node priorities, but not the rules between guests.
+  const fitsHere = () => keepTogether(id, keepApart(id, usable, world), world).includes(current);
+  if (mayStay && !mayFailBack(id, world) && fitsHere()) return current;
+  const retries = world.policy.avoidsFailedNodes ? usable : (newest[0]?.nodes ?? []);
+  if (purpose === "retry" && retries.every((node) => triedNodes.includes(node))) return current;
   const candidates = keepTogether(id, preferred, world);
   if (purpose !== "retry" && home !== undefined && candidates.includes(home)) return home;
   if (mayStay && candidates.includes(current)) return current;
@@ -115,9 +118,9 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
     .filter(({ nodes }) => nodes.length > 0);
   // Keep lower-priority nodes as a fallback, so the guest still starts if anti-affinity excludes all preferred ones.
   const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
-  // Among nodes with the newest data, prefer any uncordoned node to a cordoned one of higher priority.
-  const uncordoned = classes.map((nodes) => nodes.filter((node) => !isCordonedFor(record, node, world)));
-  return { newest, preferred: [...uncordoned, ...classes].find((nodes) => nodes.length > 0) ?? [] };
+  // Among nodes with the newest data, prefer any other node to an avoided one of higher priority.
+  const welcome = classes.map((nodes) => nodes.filter((node) => whyAvoided(record, node, world) === undefined));
+  return { newest, preferred: [...welcome, ...classes].find((nodes) => nodes.length > 0) ?? [] };
 }
 
 /** Whether the guest has no affinity rules, and no node to return to after maintenance. */
@@ -140,16 +143,23 @@ export function onlineClasses(id: string, record: Placed, purpose: Purpose, worl
     .sort((a, b) => b.priority - a.priority);
 }
 
-function isCordonedFor(record: Placed, node: string, world: World): boolean {
-  return node !== record.node && named(world.view.nodes, node)?.cordoned === true;
+/** Why the guest moves to this node only if it must leave its own. */
+function whyAvoided(record: Placed, node: string, world: World): Objection | undefined {
+  if (node !== record.node && named(world.view.nodes, node)?.cordoned === true) return "Cordoned";
+  return hasFailedOn(record, node, world) ? "FailedThere" : undefined;
 }
 
-/** Why the guest cannot use the node, ignoring other guests. A cordoned node accepts only guests that must move. */
+/** Whether the guest has recently failed to start, or has crashed, on a node that it has left. */
+function hasFailedOn({ node: own, triedNodes, returnBackoff }: Placed, node: string, world: World): boolean {
+  const recent = returnBackoff !== undefined && world.now < returnBackoff.notBefore ? returnBackoff.nodes : [];
+  return world.policy.avoidsFailedNodes && node !== own && (triedNodes.includes(node) || recent.includes(node));
+}
+
+/** Why the guest cannot use the node, ignoring other guests. */
 function objectionTo(node: string, id: string, record: Placed, purpose: Purpose, world: World): Objection | undefined {
-  const objection = obstacleOn(node, id, record, purpose, world);
-  if (objection !== undefined || !isCordonedFor(record, node, world)) return objection;
   const canStay = (purpose === "stay" || purpose === "start") && world.placeable.includes(record.node);
-  return canStay || record.node === "" ? "Cordoned" : undefined;
+  const mayChoose = canStay || record.node === "";
+  return obstacleOn(node, id, record, purpose, world) ?? (mayChoose ? whyAvoided(record, node, world) : undefined);
 }
 
 function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, world: World): Objection | undefined {
@@ -162,9 +172,6 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   const { unfitNodes, oldestData = 0, forcedTo } = named(world.view.guests, id) ?? {};
   // Exempt the guest's own node from `unfitNodes`: just after a boot, it may briefly lack a bridge or the like.
   if ((node !== record.node || record.forwarding) && unfitNodes?.includes(node) === true) return "CannotStart";
-  // Do not move a guest back to a preferred node on which it has recently crashed.
-  const avoidsCrashes = record.crashed === true && (purpose === "stay" || purpose === "start");
-  if (node !== record.node && avoidsCrashes && record.triedNodes.includes(node)) return "FailedThere";
   // A failover avoids the nodes of failed starts. An earlier crash is no reason to prefer older data.
   const avoidsTried = isFailover(purpose) && (record.forwarding !== undefined || !record.crashed);
   if (avoidsTried && record.triedNodes.includes(node) && !hasNewest(id, node, world)) return "FailedThere";
@@ -193,11 +200,14 @@ export function keepApart(id: string, candidates: readonly string[], world: Worl
 
 /**
  * Narrows the candidates to the node with the most guests that an HARule keeps together with this one, breaking ties by
- * name. A moving guest counts on its target.
+ * name. A moving guest counts on its target. The guests follow a partner away from a node on which it has failed.
  */
-function keepTogether(id: string, candidates: readonly string[], world: World): readonly string[] {
+function keepTogether(id: string, nodes: readonly string[], world: World): readonly string[] {
   const partners = world.rules.together.get(id);
-  if (!partners) return candidates;
+  if (!partners) return nodes;
+  const records = partners.flatMap((partner) => world.guests.get(partner) ?? []);
+  const shared = nodes.filter((node) => !records.some((record) => hasFailedOn(record, node, world)));
+  const candidates = shared.length > 0 ? shared : nodes;
   const count = new Map<string, number>();
   for (const partner of partners) {
     const node = placesOf(partner, world).at(-1);

@@ -27,6 +27,8 @@ export interface CrmPolicy {
   readonly startWaitsForAgents: boolean;
   /** If true, a failed move delays the guest's next move, and a failed start delays rebalancing the guest. */
   readonly pausesAfterFailure: boolean;
+  /** If true, a guest avoids the nodes on which it has failed, even if the others have a lower priority. */
+  readonly avoidsFailedNodes: boolean;
   /** If true, rebalancing is gentle: it prefers live migration, and lets the load and the guest settle after a move. */
   readonly balanceSettles: boolean;
   /** If true, a manual move cancels the guest's return to its original node after maintenance. */
@@ -58,6 +60,7 @@ export const QUORATE_POLICY: CrmPolicy = {
   apartBeforePreference: true,
   startWaitsForAgents: true,
   pausesAfterFailure: true,
+  avoidsFailedNodes: true,
   balanceSettles: true,
   moveClearsHome: true,
   apartHoldsForSets: true,

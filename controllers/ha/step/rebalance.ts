@@ -78,8 +78,8 @@ function awaitsLoads(world: World): boolean {
 }
 
 /** Whether the guest is exempt from rebalancing because of a recent failed start, failed move or rebalancing. */
-function rests({ balanceBackoff, moveBackoff, balancedAt = -Infinity }: GuestRecord, world: World): boolean {
-  const pauses = world.policy.balanceSettles ? [balanceBackoff, moveBackoff] : [balanceBackoff];
+function rests({ returnBackoff, moveBackoff, balancedAt = -Infinity }: GuestRecord, world: World): boolean {
+  const pauses = world.policy.balanceSettles ? [returnBackoff, moveBackoff] : [returnBackoff];
   if (pauses.some((pause) => pause !== undefined && world.now < pause.notBefore)) return true;
   return followsMeasuredLoads(world) && world.now - balancedAt < REST_AFTER_BALANCE;
 }

@@ -121,8 +121,12 @@ export interface GuestRecord {
   readonly processed?: string;
   /** Consecutive failed moves, and the earliest time for the next. Not persisted. */
   readonly moveBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
-  /** Consecutive failed starts, and the earliest time at which load balancing may move the guest. Not persisted. */
-  readonly balanceBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
+  /** Consecutive failed starts and their nodes, and until when rebalancing and a return there wait. Not persisted. */
+  readonly returnBackoff?: {
+    readonly failures: number;
+    readonly notBefore: Milliseconds;
+    readonly nodes: readonly string[];
+  };
   /** When `Guest.status.nodeName` was first seen to differ from the node that the CRM chose. Not persisted. */
   readonly reboundAt?: Milliseconds;
   /** When load balancing last chose to move the guest. Not persisted. */
