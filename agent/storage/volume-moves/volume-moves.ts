@@ -22,6 +22,8 @@ const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
 const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
 /** Failures that are retried soon, as API errors are: they occur before any copying, or have an external cause. */
 const CHEAP = ["Waiting", "Aborted", "WrongNode", "NoSpace", "SnapshotsInTheWay", "Mirrored", "StorageMissing"];
+/** Cleanups wait this long after an etcd restore, because a guest's node may have yet to report a switch of disks. */
+const AFTER_RESTORE_MS = 30_000;
 
 /** Schedules the moves of guests' volumes between storages on this node, and removes the disks that they leave. */
 export class VolumeMoves {
@@ -71,7 +73,7 @@ export class VolumeMoves {
 
   /** Starts, cancels and cleans up this node's storage moves. Called about once a second. */
   async tick(isQuorate: boolean, signal: AbortSignal): Promise<void> {
-    const { node, caches, guests, locks, moveReports } = this.#parts;
+    const { node, caches, clock, guests, locks, moveReports } = this.#parts;
     for (const [name, damage] of [...this.#journals.damaged]) {
       moveReports.obstacle(name, damage);
       await this.#journals.read(name);
@@ -86,7 +88,9 @@ export class VolumeMoves {
       for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
       return;
     }
-    const isRestored = findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True";
+    const { status, lastTransitionTime = "" } = findCondition(caches.cluster(), STORE_WENT_BACK) ?? {};
+    const isRestored =
+      status === "True" || Math.abs(clock.wallMs() - Date.parse(lastTransitionTime)) < AFTER_RESTORE_MS;
     for (const guest of caches.guests()) {
       const { name } = guest.metadata;
       if (guest.status?.nodeName === node) await this.#reconcile(guests.latest(guest), signal);
