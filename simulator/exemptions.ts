@@ -356,7 +356,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     },
   },
   "deleted-during-start": {
-    rules: /^data\.(too-old|loss-not-shown)/,
+    rules: /^data\.loss-not-shown/,
     because: "its HAResource had no age limit, and was deleted while the failover's process was starting",
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: ({ subject: name, world: { recorder, scenario } }) => {

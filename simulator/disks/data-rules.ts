@@ -84,6 +84,8 @@ export class DataRules implements DiskObserver {
   /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
   readonly #down = new Map<Writer, { readonly downSince: number; since: number; circumstances: string }>();
   readonly #removals: Removals;
+  /** By `<guest>@<node>`: the limits on data loss at the launch. An edit during the start comes too late to apply. */
+  readonly #terms = new Map<string, { readonly resource: AnyResource | undefined; readonly pauses: boolean }>();
 
   constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
@@ -128,6 +130,10 @@ export class DataRules implements DiskObserver {
     return guest && placedVolumes(guest).find((each) => each.name === volume)?.storageName;
   }
 
+  launches(name: string, node: string): void {
+    this.#terms.set(`${name}@${node}`, { resource: this.#resource({ name }), pauses: this.#pauses({ name }) });
+  }
+
   starts(guest: Writer, node: string): void {
     this.#ends.delete(guest);
     this.health.check();
@@ -146,13 +152,13 @@ export class DataRules implements DiskObserver {
       name,
       better && { ...shown, holder: better.node, has: numberOf(better.content) },
     );
-    const resource = this.#resource(guest);
+    const { resource, pauses } = this.#terms.get(`${name}@${node}`) ?? {};
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
     const excessMs = resource?.guest === undefined ? lostMs - limitMs(resource) : undefined;
     const isTooOld = excessMs === undefined || (!isAccepted && excessMs > 0);
     this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs, excessMs, ...late });
     if (!isLoss) return;
-    if (this.#pauses(guest) && !isAccepted) this.#sync.losesWithPause(guest, node, content);
+    if (pauses && !isAccepted) this.#sync.losesWithPause(guest, node, content);
     this.#sync.loses(guest, node, content);
     // Record the data loss that the HAResource's `status.lastFailover` must report. That field shows only the age of
     // the copy that the guest started from, so expect no more, even if older writes were lost too.
@@ -325,7 +331,7 @@ export class DataRules implements DiskObserver {
     return ageMs + 2000 < limit;
   }
 
-  #pauses(guest: Writer): boolean {
+  #pauses(guest: Pick<Writer, "name">): boolean {
     if (this.#guestStatus(guest)?.pausesWithoutTarget) return true;
     return syncJobOf(guest.name, this.#world.api.all(REPLICATION_JOBS))?.spec.onTargetFailure === "Pause";
   }
@@ -396,13 +402,13 @@ export class DataRules implements DiskObserver {
     }
   }
 
-  #resource({ name }: Writer): AnyResource | undefined {
+  #resource({ name }: Pick<Writer, "name">): AnyResource | undefined {
     const { api } = this.#world;
     const guest = api.peek(GUESTS, { namespace: NAMESPACE, name });
     return api.peek(HA_RESOURCES, { namespace: NAMESPACE, name }) ?? (guest && implicitResource(guest));
   }
 
-  #guestStatus({ name }: Writer) {
+  #guestStatus({ name }: Pick<Writer, "name">) {
     return this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status;
   }
 }

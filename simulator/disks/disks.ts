@@ -70,6 +70,8 @@ export interface DiskObserver {
   storageOf?(id: VolumeId, node: string): string | undefined;
   /** Whether the other site has been promoted for this guest, even if the node's site does not know it yet. */
   isSuperseded?(guest: Writer, node: string): boolean;
+  /** The agent launches the guest's process on the node, and cannot take that back. */
+  launches?(guest: string, node: string): void;
   /** The guest has opened its disks on the node, and has not written yet. */
   starts(guest: Writer, node: string): void;
   /** A live migration or storage move resumes the guest on the node. It has not written yet. */

@@ -100,6 +100,7 @@ export class GuestUnits implements GuestDriver {
     await beforeLaunch?.();
     this.#parts.disks.attach(name, volumes);
     this.#parts.disks.open(name, this.#parts.node, volumes);
+    this.#parts.disks.observer?.launches?.(name, this.#parts.node);
     return this.#deliver(this.#start(name, isHeld));
   }
 

@@ -70,6 +70,7 @@ export class SiteWorld implements Sites {
     disks.observer = {
       storageOf: (id, node) => rules(node).storageOf(id, node),
       isSuperseded: ({ name }, node) => world.clusterOf(node).isAtPeer(name),
+      launches: (guest, node) => rules(node).launches(guest, node),
       starts: (guest, node) => {
         if (world.#mirrorRules.isReleased(world.clusterOf(node), guest.name)) disks.diverged(guest.name);
         rules(node).starts(guest, node);
