@@ -23,6 +23,7 @@ export class PlacedDisks {
     const [first] = volumes;
     if (first === undefined || volumes.length < ids.length) return undefined;
     if (volumes.every(({ replicaOf }) => replicaOf === undefined)) return isOneMoment(volumes) ? first : undefined;
+    if (volumes.some(hasJustBegun)) return undefined;
     const named = (name: string) =>
       volumes.flatMap(({ snapshots }) => snapshots.find((each) => each.name === name) ?? []);
     const newest = first.snapshots.findLast(({ name }) => named(name).length === volumes.length);
@@ -30,4 +31,9 @@ export class PlacedDisks {
       ? newest
       : undefined;
   }
+}
+
+/** A first transfer passes through the snapshots of users and Backups, which may have no stamp that shows it. */
+function hasJustBegun({ replicaOf, snapshots }: Volume): boolean {
+  return replicaOf !== undefined && snapshots.every(({ name, stamp }) => !stamp && /-(user|backup)-/.test(name));
 }

@@ -12,7 +12,6 @@ import {
 } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
-import type { Volume } from "../disks/pool.ts";
 import { isTorn, numberOf } from "../disks/records.ts";
 import type { Stage } from "../stage.ts";
 
@@ -63,7 +62,6 @@ export class UsableCopies {
       const key = `${metadata.uid} ${node} ${disks.emptied.get(node)}`;
       const volumes = writer.volumes.map(({ volume }) => volume).join();
       const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
-      if (known === undefined && writer.volumes.some((id) => hasJustBegun(disks.at(node).find(id)))) return [];
       // A job sets a copy aside if it shares no snapshot with the guest's disk.
       const idsOn = (host = "") =>
         writer.volumes.flatMap((id) => disks.at(host).find(id)?.snapshots ?? []).map(({ id }) => id);
@@ -87,13 +85,6 @@ export class UsableCopies {
       return { guest, node, hasOtherStorage: known.storages !== storages, lacksOnlyBlank };
     });
   }
-}
-
-/** A first transfer passes through the snapshots of users and Backups, which may have no stamp that shows it. */
-function hasJustBegun(copy: Volume | undefined): boolean {
-  return (
-    copy?.replicaOf !== undefined && copy.snapshots.every(({ name, stamp }) => !stamp && /-(user|backup)-/.test(name))
-  );
 }
 
 export function isMoving(guest: Guest): boolean {
