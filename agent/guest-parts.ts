@@ -334,7 +334,7 @@ function liveMigrations(
 }
 
 function volumeMoves(
-  { context, substitutes: { copier = new HostCopier(context) } }: Wiring,
+  { context, substitutes: { copier = new HostCopier(context) }, host: { requests } }: Wiring,
   { drivers, guestRecords }: DriverParts,
   { guests, inventory, moveReports }: ObserverParts,
   { replication, slots }: TransferParts,
@@ -348,6 +348,7 @@ function volumeMoves(
     guestRecords,
     moveReports,
     replication,
+    requests,
     slots,
     onRetired,
   };

@@ -11,6 +11,7 @@ import {
   volumeMoves,
   volumesOf,
 } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { onceForEach } from "../../../lib/memo.ts";
 import type { Stamp, VolumeState } from "../drivers/index.ts";
 import { areOnePlace } from "./obstacles.ts";
@@ -41,6 +42,8 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
+  // A restored Guest names the former storages before the Cluster shows the restore.
+  if (!(await parts.requests.isSettled())) throw new QuorateError("Aborted", "an etcd restore is not ruled out");
   // Add the storage moves that an etcd restore erased from the Guest's status, using this host's state file.
   const [guest, isOwner] = [await guestRecords.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
