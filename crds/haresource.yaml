@@ -327,6 +327,24 @@ spec:
                       type: integer
                       format: int32
                       description: Moves to another node because of them.
+                    avoided:
+                      title: HAAvoidedNodes
+                      type: object
+                      description: "Where it has failed recently. Rules do not move it back there for five minutes, doubled with each further failure. A success does not clear this."
+                      properties:
+                        failures:
+                          type: integer
+                          format: int32
+                          description: Failures in a row. The retries of one start count as one.
+                        nodeNames:
+                          type: array
+                          maxItems: 64
+                          x-kubernetes-list-type: atomic
+                          description: The nodes of those failures.
+                          items:
+                            type: string
+                            maxLength: 63
+                            description: Name of a node.
                     crashed:
                       type: boolean
                       description: It failed after it had started. So the attempts are cleared only when it has run for five minutes.

@@ -5230,6 +5230,11 @@ export interface HAAttempts {
    */
   relocations?: number;
   /**
+   * Where it has failed recently. Rules do not move it back there for five minutes, doubled with each further failure. A
+   * success does not clear this.
+   */
+  avoided?: HAAvoidedNodes;
+  /**
    * It failed after it had started. So the attempts are cleared only when it has run for five minutes.
    */
   crashed?: boolean;
@@ -5237,6 +5242,21 @@ export interface HAAttempts {
    * Nodes on which it did not start, in order.
    */
   triedNodeNames?: string[];
+}
+
+/**
+ * Where it has failed recently. Rules do not move it back there for five minutes, doubled with each further failure. A
+ * success does not clear this.
+ */
+export interface HAAvoidedNodes {
+  /**
+   * Failures in a row. The retries of one start count as one.
+   */
+  failures?: number;
+  /**
+   * The nodes of those failures.
+   */
+  nodeNames?: string[];
 }
 
 /**

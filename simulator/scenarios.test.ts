@@ -31,6 +31,14 @@ const VARIANTS = Object.values({
   "ring-cut-api-reachable": ["ring-cut-guest-cannot-stop"],
   "never-joined": ["never-joined-votes-counted"],
   "quorum-override-ends": ["quorum-override-expires", "quorum-override-then-restart"],
+  "together-follow-a-retry": [
+    "partner-cannot-start",
+    "moved-back",
+    "starts-at-partner",
+    "leave-a-preferred-node",
+    "without-failback",
+  ].map((variant) => `together-${variant}`),
+  "failback-cannot-start": ["failback-waits-with-a-new-leader"],
   "host-frozen": ["host-frozen-briefly"],
   "override-end-missed": ["override-before-new-leader"],
 }).flat();

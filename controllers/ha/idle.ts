@@ -32,8 +32,8 @@ export function restAfter({ effects, events, state }: CrmStepResult, { quorate, 
   return isIdle ? QUIET_ROUND_MS : ROUND_MS;
 }
 
-function isSteady({ state, moveBackoff, returnBackoff, startBackoff, queued }: GuestRecord): boolean {
-  return STEADY_STATES.has(state) && (moveBackoff ?? returnBackoff ?? startBackoff ?? queued) === undefined;
+function isSteady({ state, moveBackoff, startBackoff, queued }: GuestRecord): boolean {
+  return STEADY_STATES.has(state) && (moveBackoff ?? startBackoff ?? queued) === undefined;
 }
 
 /** Omits the statuses that depend on a copy's age. That is a measurement, so they may lag until the rest ends. */

@@ -12,7 +12,14 @@ import {
 } from "../../crds/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 import { type GuestObservation, readiness } from "./readiness.ts";
-import { answerOf, type GuestRecord, type Milliseconds, type NodeRecord, type NodeState } from "./step/index.ts";
+import {
+  answerOf,
+  type GuestRecord,
+  type Milliseconds,
+  type NodeRecord,
+  type NodeState,
+  returnBackoffFrom,
+} from "./step/index.ts";
 
 /**
  * Loads the CRM's state of a guest from HAResource.status; undefined if the CRM does not manage the guest at present.
@@ -27,6 +34,7 @@ export function guestRecordOf(
   if (status?.state === undefined || status.nodeName === undefined || status.command === undefined) return undefined;
   if (!isDecided(status.state) || status.state === "Ignored") return undefined;
   const action = status.command.action;
+  const { failures, nodeNames = [] } = status.attempts?.avoided ?? {};
   return {
     state: status.state,
     node: status.nodeName,
@@ -43,6 +51,7 @@ export function guestRecordOf(
     triedNodes: status.attempts?.triedNodeNames ?? [],
     relocations: status.attempts?.relocations ?? 0,
     ...(status.attempts?.crashed === true ? { crashed: true } : {}),
+    ...(failures === undefined ? {} : { returnBackoff: returnBackoffFrom(now, failures, nodeNames) }),
     ...(status.homeNodeName === undefined ? {} : { home: status.homeNodeName }),
     ...(status.moveBlockedBy === undefined ? {} : { moveBlockedBy: status.moveBlockedBy }),
     ...(status.guarded === undefined ? {} : { guarded: status.guarded }),
@@ -155,6 +164,7 @@ export function guestStatus(
   const message = describe(resource, record);
   const failover = lastFailover(before?.lastFailover, record, notes, wall, before);
   const error = record.state === "Error";
+  const { returnBackoff } = record;
   const fresh = observed.fresh?.(resource, record);
   return {
     observedGeneration: resource.metadata.generation ?? 0,
@@ -165,6 +175,7 @@ export function guestStatus(
       relocations: record.relocations,
       triedNodeNames: [...record.triedNodes],
       ...(record.crashed && { crashed: true }),
+      ...(returnBackoff && { avoided: { failures: returnBackoff.failures, nodeNames: [...returnBackoff.nodes] } }),
     },
     ...(failover === undefined ? {} : { lastFailover: failover }),
     conditions: conditionsOf(

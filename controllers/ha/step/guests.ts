@@ -8,17 +8,10 @@ import { type Change, type GuestChange, recordAfter, WAIT } from "./change.ts";
 import { dataOn, hasNewest } from "./data.ts";
 import { avoidOutdatedData, leaveFailedStorage, placeAgain, returnToData } from "./data-rules.ts";
 import { haEvent } from "./events.ts";
+import { endReturnBackoff } from "./failed-nodes.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
 import { awaitsBinding } from "./live-move.ts";
-import {
-  endReturnBackoff,
-  markHome,
-  moveEnded,
-  moveWhereItBelongs,
-  startElsewhere,
-  unblockMove,
-  waitUntilItLeft,
-} from "./moves.ts";
+import { markHome, moveEnded, moveWhereItBelongs, startElsewhere, unblockMove, waitUntilItLeft } from "./moves.ts";
 import { fenceWhenKnownOff, fenceWithNode, freezeForRestart, thaw, waitForNode, whileOnline } from "./node-loss.ts";
 import { place, placesOf } from "./placement.ts";
 import { leaveMaintainedNode, recover } from "./recovery.ts";
@@ -52,7 +45,7 @@ const stopInsteadOfCopy: Rule = (guest) =>
   guest.view.isHeldByMirror && guest.view.runsOn?.includes(guest.record.node) ? stopUnwanted(guest) : undefined;
 
 const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
-  RequestStart: [waitWhileElsewhere, avoidOutdatedData, startWhereLoadIsLow, startApart, start],
+  RequestStart: [waitWhileElsewhere, avoidOutdatedData, startWhereLoadIsLow, startByRules, start],
   RequestStartBalance: MOVING,
   Started: [
     fenceWithNode,
@@ -169,14 +162,16 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
   return placeBeforeStart({ id, record, view }, world);
 }
 
-/** Chooses another node for a starting guest, if it has anti-affinity to a guest that runs on its current node. */
-function startApart(guest: Case, world: World): Change | undefined {
+/** Chooses another node for a starting guest, so that no running guest has to move for Apart or Together. */
+function startByRules(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
   if (!world.policy.apartBeforePreference || view.running || view.requested !== "Started") return undefined;
-  const runsHere = (partner: string) =>
-    named(world.view.guests, partner)?.running === true && placesOf(partner, world).at(-1) === record.node;
-  const isBlocked = isOnline(world, record.node) && world.rules.apart.get(id)?.some(runsHere) === true;
-  return isBlocked ? placeBeforeStart(guest, world) : undefined;
+  const nodesOf = (partners: readonly string[] = []) =>
+    partners.filter((one) => named(world.view.guests, one)?.running).flatMap((one) => placesOf(one, world).slice(-1));
+  const breaksRule =
+    nodesOf(world.rules.apart.get(id)).includes(record.node) ||
+    nodesOf(world.rules.together.get(id)).some((node) => node !== record.node);
+  return breaksRule && isOnline(world, record.node) ? placeBeforeStart(guest, world) : undefined;
 }
 
 function placeBeforeStart({ id, record }: Case, world: World): Change | undefined {

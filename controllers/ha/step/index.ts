@@ -7,6 +7,7 @@ export { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState, rulesOf, worldOf } fr
 export { DROP_REASONS } from "./drop-reasons.ts";
 export { AFTER_FAILURE } from "./event-data.ts";
 export { haEvent } from "./events.ts";
+export { returnBackoffFrom } from "./failed-nodes.ts";
 export { BY_HAND, fenceGate, REBOOTED, totalVotes } from "./fence-gate.ts";
 export { type GivenOrder, nextFenceOrder } from "./fence-order.ts";
 export {

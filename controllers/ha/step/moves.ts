@@ -6,6 +6,7 @@ import { answerOf, isDone } from "./answers.ts";
 import { type Change, type RecordFields, WAIT } from "./change.ts";
 import { bestHolder, chosenOn, hasNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
+import { nextReturnBackoff } from "./failed-nodes.ts";
 import { type Case, fail } from "./guest-case.ts";
 import { blockMove, mustNotRestart, relocateInstead, whyNotLive } from "./live-move.ts";
 import { place } from "./placement.ts";
@@ -161,7 +162,7 @@ function failedMove(id: string, backoff: GuestRecord["moveBackoff"], world: Worl
 export function startElsewhere(guest: Case, world: World): Change {
   const { id, record, view } = guest;
   const triedNodes = [...record.triedNodes, record.node];
-  const returnBackoff = nextReturn(record, world);
+  const returnBackoff = nextReturnBackoff(record, world);
   // A failure that follows a successful result for the same start command means that the guest has crashed.
   const crashed = isDone(record) ? { crashed: true as const } : {};
   const tried = { triedNodes, relocations: triedNodes.length, returnBackoff, ...crashed };
@@ -228,25 +229,4 @@ function pause(failures: number, first: number, { now }: Pick<World, "now">): { 
 function nextMove({ moveBackoff }: GuestRecord, world: World): GuestRecord["moveBackoff"] {
   if (!world.policy.pausesAfterFailure) return undefined;
   return pause((moveBackoff?.failures ?? 0) + 1, world.parameters.moveRetryDelay, world);
-}
-
-/** The first backoff after a failed start, in multiples of `moveRetryDelay`: five minutes by default. */
-const RETURN_PAUSES = 30;
-
-/** The backoff that keeps rules and rebalancing from repeatedly moving a guest to a node where it fails. */
-function nextReturn({ returnBackoff, triedNodes, node }: GuestRecord, world: World): GuestRecord["returnBackoff"] {
-  if (!world.policy.pausesAfterFailure) return undefined;
-  const { failures = 0, nodes = [] } = returnBackoff ?? {};
-  // The retries of one start count as one failure.
-  const count = triedNodes.length === 0 ? failures + 1 : Math.max(1, failures);
-  const first = RETURN_PAUSES * world.parameters.moveRetryDelay;
-  return { ...pause(count, first, world), nodes: [...new Set([...nodes, node])] };
-}
-
-/** Forgets the nodes of failed starts once a start after the backoff has lasted. */
-export function endReturnBackoff({ record }: Case, { now, parameters }: World): Change | undefined {
-  const { returnBackoff, since } = record;
-  if (returnBackoff === undefined || since < returnBackoff.notBefore) return undefined;
-  const hasLasted = isDone(record) && now - since > RETURN_PAUSES * parameters.moveRetryDelay;
-  return hasLasted ? { record: { returnBackoff: undefined }, continues: true } : undefined;
 }

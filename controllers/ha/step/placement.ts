@@ -1,6 +1,8 @@
 /** Chooses a guest's node. Each criterion in turn picks a node or narrows the candidates, so their order matters. */
 import { named } from "../../../lib/named.ts";
+import { isDone } from "./answers.ts";
 import { canReceiveCopy, dataOn, hasNewest, rankOn } from "./data.ts";
+import { hasFailedOn } from "./failed-nodes.ts";
 import type { GuestRecord } from "./types.ts";
 import { countedNodes } from "./usage.ts";
 import { canGuard, type World } from "./world.ts";
@@ -42,14 +44,15 @@ export interface Placement {
 }
 
 /** The part of the CRM's state of a guest that placement reads. `node` is "" for a new guest. */
-type Placed = Pick<GuestRecord, "node" | "home" | "triedNodes" | "crashed" | "forwarding" | "returnBackoff">;
+type Placed = Pick<GuestRecord, "node" | "target" | "home" | "triedNodes" | "crashed" | "forwarding" | "returnBackoff">;
 
 /** Chooses a node for the guest. Shared by initial placement, the CRM and the plugin's explanations. */
 export function place(id: string, record: Placed, purpose: Purpose, world: World): Placement {
   const verdictOn = (node: string, { newest, preferred }: Shortlist): NodeVerdict => {
     const objection = objectionTo(node, id, record, purpose, world);
     if (objection !== undefined) return objection;
-    if (purpose === "retry" && record.triedNodes.includes(node)) return "FailedThere";
+    if (purpose === "retry" && (record.triedNodes.includes(node) || hasFailedOn(record, node, world)))
+      return "FailedThere";
     if (keepApart(id, [node], world).length === 0) return "MustStayApart";
     if (!newest.some(({ nodes }) => nodes.includes(node))) return "OlderData";
     return preferred.includes(node) ? "Possible" : "LessPreferred";
@@ -80,15 +83,20 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
   // Leave the guest on its node if no placement preference applies to it. Also leave it if it is about to start from an
   // outdated copy there, because a move would not transfer that copy.
   if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
+  if (mayStay && isLeftByPartner(id, current, world)) return current;
   const { newest, preferred } = shortlist(id, record, purpose, world);
   if (newest.length === 0) return undefined;
   const usable = newest.flatMap(({ nodes }) => nodes);
+  const partners = partnersOf(id, purpose, world);
   // `failback: Never` overrides node priorities, but not the rules between guests.
-  const fitsHere = () => keepTogether(id, keepApart(id, usable, world), world).includes(current);
-  if (mayStay && !mayFailBack(id, world) && fitsHere()) return current;
+  if (mayStay && !mayFailBack(id, world)) {
+    const fitting = keepTogether(partners, keepApart(id, usable, world), world);
+    if (fitting.includes(current)) return current;
+    if (fitting.length === 1) return fitting[0];
+  }
   const retries = world.policy.avoidsFailedNodes ? usable : (newest[0]?.nodes ?? []);
   if (purpose === "retry" && retries.every((node) => triedNodes.includes(node))) return current;
-  const candidates = keepTogether(id, preferred, world);
+  const candidates = keepTogether(partners, preferred, world);
   if (purpose !== "retry" && home !== undefined && candidates.includes(home)) return home;
   if (mayStay && candidates.includes(current)) return current;
   return world.loads.best(id, spreadOut(id, candidates, world));
@@ -120,7 +128,27 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
   const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
   // Among nodes with the newest data, prefer any other node to an avoided one of higher priority.
   const welcome = classes.map((nodes) => nodes.filter((node) => whyAvoided(record, node, world) === undefined));
-  return { newest, preferred: [...welcome, ...classes].find((nodes) => nodes.length > 0) ?? [] };
+  const partners = partnersOf(id, purpose, world).flatMap((partner) => world.guests.get(partner) ?? []);
+  const suitsPartners = (node: string) => !partners.some((partner) => hasFailedOn(partner, node, world));
+  const shared = welcome.map((nodes) => nodes.filter(suitsPartners));
+  return { newest, preferred: [...shared, ...welcome, ...classes].find((nodes) => nodes.length > 0) ?? [] };
+}
+
+/** The guests that are kept together with this one. A running guest follows a failed partner only once that runs. */
+function partnersOf(id: string, purpose: Purpose, world: World): readonly string[] {
+  const partners = world.rules.together.get(id) ?? [];
+  if (purpose !== "stay" || !world.policy.avoidsFailedNodes) return partners;
+  return partners.filter((partner) => {
+    const record = world.guests.get(partner);
+    return record?.triedNodes.length === 0 || (record?.state === "Started" && isDone(record));
+  });
+}
+
+/** Whether a guest that is kept apart from this one is moving off the node, so that this one need not move too. */
+function isLeftByPartner(id: string, node: string, world: World): boolean {
+  const leaves = ([from, to]: readonly string[]) => from === node && to !== undefined;
+  const partners = world.policy.apartBeforePreference ? (world.rules.apart.get(id) ?? []) : [];
+  return partners.some((partner) => leaves(placesOf(partner, world)));
 }
 
 /** Whether the guest has no affinity rules, and no node to return to after maintenance. */
@@ -147,12 +175,6 @@ export function onlineClasses(id: string, record: Placed, purpose: Purpose, worl
 function whyAvoided(record: Placed, node: string, world: World): Objection | undefined {
   if (node !== record.node && named(world.view.nodes, node)?.cordoned === true) return "Cordoned";
   return hasFailedOn(record, node, world) ? "FailedThere" : undefined;
-}
-
-/** Whether the guest has recently failed to start, or has crashed, on a node that it has left. */
-function hasFailedOn({ node: own, triedNodes, returnBackoff }: Placed, node: string, world: World): boolean {
-  const recent = returnBackoff !== undefined && world.now < returnBackoff.notBefore ? returnBackoff.nodes : [];
-  return world.policy.avoidsFailedNodes && node !== own && (triedNodes.includes(node) || recent.includes(node));
 }
 
 /** Why the guest cannot use the node, ignoring other guests. */
@@ -200,14 +222,9 @@ export function keepApart(id: string, candidates: readonly string[], world: Worl
 
 /**
  * Narrows the candidates to the node with the most guests that an HARule keeps together with this one, breaking ties by
- * name. A moving guest counts on its target. The guests follow a partner away from a node on which it has failed.
+ * name. A moving guest counts on its target.
  */
-function keepTogether(id: string, nodes: readonly string[], world: World): readonly string[] {
-  const partners = world.rules.together.get(id);
-  if (!partners) return nodes;
-  const records = partners.flatMap((partner) => world.guests.get(partner) ?? []);
-  const shared = nodes.filter((node) => !records.some((record) => hasFailedOn(record, node, world)));
-  const candidates = shared.length > 0 ? shared : nodes;
+function keepTogether(partners: readonly string[], candidates: readonly string[], world: World): readonly string[] {
   const count = new Map<string, number>();
   for (const partner of partners) {
     const node = placesOf(partner, world).at(-1);

@@ -121,7 +121,7 @@ export interface GuestRecord {
   readonly processed?: string;
   /** Consecutive failed moves, and the earliest time for the next. Not persisted. */
   readonly moveBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
-  /** Consecutive failed starts and their nodes, and until when rebalancing and a return there wait. Not persisted. */
+  /** Consecutive failed starts and their nodes, and until when rebalancing and a return there wait. */
   readonly returnBackoff?: {
     readonly failures: number;
     readonly notBefore: Milliseconds;
