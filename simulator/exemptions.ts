@@ -456,9 +456,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
-    because: "its rules leave it no node as the others are placed",
+    because: "its rules leave it no node as the others are placed, or only its own, which has no agent",
     see: "how-to/ha.md#rules",
     isHarmful: true,
-    applies: ({ subject, world }) => eligibleNodes(subject, world).length === 0,
+    applies: ({ subject, details, world }) =>
+      eligibleNodes(subject, world).every(({ name, agentRuns }) => name === details.node && !agentRuns),
   },
 };
