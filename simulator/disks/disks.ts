@@ -245,9 +245,17 @@ export class Disks {
     this.#diverged.add(guest);
   }
 
-  #hasOneHistory({ name, volumes: [first], newest }: Writer): boolean {
+  #hasOneHistory(guest: Writer): boolean {
+    const {
+      name,
+      volumes: [first],
+      newest,
+    } = guest;
+    const [node, other] = this.#parts.guests.nodesOf(name);
+    // The writes at a former primary are a second history, even before the promoted site has started the guest.
+    if (node === undefined || other !== undefined || this.observer?.isSuperseded?.(guest, node)) return false;
     const disks = this.pools.flatMap((pool) => (first && pool.find(first)) ?? []);
-    return this.#parts.guests.nodesOf(name).length === 1 && disks.every(({ content }) => includes(newest, content));
+    return disks.every(({ content }) => includes(newest, content));
   }
 
   /** Registers a cloned guest once it has its disks. */
