@@ -1,10 +1,9 @@
 /** Chooses a guest's node. Each criterion in turn picks a node or narrows the candidates, so their order matters. */
 import { named } from "../../../lib/named.ts";
-import { isDone } from "./answers.ts";
 import { canReceiveCopy, dataOn, hasNewest, rankOn } from "./data.ts";
 import { hasFailedOn } from "./failed-nodes.ts";
+import { isLeftByPartner, keepApart, keepTogether, partnersOf, spreadOut } from "./partners.ts";
 import type { GuestRecord } from "./types.ts";
-import { countedNodes } from "./usage.ts";
 import { canGuard, type World } from "./world.ts";
 
 /**
@@ -87,7 +86,7 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
   const { newest, preferred } = shortlist(id, record, purpose, world);
   if (newest.length === 0) return undefined;
   const usable = newest.flatMap(({ nodes }) => nodes);
-  const partners = partnersOf(id, purpose, world);
+  const partners = partnersOf(id, purpose === "stay", world);
   // `failback: Never` overrides node priorities, but not the rules between guests.
   if (mayStay && !mayFailBack(id, world)) {
     const fitting = keepTogether(partners, keepApart(id, usable, world), world);
@@ -128,27 +127,10 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
   const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
   // Among nodes with the newest data, prefer any other node to an avoided one of higher priority.
   const welcome = classes.map((nodes) => nodes.filter((node) => whyAvoided(record, node, world) === undefined));
-  const partners = partnersOf(id, purpose, world).flatMap((partner) => world.guests.get(partner) ?? []);
+  const partners = partnersOf(id, purpose === "stay", world).flatMap((partner) => world.guests.get(partner) ?? []);
   const suitsPartners = (node: string) => !partners.some((partner) => hasFailedOn(partner, node, world));
   const shared = welcome.map((nodes) => nodes.filter(suitsPartners));
   return { newest, preferred: [...shared, ...welcome, ...classes].find((nodes) => nodes.length > 0) ?? [] };
-}
-
-/** The guests that are kept together with this one. A running guest follows a failed partner only once that runs. */
-function partnersOf(id: string, purpose: Purpose, world: World): readonly string[] {
-  const partners = world.rules.together.get(id) ?? [];
-  if (purpose !== "stay" || !world.policy.avoidsFailedNodes) return partners;
-  return partners.filter((partner) => {
-    const record = world.guests.get(partner);
-    return record?.triedNodes.length === 0 || (record?.state === "Started" && isDone(record));
-  });
-}
-
-/** Whether a guest that is kept apart from this one is moving off the node, so that this one need not move too. */
-function isLeftByPartner(id: string, node: string, world: World): boolean {
-  const leaves = ([from, to]: readonly string[]) => from === node && to !== undefined;
-  const partners = world.policy.apartBeforePreference ? (world.rules.apart.get(id) ?? []) : [];
-  return partners.some((partner) => leaves(placesOf(partner, world)));
 }
 
 /** Whether the guest has no affinity rules, and no node to return to after maintenance. */
@@ -210,61 +192,6 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
 /** Whether the guest's current node would send the newest data to a new node. False in a failover. */
 function sourceSendsNewest(id: string, { node }: Placed, purpose: Purpose, world: World): boolean {
   return !isFailover(purpose) && hasNewest(id, node, world);
-}
-
-/** Excludes nodes with a guest that an HARule keeps apart from this one. A moving guest occupies both its nodes. */
-export function keepApart(id: string, candidates: readonly string[], world: World): readonly string[] {
-  const set = world.policy.apartHoldsForSets ? (world.rules.together.get(id) ?? []) : [];
-  const partners = [id, ...set].flatMap((member) => world.rules.apart.get(member) ?? []);
-  const taken = new Set(partners.flatMap((partner) => placesOf(partner, world)));
-  return taken.size === 0 ? candidates : candidates.filter((node) => !taken.has(node));
-}
-
-/**
- * Narrows the candidates to the node with the most guests that an HARule keeps together with this one, breaking ties by
- * name. A moving guest counts on its target.
- */
-function keepTogether(partners: readonly string[], candidates: readonly string[], world: World): readonly string[] {
-  const count = new Map<string, number>();
-  for (const partner of partners) {
-    const node = placesOf(partner, world).at(-1);
-    if (node !== undefined && candidates.includes(node)) count.set(node, (count.get(node) ?? 0) + 1);
-  }
-  const most = Math.max(0, ...count.values());
-  const best = [...count]
-    .filter(([, n]) => n === most)
-    .map(([node]) => node)
-    .sort()[0];
-  return best === undefined ? candidates : [best];
-}
-
-/**
- * Excludes nodes in topology domains where the guest would exceed a spread rule's `maxSkew`. Spreading is best effort,
- * so a candidate always remains. A moving guest counts on its target.
- */
-export function spreadOut(id: string, candidates: readonly string[], world: World): readonly string[] {
-  let nodes = candidates;
-  for (const { guests, places, maxSkew } of world.rules.spread.get(id) ?? []) {
-    const count = new Map(nodes.map((node) => [named(places, node), 0]));
-    for (const guest of guests) {
-      const node = guest === id ? undefined : placesOf(guest, world).at(-1);
-      const place = node === undefined ? undefined : named(places, node);
-      const known = count.get(place);
-      if (node !== undefined && known !== undefined) count.set(place, known + 1);
-    }
-    const least = Math.min(...count.values());
-    nodes = nodes.filter((node) => (count.get(named(places, node)) ?? 0) < least + maxSkew);
-  }
-  return nodes;
-}
-
-/**
- * The nodes that a guest occupies for affinity rules: its node, then its target while it moves. Empty for guests that
- * are stopped, await placement or have no HA.
- */
-export function placesOf(id: string, world: World): readonly string[] {
-  const record = world.guests.get(id);
-  return record && !record.withoutHa ? countedNodes(record) : [];
 }
 
 function mayFailBack(id: string, world: World): boolean {

@@ -8,7 +8,7 @@ import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { mustNotRestart, whyNotLive } from "./live-move.ts";
 import { move } from "./moves.ts";
-import { placesOf } from "./placement.ts";
+import { placesOf } from "./partners.ts";
 import type { Refusal } from "./refusals.ts";
 import type { GuestRequest, RefusedRequest } from "./types.ts";
 import { canGuard, isOnline, type World } from "./world.ts";
