@@ -101,6 +101,12 @@ describe("a guest whose status was lost belongs where it was", () => {
       vmid: 100,
     });
   });
+  test("where its disks are, if HA has refused the copy on another host", () => {
+    const resource = { state: "Recovery", nodeName: "n1" };
+    const setup = (n1) => ({ resource, spec: { volumes: ROOT }, hosts: { n1, n2: { disks: [disk] } } });
+    assert.equal(given(setup({ disks: [{ ...disk, replicaOf: "100-0" }] })).nodeName, "n2");
+    assert.match(says(setup({})), /^PlaceUnclear/, "n1 may have lost newer disks");
+  });
   test("where its HAResource has it, also when that host is gone: HA decides what comes next", () =>
     assert.deepEqual(given({ silent: ["n3"], resource: { nodeName: "n3" } }), { nodeName: "n3" }));
   test("where the Lease of a host that is silent names it, however old it is", () =>

@@ -76,7 +76,13 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
       : found === undefined
         ? notOnHosts(guest, places, silent, hadDisks || hasCopies(guest, witnesses))
         : (ifRenamed(found, known, silent, witnesses) ??
-          onHost(guest, found, places, silent, mayBeNew && isOfOthers(found, known, disks)));
+          onHost(
+            guest,
+            found,
+            placesOf(guest, withoutRefused(witnesses, found, disks)),
+            silent,
+            mayBeNew && isOfOthers(found, known, disks),
+          ));
   const hasChoice = mayBeNew && guest.spec.source?.importedFrom === undefined;
   return "message" in answer && hasChoice
     ? { ...answer, message: `${answer.message}. ${orStartAsNew(guest)}` }
@@ -103,6 +109,17 @@ function placesOf({ metadata: { name }, status }: Guest, { nodes, leases, resour
   ];
   for (const node of running) if (node !== undefined) places.set(node, `it has a process on ${node}`);
   return places;
+}
+
+/** An HAResource in `Recovery` does not contradict the host that was found, if its own node has older disks. */
+function withoutRefused(
+  witnesses: Witnesses,
+  found: GuestAdoption,
+  disks: readonly FoundOnNode<FoundDisk>[],
+): Witnesses {
+  const others = disks.flatMap(({ node, what }) => (what.vmid === found.vmid && node !== found.node ? node : []));
+  const isRefused = ({ status }: HAResource) => status?.state === "Recovery" && others.includes(status.nodeName ?? "");
+  return { ...witnesses, resources: witnesses.resources.filter((resource) => !isRefused(resource)) };
 }
 
 /** Disks of unknown origin may belong to a deleted guest that still runs on a silent host, under its former name. */
