@@ -246,6 +246,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
   const guests = new GuestWatch(context, {
     renewedAt: lrm.renewedAt,
     onChange: lrm.onChange,
+    mayBeRestored: lrm.mayBeRestored,
     moveReports,
     drivers,
     guestRecords,

@@ -33,6 +33,8 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly renewedAt: () => number | undefined;
   /** The highest run number (count of starts) recorded on the guest's local disks. */
   readonly runOnDisks: (guest: Guest) => number;
+  /** Whether this agent has yet to rule out an etcd restore. */
+  readonly mayBeRestored: () => boolean;
   /** Whether HA is about to start the guest, or keeps it running. */
   readonly isToStart: (guest: string) => boolean;
   /** Supplies the Guest's status fields and conditions about moves of its volumes to other storages. */
@@ -138,14 +140,13 @@ export class GuestWatch extends GuestPoll {
    * outside the agent or by an earlier release, or Guest.status was lost.
    */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
-    const { node, runOnDisks } = this.#options;
+    const { node, mayBeRestored, runOnDisks } = this.#options;
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
     const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
-    if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
     const onDisks = runOnDisks(guest);
-    // After an etcd restore, Guest.status may have a lower run number than the local disks. Do not raise it for a
-    // stopped guest: these disks would then count as the newest, although the guest may have run elsewhere since.
-    if (!running && run !== undefined && onDisks > run.number) return { run };
+    // An etcd restore can hide that a stopped guest has run elsewhere. A new run would make these disks the newest.
+    const mayHaveLeft = !running && (lastNodeName !== node || mayBeRestored() || onDisks > (run?.number ?? 0));
+    if (!isCounted || mayHaveLeft) return run === undefined ? {} : { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
     const isUncounted = running && hasBegun && !this.intended.has(guest.metadata.name);
