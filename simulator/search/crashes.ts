@@ -14,15 +14,20 @@ interface Operation {
   readonly before?: readonly Op[];
   /** The guest is stopped before the operation under test, and started afterwards. */
   readonly isStopped?: true;
+  /** The guest has never run before the operation under test. */
+  readonly isNew?: true;
   readonly synchronous?: "Continue" | "Pause";
   readonly hasSites?: true;
 }
+
+const SERVICE = "m100";
 
 const move = (target: string, mode: string): Op => ({ op: "service.move", target, mode });
 
 /** The operations to interrupt with crashes. Their guest runs on node a1, and is replicated to node a2. */
 const ASYNCHRONOUS: Readonly<Record<string, Operation>> = {
   start: { request: want("started"), isStopped: true },
+  "first-start": { request: want("started"), isNew: true },
   stop: { request: want("stopped") },
   "forced-stop": {
     request: { op: "guest.request", action: "Stop", force: true },
@@ -71,7 +76,24 @@ const OPERATIONS = {
   ...variants("sync-pause", ["volume-move"], { synchronous: "Pause", isStopped: true }),
 };
 
-function crashesOf({ hasSites }: Operation): Record<string, object> {
+interface Crash {
+  readonly ops: readonly Op[];
+  /** Steps at fixed times, after the operation has ended. */
+  readonly later?: readonly Step[];
+}
+
+/** The guest runs on another host, all hosts lose power, and they boot into the restored etcd. */
+function restoreAfterMove(site: object): Step[] {
+  const [hosts, at] = [["a1", "a2", "a3"], FIRST_FAULT + 50];
+  return [
+    [at - 15, { ...move("$copy", "restart"), service: SERVICE }],
+    [at, ...hosts.map((node) => power(node, false)), { op: "leader.crash", seconds: 6, standby: false, ...site }],
+    [at + 2, { op: "store.restore", ...site }],
+    [at + 4, ...hosts.map((node) => power(node, true))],
+  ];
+}
+
+function crashesOf({ hasSites }: Operation): Record<string, Crash> {
   const of = (fault: Fault, seconds: number, ...nodes: string[]) => ({
     ops: nodes.map((node) => fault(node, false)),
     ends: nodes.map((node) => fault(node, true)),
@@ -79,6 +101,7 @@ function crashesOf({ hasSites }: Operation): Record<string, object> {
   });
   const [agent, target] = [between("agent.kill", "agent.ensure"), hasSites ? "b1" : "a2"];
   const controllers = { op: "leader.crash", seconds: 2, standby: false };
+  const site = hasSites ? { site: "a" } : {};
   return {
     "source-agent": of(agent, 2, "a1"),
     "target-agent": of(agent, 2, target),
@@ -86,21 +109,33 @@ function crashesOf({ hasSites }: Operation): Record<string, object> {
     "target-lost": of(power, 35, target),
     "both-reset": of(power, 3, "a1", target),
     controllers: { ops: hasSites ? ["a", "b"].map((site) => ({ ...controllers, site })) : [controllers] },
+    restored: { ops: [{ op: "store.backup", ...site }], later: restoreAfterMove(site) },
   };
 }
 
-function planOf({ request, before = [], isStopped, synchronous, hasSites }: Operation, crash?: object): Plan {
-  const service = "m100";
+function planOf(operation: Operation, { later = [], ...crash }: Partial<Crash> & { step?: number } = {}): Plan {
+  const { request, before = [], isStopped, isNew, synchronous, hasSites } = operation;
   const daily = { schedule: "daily" };
   const jobs = { a2: { ...daily, ...(synchronous && { synchronous }) } };
-  const guest = { node: "a1", machine: true, hot_plug: true, volumes: 2, jobs, ...(hasSites && { mirror: daily }) };
-  const steps: Step[] = [[FIRST_FAULT + 5, { op: "change.at", ...crash }, { ...request, service }]];
-  steps.push([FIRST_FAULT + 2, ...before.map((op) => ({ ...op, service }))]);
+  const guest = {
+    node: "a1",
+    machine: true,
+    hot_plug: true,
+    volumes: 2,
+    jobs,
+    ...(hasSites && { mirror: daily }),
+    ...(isNew && { want: "stopped" }),
+  };
+  const steps: Step[] = [[FIRST_FAULT + 5, { op: "change.at", ...crash }, { ...request, service: SERVICE }], ...later];
+  steps.push([FIRST_FAULT + 2, ...before.map((op) => ({ ...op, service: SERVICE }))]);
   if (isStopped)
-    steps.push([FIRST_FAULT, { ...want("stopped"), service }], [FIRST_FAULT + 20, { ...want("started"), service }]);
+    steps.push(
+      [FIRST_FAULT, { ...want("stopped"), service: SERVICE }],
+      [FIRST_FAULT + 20, { ...want("started"), service: SERVICE }],
+    );
   const nodes = ["a1", "a2", "a3", ...(hasSites ? ["b1"] : [])];
   const plain = { racks: {}, neverJoined: [], groups: {}, rules: [], policy: {} };
-  const setup = { ...plain, cluster: { transfer_network: true }, nodes, services: { [service]: guest } };
+  const setup = { ...plain, cluster: { transfer_network: true }, nodes, services: { [SERVICE]: guest } };
   return withHistory({ ...setup, ...(hasSites && { hasSites }) }, steps);
 }
 
