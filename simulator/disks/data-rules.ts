@@ -84,6 +84,7 @@ export class DataRules implements DiskObserver {
   /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
   readonly #down = new Map<Writer, { readonly downSince: number; since: number; circumstances: string }>();
   readonly #removals: Removals;
+  readonly #migrated = new Set<string | undefined>();
   /** By `<guest>@<node>`: the limits on data loss at the launch. An edit during the start comes too late to apply. */
   readonly #terms = new Map<string, { readonly resource: AnyResource | undefined; readonly pauses: boolean }>();
 
@@ -230,7 +231,10 @@ export class DataRules implements DiskObserver {
     if (after !== undefined) this.#sync.written(type.plural, before, after);
     const hasSucceeded = (migration: unknown) => (migration as Migration | undefined)?.status?.state === "Succeeded";
     if (type.plural !== MIGRATIONS.plural || hasSucceeded(before) || !hasSucceeded(after)) return;
-    const { spec, status } = after as Migration;
+    const { metadata, spec, status } = after as Migration;
+    // A restore of etcd makes a Migration report its success again. It was true, and was judged, the first time.
+    if (this.#migrated.has(metadata.uid)) return;
+    this.#migrated.add(metadata.uid);
     const { guestName, targetNodeName: node } = spec;
     const { api, disks, nodes } = this.#world;
     if (status?.sourceNodeName === node || this.#world.isAtPeer(guestName)) return;
