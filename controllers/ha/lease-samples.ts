@@ -10,6 +10,7 @@ import {
   nodeLeaseName,
   parseBeat,
   parseNodeMembership,
+  STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
 import { type Lease, leaseEpoch, leaseHolder } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
@@ -81,7 +82,16 @@ function sample(
   const guests = guestsIn(lease);
   const runsGuests = holder === "none" && resources.some(({ metadata }) => guests?.has(metadata.name) === true);
   const beat = parseBeat(lease.metadata.annotations?.[BEAT_ANNOTATION]);
-  return { node, token, holder, runsGuests, beat, ...(report === undefined ? {} : { report: named(report, names) }) };
+  const reportsRestore = lease.metadata.annotations?.[STORE_WENT_BACK_ANNOTATION] !== undefined;
+  return {
+    node,
+    token,
+    holder,
+    runsGuests,
+    reportsRestore,
+    beat,
+    ...(report === undefined ? {} : { report: named(report, names) }),
+  };
 }
 
 /** The worst-case age of the corosync membership in a Lease. Assumed for older agents, which do not report the age. */

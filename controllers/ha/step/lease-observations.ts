@@ -15,6 +15,8 @@ export interface LeaseSample {
   readonly holder: "agent" | "crm" | "none";
   /** Whether the Lease lists running HA guests despite having no holder, as when its agent waits to reacquire it. */
   readonly runsGuests?: boolean;
+  /** Whether the agent reports an etcd restore. It acquires no Lease until the CRM has handled that. */
+  readonly reportsRestore?: boolean;
   /** The corosync membership that the agent wrote into the Lease with its last renewal. */
   readonly report?: MembershipReport;
   readonly beat?: LeaseBeat | undefined;
@@ -62,6 +64,8 @@ interface Observation {
   /** Whether the CRM saw the agent update the Lease, even without holding it. */
   readonly spoke: boolean;
   readonly report?: MembershipReport;
+  /** The membership from an agent that waits for a restore to be handled, with a free Lease. No evidence for a fence. */
+  readonly waiting?: MembershipReport;
   /** Other node -> the interval during which this host was continuously quorate without that node. */
   readonly lacking: Readonly<Record<string, Absence>>;
 }
@@ -143,8 +147,12 @@ function observe(
     }
   }
   const [renewed, spoke] = [sample.holder === "agent", sample.holder !== "crm"];
+  // Only the agent changes the beat.
+  const hasBeaten = old.written !== undefined && old.written.beat.milliseconds !== sample.beat?.milliseconds;
+  const waiting = sample.holder === "none" && sample.reportsRestore && hasBeaten && sample.report;
   return {
     ...read,
+    ...(waiting && { waiting }),
     changedAt: now,
     begunAt: old.begunAt,
     saidAfter,
@@ -205,10 +213,11 @@ export function currentMembership(
     if (now - seen.changedAt > parameters.reportFreshness) continue;
     if (seen.renewed) alive.add(reporter);
     if (seen.spoke) spokeAt.set(reporter, seen.changedAt);
-    if (seen.report?.quorate !== true || !seen.report.members.includes(reporter)) continue;
+    const report = seen.report ?? seen.waiting;
+    if (report?.quorate !== true || !report.members.includes(reporter)) continue;
     quorate = true;
-    for (const member of seen.report.members) members.add(member);
-    if (seen.spoke) for (const member of seen.report.members) confirmed.add(member);
+    for (const member of report.members) members.add(member);
+    if (seen.spoke) for (const member of report.members) confirmed.add(member);
   }
   return { quorate, members, confirmed, alive, spokeAt };
 }
