@@ -216,8 +216,9 @@ export class GuestWatch extends GuestPoll {
     if (isToStart(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
     try {
       // Write a new run number by compare-and-swap, so that concurrent writes cannot raise it twice for one start.
-      const isCounted = status.run?.number !== guest.status?.run?.number;
-      await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
+      // After an etcd restore, that also keeps a stale cache from undoing the controllers' repair of `lastNodeName`.
+      const isGuarded = status.run?.number !== guest.status?.run?.number || this.#options.mayBeRestored();
+      await this.#write(guest, status, isGuarded ? { resourceVersion: guest.metadata.resourceVersion } : {});
       this.#written.set(name, text);
       this.#pending.forget(name);
       const fault = newFault(guest, status);
