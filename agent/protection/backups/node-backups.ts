@@ -198,7 +198,9 @@ export class NodeBackups {
   #ofGuests(): [string, Task][] {
     const inUse = Map.groupBy(this.#backups.list(), ({ spec }) => spec.guestName);
     return this.#guestsHere().map((guest) => {
-      const fingerprint = (inUse.get(guest.metadata.name) ?? []).map(({ metadata }) => metadata.uid).join();
+      const uids = (inUse.get(guest.metadata.name) ?? []).map(({ metadata }) => metadata.uid);
+      // An etcd restore can leave the status without its disks until the guest is reported again.
+      const fingerprint = [guest.status?.lastNodeName, ...uids].join();
       return [releaseKey(guest), { fingerprint, work: () => releaseSnapshots(this.#parts, guest) }];
     });
   }
