@@ -89,10 +89,8 @@ export class NodeReport {
     const facts = { ...this.#facts(bootId), key: await key(), ...(await this.#findings()) };
     const status = nodeStatus(facts, before, self.metadata.generation ?? 0, rfc3339(clock.wallMs()));
     setLinkMetrics(this.#options.namespace, status.linkStatus);
-    // Rewrite even an unchanged status if the ClusterNode has lost the fields that fencing relies on.
-    const isThere =
-      self.status?.watchdog?.longestTimeoutSeconds === status.watchdog?.longestTimeoutSeconds &&
-      self.status?.corosync?.configVersion === status.corosync?.configVersion;
+    // Rewrite even an unchanged status if the ClusterNode has lost essential fields, as in an etcd restore.
+    const isThere = isDeepStrictEqual(essentials(self.status), essentials(status));
     if (isThere && isDeepStrictEqual(status, this.#written)) return;
     await writeStatus({ client, node }, CLUSTER_NODES, self, status);
     this.#written = status;
@@ -189,6 +187,11 @@ export class NodeReport {
       this.#capacity = { at: now, is: this.#hardware.capacity() };
     return this.#capacity.is;
   }
+}
+
+/** The fields of ClusterNode.status that fencing and replication rely on. */
+function essentials({ agent, corosync, watchdog }: ClusterNodeStatus = {}): unknown[] {
+  return [agent?.bootId, agent?.transferEndpoint, corosync?.configVersion, watchdog?.longestTimeoutSeconds];
 }
 
 /** This host's configured link addresses, optional links and networks, from its ClusterNode and the Cluster. */
