@@ -144,7 +144,7 @@ export class NodeBackups {
     if (!this.#backups.synced) return;
     const arrived = this.#guestsHere().filter(({ status }) => status?.lastNodeName === this.#parts.node);
     const before = this.#arrived;
-    this.#arrived = arrived.map(releaseKey).join();
+    this.#arrived = arrived.map((guest) => `${releaseKey(guest)} ${guest.status?.volumes?.length}`).join();
     if (this.#arrived !== before) this.#reconcile();
   }
 
@@ -200,7 +200,7 @@ export class NodeBackups {
     return this.#guestsHere().map((guest) => {
       const uids = (inUse.get(guest.metadata.name) ?? []).map(({ metadata }) => metadata.uid);
       // An etcd restore can leave the status without its disks until the guest is reported again.
-      const fingerprint = [guest.status?.lastNodeName, ...uids].join();
+      const fingerprint = [guest.status?.volumes?.length, ...uids].join();
       return [releaseKey(guest), { fingerprint, work: () => releaseSnapshots(this.#parts, guest) }];
     });
   }
