@@ -54,6 +54,8 @@ const CHECKS_SKIPPED = 0.15;
 const INTERRUPTED = 0.1;
 /** The share of scenarios in which an etcd restore undoes any part of the history. */
 const UNDONE = 0.15;
+/** The share of scenarios whose only backup of etcd is an early one. */
+const BACKED_UP_EARLY = 0.1;
 
 /** Generates a random scenario. The same arguments always give the same one. */
 export function randomPlan(kind: Kind, seed: number, index: number): Plan {
@@ -93,7 +95,16 @@ export function randomPlan(kind: Kind, seed: number, index: number): Plan {
     const own = episodeOf(restoreWithin(endOf(steps)), { random, setup, episode: episodes + 1, atStandby: false });
     steps.push(...own);
   }
-  return withHistory({ ...setup, cluster }, steps);
+  const plan = withHistory({ ...setup, cluster }, steps);
+  return random.chance(BACKED_UP_EARLY) ? withEarlyBackup(plan, random.int(5, 60) / 10) : plan;
+}
+
+/** Leaves only the first backup of etcd, and takes it while the guests are being created and first started. */
+function withEarlyBackup(plan: Plan, at: number): Plan {
+  const history = plan.history.flatMap((step) =>
+    step.op.op !== "store.backup" ? step : step.at === BACKED_UP ? { ...step, at } : [],
+  );
+  return { ...plan, history: history.sort((a, b) => a.at - b.at) };
 }
 
 /** Keeps a late mirror's snapshots from the first guest's copies, to which its jobs would send them at once. */
