@@ -216,8 +216,11 @@ export class GuestWatch extends GuestPoll {
     if (isToStart(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
     try {
       // Write a new run number by compare-and-swap, so that concurrent writes cannot raise it twice for one start.
-      // After an etcd restore, that also keeps a stale cache from undoing the controllers' repair of `lastNodeName`.
-      const isGuarded = status.run?.number !== guest.status?.run?.number || this.#options.mayBeRestored();
+      const isCounted = status.run?.number !== guest.status?.run?.number;
+      // A stale cache must not undo the controllers' repair of `lastNodeName` after an etcd restore, even one that this
+      // agent has yet to detect. Without a run number beside it, the ledgers would not notice that.
+      const lacksRun = status.run === undefined && volumesOf(guest).length > 0;
+      const isGuarded = isCounted || lacksRun || this.#options.mayBeRestored();
       await this.#write(guest, status, isGuarded ? { resourceVersion: guest.metadata.resourceVersion } : {});
       this.#written.set(name, text);
       this.#pending.forget(name);
