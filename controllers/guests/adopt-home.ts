@@ -48,10 +48,8 @@ export function homeOf(
   const lastRun = Math.max(0, ...disks.map(({ what }) => what.run ?? 0));
   const best = newestOf(holdings, lastRun, guest.status?.nodeName);
   if (best?.isOwn && best.node === chosen && lastRun > 0) return { node: chosen, run: lastRun + UNSEEN_RUNS };
-  if (best !== undefined) {
-    const isOnly = holdings.every((other) => other.isOwn === (other === best));
-    return { node: best.node, ...(!isOnly && lastRun > 0 && { run: lastRun }) };
-  }
+  // Always record the run: agents give none to a stopped guest, as an etcd restore may hide a later one.
+  if (best !== undefined) return { node: best.node, ...(lastRun > 0 && { run: lastRun }) };
   if (holdings.some(({ node, isComplete }) => node === chosen && isComplete))
     return { node: chosen ?? "", run: lastRun + UNSEEN_RUNS };
   const remedy = holdings.some(({ isComplete, isUneven }) => isComplete || isUneven)
