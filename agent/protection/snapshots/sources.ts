@@ -161,7 +161,8 @@ export class GuestSources {
   async #finish(known: Guest, fill: Fill): Promise<void> {
     const guest = await this.#reportFilled(known, fill);
     // If the guest has moved meanwhile, do not record these disks in its status: its new node creates its own.
-    if (guest.status?.nodeName !== this.#options.node) return;
+    // Nor if it has disks by now: after an etcd restore, the controllers may have recorded a later run on another node.
+    if (guest.status?.nodeName !== this.#options.node || !lacksDisks(guest)) return;
     const volumes = volumesOf(guest)
       .filter(({ name }) => fill.filled.includes(name))
       .map(({ name, storageName, size }) => ({ name, storageName, size }));
