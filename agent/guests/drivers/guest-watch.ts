@@ -15,9 +15,9 @@ import {
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { isEarlierVersion, rfc3339 } from "../../../lib/kube/index.ts";
+import { ConflictError, isEarlierVersion, rfc3339 } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
-import { KeyedMutex, patchStatus, writeStatus, writeStatusByUid } from "../../runtime/index.ts";
+import { KeyedMutex, patchStatus, writeStatus } from "../../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import type { GuestFault } from "./driver.ts";
 import { FRESH_MS, GuestPoll, type GuestPollOptions } from "./guest-poll.ts";
@@ -93,7 +93,7 @@ export class GuestWatch extends GuestPoll {
         }),
         ...volumesAtStart(await guestRecords.complete(guest, false)),
       };
-      await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
+      await this.#write(guest, status);
       this.intended.add(name);
       await guestRecords.keep({ ...guest, status: { ...guest.status, ...status } }, { isStart: true });
       return status.run?.number;
@@ -123,7 +123,7 @@ export class GuestWatch extends GuestPoll {
     const before = await this.#status(guest, "Stopped", rfc3339(clock.wallMs()));
     const run = changes ? { run: runOf(this.#nextRun(guest), before.startTime) } : {};
     const status = { ...before, lastNodeName: node, ...run };
-    await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
+    await this.#write(guest, status);
     return status.run?.number;
   }
 
@@ -202,8 +202,23 @@ export class GuestWatch extends GuestPoll {
     });
   }
 
-  async #report(guest: Guest): Promise<void> {
-    const { clock, log, migrations, isToStart } = this.#options;
+  async #report(cached: Guest): Promise<void> {
+    const { client, log, node } = this.#options;
+    const { name, uid } = cached.metadata;
+    try {
+      await this.#writeReport(cached).catch(async (error: unknown) => {
+        if (!(error instanceof ConflictError)) throw error;
+        // Compute the status again. Repeating it could undo another write, such as a repair after an etcd restore.
+        const current = await client.get(GUESTS, cached.metadata);
+        if (current?.metadata.uid === uid && current?.status?.nodeName === node) await this.#writeReport(current);
+      });
+    } catch (error) {
+      log.warn({ guest: name, reason: classify(error).reason }, `Guest.status not written: ${classify(error).message}`);
+    }
+  }
+
+  async #writeReport(guest: Guest): Promise<void> {
+    const { clock, migrations, isToStart } = this.#options;
     const { name } = guest.metadata;
     if (migrations.isUnsettled(name)) return;
     const status = await this.#status(guest, this.stateOf(name), rfc3339(clock.wallMs()));
@@ -214,21 +229,11 @@ export class GuestWatch extends GuestPoll {
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
     if (isToStart(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
-    try {
-      // Write a new run number by compare-and-swap, so that concurrent writes cannot raise it twice for one start.
-      const isCounted = status.run?.number !== guest.status?.run?.number;
-      // A stale cache must not undo the controllers' repair of `lastNodeName` after an etcd restore, even one that this
-      // agent has yet to detect. Without a run number beside it, the ledgers would not notice that.
-      const lacksRun = status.run === undefined && volumesOf(guest).length > 0;
-      const isGuarded = isCounted || lacksRun || this.#options.mayBeRestored();
-      await this.#write(guest, status, isGuarded ? { resourceVersion: guest.metadata.resourceVersion } : {});
-      this.#written.set(name, text);
-      this.#pending.forget(name);
-      const fault = newFault(guest, status);
-      if (fault !== undefined) this.#options.onFault(guest, fault);
-    } catch (error) {
-      log.warn({ guest: name, reason: classify(error).reason }, `Guest.status not written: ${classify(error).message}`);
-    }
+    await this.#write(guest, status);
+    this.#written.set(name, text);
+    this.#pending.forget(name);
+    const fault = newFault(guest, status);
+    if (fault !== undefined) this.#options.onFault(guest, fault);
   }
 
   /**
@@ -288,11 +293,11 @@ export class GuestWatch extends GuestPoll {
     };
   }
 
-  async #write(guest: Guest, status: GuestStatus, only: { resourceVersion?: string | undefined } = {}): Promise<void> {
+  /** Fails if the Guest has changed, because `status` repeats some of its fields, such as the run and the volumes. */
+  async #write(guest: Guest, status: GuestStatus): Promise<void> {
     const { clock } = this.#options;
-    const written = await (only.resourceVersion === undefined
-      ? writeStatusByUid(this.#options, GUESTS, guest, status)
-      : writeStatus(this.#options, GUESTS, guest, status, only));
+    const { resourceVersion } = guest.metadata;
+    const written = await writeStatus(this.#options, GUESTS, guest, status, { resourceVersion });
     this.#own.set(guest.metadata.name, { guest: written, at: clock.elapsedMs() });
     // Find volumes whose `lastNodeName` the write failed to remove: server-side apply keeps other nodes' fields.
     const isStale = ({ name, lastNodeName }: GuestVolumeStatus) =>
