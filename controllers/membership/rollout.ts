@@ -112,9 +112,10 @@ function publishing(step: string, reason: string, publish: Published, node?: str
   return { step, reason, publish, ...(node === undefined ? {} : { node }) };
 }
 
+/** A leaving node returns if it is needed again, as by an adopted guest: its guests can only leave it with quorum. */
 function shouldJoin(desired: Desired, name: string): boolean {
   const node = desired.nodes.find((one) => one.name === name);
-  return node !== undefined && node.leaving === undefined;
+  return node !== undefined && (node.leaving === undefined || node.leaving.neededBy !== undefined);
 }
 
 /** Builds the first corosync.conf. All ready nodes join at once, because there is no quorum to preserve yet. */
