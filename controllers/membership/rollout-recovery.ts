@@ -93,12 +93,30 @@ function runs(sources: Sources, name: string, file: CorosyncConfig): boolean {
 
 /** Whether a second host or the objects agree with a host's file. One host must not set the votes of the others. */
 function isConfirmed(sources: Sources, file: CorosyncConfig): boolean {
-  const { published, desired, observed } = sources;
+  const { desired, observed } = sources;
   const others = desired.nodes.filter(({ name }) => !runs(sources, name, file));
   if (desired.nodes.length - others.length > 1) return true;
   if (!others.some(({ name, leaving }) => leaving === undefined && observed.nodes.get(name)?.running)) return true;
   const specified = declared(sources);
-  return isSameFile(file, published?.config) || (!("step" in specified) && isSameFile(file, specified));
+  return isLinkChange(sources, file) || (!("step" in specified) && isSameFile(file, specified));
+}
+
+/** Whether a file is the published one, or a step from its addresses to those that the objects specify. */
+function isLinkChange({ published, desired }: Sources, file: CorosyncConfig): boolean {
+  if (published === undefined) return false;
+  const withoutLinks = (config: CorosyncConfig) => ({
+    ...config,
+    links: [],
+    nodes: config.nodes.map((node) => ({ ...node, addresses: [] })),
+  });
+  const knownOf = (name: string) => [
+    ...published.config.nodes.flatMap((node) => (node.name === name ? node.addresses : [])),
+    ...desired.links.flatMap(({ addresses }) => addresses.get(name) ?? []),
+  ];
+  const hasKnownAddresses = file.nodes.every(({ name, addresses }) =>
+    addresses.every(({ address }) => knownOf(name).some((known) => known.address === address)),
+  );
+  return hasKnownAddresses && sameConfig(withoutLinks(file), withoutLinks(published.config));
 }
 
 /** The corosync.conf that the objects specify for the hosts that are members, or may be. */
