@@ -56,7 +56,7 @@ export interface Given {
   readonly promotionRequest: PromotionRequest;
   /** The nodes' Leases, read uncached after the GuestMirror, to prove that the guest runs nowhere at this site. */
   readonly leases: readonly Lease[] | undefined;
-  /** A newly allocated vmid for the guest's standby copy, if it has none yet. */
+  /** A newly allocated vmid for the guest's standby copy, if it has no usable one. */
   readonly vmid: number | undefined;
   readonly load: Map<string, number>;
 }
@@ -293,7 +293,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   const { phase, handover } = standing;
   const { vmid: had, nodeNames, nodes = [], sent, dataTime, promotedDataTime: takenTime } = record.status ?? {};
   const { promotionRequest, load } = given;
-  const vmid = guest?.status?.vmid ?? had ?? given.vmid;
+  const vmid = guest?.status?.vmid ?? given.vmid ?? had;
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();

@@ -7,11 +7,23 @@ import { mirroredDisks } from "./disks.ts";
 import { guestOf, type Site } from "./site.ts";
 import { accept } from "./standby.ts";
 
-/** Whether this site accepts a peer's guest as its standby, but has no vmid for the copy yet. */
+/** Whether this site accepts a peer's guest as its standby, but has no usable vmid for the copy yet. */
 export function lacksVmid(site: Site, record: GuestMirror): boolean {
-  const { role, vmid } = record.status ?? {};
-  return (
-    role === "Standby" && vmid === undefined && guestOf(site, record) === undefined && "volumes" in accept(site, record)
+  const { role, vmid, dataTime } = record.status ?? {};
+  if (role !== "Standby" || guestOf(site, record) !== undefined) return false;
+  const isUsable = vmid !== undefined && (dataTime !== undefined || fitsDisks(site, record, vmid));
+  return !isUsable && "volumes" in accept(site, record);
+}
+
+/**
+ * Whether the vmid is that of the guest's disks at this site or, if it has none, of no other guest's. An etcd restore
+ * erases the list of used vmids, and hosts may report their disks only after the allocation.
+ */
+function fitsDisks(site: Site, record: GuestMirror, vmid: number): boolean {
+  const own = mirroredDisks(site, record);
+  if (own.length > 0) return own.some((disk) => disk.vmid === vmid);
+  return !site.inventories.some(({ status }) =>
+    status?.disks?.some((disk) => disk.vmid === vmid && disk.uid !== undefined && disk.role !== "Missing"),
   );
 }
 
