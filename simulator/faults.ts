@@ -1,6 +1,6 @@
 /** Operations of a scenario that change hosts, their processes or their network. */
 
-import { CLUSTERS, findCondition, GUESTS, STORE_WENT_BACK } from "../crds/index.ts";
+import { ADOPT_ANNOTATION, adoptOn, CLUSTERS, findCondition, GUESTS, STORE_WENT_BACK } from "../crds/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { administer, change, create, remove } from "./administration.ts";
 import { declaredObjects } from "./cluster-objects.ts";
@@ -146,6 +146,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     for (const service of world.lockedServices()) administer({ op: "service.unlock", service }, world);
     correctNodes(world);
     correctInitialNodes(world);
+    adoptWithoutHostless(world);
   },
   "coordinator.stop": (_op, world) => world.crashLeader({ afterMs: 5000, withStandby: false }),
   "coordinator.start": () => undefined,
@@ -159,6 +160,17 @@ function correctInitialNodes(world: Stage): void {
     if (findCondition(guest, "Ready")?.reason !== "InitialNodeNotPossible" || world.disks.writers.has(name)) continue;
     if (nodesByAffinity(name, world).every((node) => node.name !== guest.spec.initialNodeName))
       change(world, GUESTS, name, { spec: { initialNodeName: null } });
+  }
+}
+
+/** Confirms an adoption that waits only for nodes whose hosts never joined, with the command in its condition. */
+function adoptWithoutHostless(world: Stage): void {
+  for (const guest of world.api.all(GUESTS)) {
+    const { name, uid = "" } = guest.metadata;
+    const { message = "" } = findCondition(guest, "Ready") ?? {};
+    const [, silent, node] = /bring (.*) back, or continue without it: .* --node ([\w-]+)/.exec(message) ?? [];
+    if (node !== undefined && silent?.split(", ").every((each) => !world.scenario.nodes[each]?.joined))
+      change(world, GUESTS, name, { metadata: { uid, annotations: { [ADOPT_ANNOTATION]: adoptOn(uid, node) } } });
   }
 }
 
