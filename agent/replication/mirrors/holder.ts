@@ -171,7 +171,10 @@ export class Holder {
     const guest = this.#parts.guestOf(mirror);
     const uids = [mirror.spec.id, volumeUidOf(mirror), ...(guest === undefined ? [] : uidsOf(guest))];
     const held = await heldOf(volumes, this.#parts);
-    const other = held.find(({ state }) => !uids.includes(state.guest));
+    // A promotion also takes over the disks of the mirror's earlier Guests, such as one that an etcd restore erased.
+    const isTakenOver = (uid: string | undefined) =>
+      mirror.status?.phase === "Promoting" && this.#parts.ledger.mirrorIdOf(uid) === mirror.spec.id;
+    const other = held.find(({ state }) => !uids.includes(state.guest) && !isTakenOver(state.guest));
     if (other === undefined) return held;
     const message = `${volumeName(other.volume)} on node "${this.#parts.node}" is of another guest (uid ${other.state.guest}); rename or remove it`;
     throw new QuorateError("OtherGuest", message);
