@@ -79,14 +79,10 @@ function isFailover(purpose: Purpose): boolean {
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
   const { node: current, home, triedNodes } = record;
   const mayStay = purpose === "stay" && world.placeable.includes(current);
-  // Leave the guest on its node if no placement preference applies to it. Also leave it if it is about to start from an
-  // outdated copy there, because a move would not transfer that copy.
-  if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
-  if (mayStay && isLeftByPartner(id, current, world)) return current;
-  const { newest, preferred } = shortlist(id, record, purpose, world);
+  if (mayStay && staysPut(id, record, world)) return current;
+  const { newest, preferred, partners } = shortlist(id, record, purpose, world);
   if (newest.length === 0) return undefined;
   const usable = newest.flatMap(({ nodes }) => nodes);
-  const partners = partnersOf(id, purpose === "stay", world);
   // `failback: Never` overrides node priorities, but not the rules between guests.
   if (mayStay && !mayFailBack(id, world)) {
     const fitting = keepTogether(partners, keepApart(id, usable, world), world);
@@ -106,6 +102,8 @@ interface Shortlist {
   readonly newest: readonly PriorityClass[];
   /** Of the eligible nodes with the newest data, those that the guest's HARules or HAGroup prefer most. */
   readonly preferred: readonly string[];
+  /** The guests that it must share a node with. */
+  readonly partners: readonly string[];
 }
 
 /**
@@ -127,16 +125,19 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
   const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
   // Among nodes with the newest data, prefer any other node to an avoided one of higher priority.
   const welcome = classes.map((nodes) => nodes.filter((node) => whyAvoided(record, node, world) === undefined));
-  const partners = partnersOf(id, purpose === "stay", world).flatMap((partner) => world.guests.get(partner) ?? []);
-  const suitsPartners = (node: string) => !partners.some((partner) => hasFailedOn(partner, node, world));
+  const partners = partnersOf(id, purpose === "stay", world);
+  const records = partners.flatMap((partner) => world.guests.get(partner) ?? []);
+  const suitsPartners = (node: string) => !records.some((partner) => hasFailedOn(partner, node, world));
   const shared = welcome.map((nodes) => nodes.filter(suitsPartners));
-  return { newest, preferred: [...shared, ...welcome, ...classes].find((nodes) => nodes.length > 0) ?? [] };
+  return { newest, partners, preferred: [...shared, ...welcome, ...classes].find((nodes) => nodes.length > 0) ?? [] };
 }
 
-/** Whether the guest has no affinity rules, and no node to return to after maintenance. */
-function isFree(id: string, record: Placed, world: World): boolean {
+/** Whether a running guest keeps its node without a comparison with the others. */
+function staysPut(id: string, { node, home }: Placed, world: World): boolean {
   const { preference, together, apart } = world.rules;
-  return record.home === undefined && !preference.has(id) && !together.has(id) && !apart.has(id);
+  const hasPreference = home !== undefined || preference.has(id) || together.has(id) || apart.has(id);
+  // A move would not transfer an outdated copy that the guest is about to start from.
+  return !hasPreference || !hasNewest(id, node, world) || isLeftByPartner(id, node, world);
 }
 
 export interface PriorityClass {
