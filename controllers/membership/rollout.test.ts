@@ -681,6 +681,31 @@ describe("one host reports a newer corosync.conf", () => {
     assert.equal(decide({}, LOAD_DEADLINE_MS), "10: n1,n2,n3");
     assert.equal(decide({ alive: false }, LOAD_DEADLINE_MS), "WaitForAgents");
   });
+  test("the objects confirm one that differs only in addresses that they name", () => {
+    const stepWith = (edit) => {
+      const world = new World(3);
+      world.settle();
+      const config = { ...world.config, nodes: world.config.nodes.map(edit) };
+      const seen = world.observe();
+      const nodes = new Map(seen.nodes).set("n1", { ...seen.nodes.get("n1"), config, version: 9 });
+      return decideRollout(world.published, { ...world.desired, links: linksOf(ALL, { 0: 9 }) }, { ...seen, nodes })
+        .step;
+    };
+    const [{ addresses }] = linksOf(ALL, { 0: 9 });
+    const withLink = (node, { address }) => ({ ...node, addresses: [...node.addresses, { link: 7, address }] });
+    assert.equal(
+      stepWith((node) => withLink(node, addresses.get(node.name))),
+      "Recover",
+    );
+    assert.equal(
+      stepWith((node) => withLink(node, { address: "192.0.2.1" })),
+      "Load",
+    );
+    assert.equal(
+      stepWith((node) => ({ ...withLink(node, addresses.get(node.name)), votes: 2 })),
+      "Load",
+    );
+  });
 });
 
 describe("all hosts have lost quorum by moving to another network", () => {
