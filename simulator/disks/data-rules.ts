@@ -91,7 +91,7 @@ export class DataRules implements DiskObserver {
   constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
     this.#judge = judge;
-    this.#sync = new SyncRules(world, judge);
+    this.#sync = new SyncRules(world, health, judge);
     this.#removals = new Removals(world);
     this.health = health;
     this.#runs = new LastRuns(world, health);

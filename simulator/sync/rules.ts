@@ -19,6 +19,7 @@ import {
 } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
+import type { Health } from "../disks/health.ts";
 import { type Content, includes, numberOf } from "../disks/records.ts";
 import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
@@ -28,6 +29,7 @@ const SHOWN_WITHIN_MS = 5_000;
 
 export class SyncRules {
   readonly #world: Stage;
+  readonly #health: Health;
   readonly #judge: Judge;
   /** By guest: the ID of the synchronous copy last declared InSync. A status revived by an etcd restore is ignored. */
   readonly #recorded = new Map<string, string | undefined>();
@@ -35,8 +37,9 @@ export class SyncRules {
   readonly #promised = new Map<string, string | undefined>();
   #hasSessions = false;
 
-  constructor(world: Stage, judge: Judge) {
+  constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
+    this.#health = health;
     this.#judge = judge;
   }
 
@@ -125,9 +128,13 @@ export class SyncRules {
       this.#judge.check("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
     const { command, lastFailover: before } = api.peek(HA_RESOURCES, key)?.status ?? {};
     if (command?.data?.newest && api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node) violated();
+    const startedAt = time.now;
     time.after(SHOWN_WITHIN_MS, () => {
       const { lossless, startTime } = api.peek(HA_RESOURCES, key)?.status?.lastFailover ?? {};
-      if (lossless && (startTime === undefined || startTime !== before?.startTime)) violated();
+      // A backup from before this start can bring back the record of an earlier failover.
+      const isRevived = this.#health.restoredTo < startedAt && startedAt < this.#health.restoredAt;
+      const isEarlier = startTime !== undefined && (startTime === before?.startTime || isRevived);
+      if (lossless && !isEarlier) violated();
     });
   }
 }
