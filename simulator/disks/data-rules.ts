@@ -128,7 +128,11 @@ export class DataRules implements DiskObserver {
       name === undefined
         ? api.all(GUESTS).find(({ status }) => status?.vmid === vmid)
         : api.peek(GUESTS, { namespace: NAMESPACE, name });
-    return guest && placedVolumes(guest).find((each) => each.name === volume)?.storageName;
+    if (guest === undefined) return undefined;
+    // A standby's Guest names the storages of its last run here, until a promotion.
+    const { phase, volumes = [] } = api.peek(GUEST_MIRRORS, guest.metadata)?.status ?? {};
+    const received = phase === "Following" ? volumes : [];
+    return [...received, ...placedVolumes(guest)].find((each) => each.name === volume)?.storageName;
   }
 
   launches(name: string, node: string): void {
