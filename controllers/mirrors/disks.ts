@@ -13,19 +13,24 @@ export interface MirroredDisk extends DiskReport {
   readonly nodeName: string;
 }
 
-const indexes = new WeakMap<DiskInventory, Map<string | undefined, MirroredDisk[]>>();
+const indexes = new WeakMap<DiskInventory, Map<string | number | undefined, MirroredDisk[]>>();
 
-/** A node's disks by Guest uid and by mirror id. The index is cached, so that it is not rebuilt for each guest. */
-function byId(inventory: DiskInventory): ReadonlyMap<string | undefined, MirroredDisk[]> {
+/** A node's disks by Guest uid, mirror id and vmid. The index is cached, so that it is not rebuilt for each guest. */
+function byId(inventory: DiskInventory): ReadonlyMap<string | number | undefined, MirroredDisk[]> {
   let index = indexes.get(inventory);
   if (index !== undefined) return index;
   index = new Map();
   for (const report of inventory.status?.disks?.filter(({ role }) => role !== "Missing") ?? []) {
     const disk = { ...report, nodeName: inventory.metadata.name };
-    for (const id of [disk.uid, disk.mirrorId]) if (id !== undefined) index.set(id, [...(index.get(id) ?? []), disk]);
+    for (const id of [disk.uid, disk.mirrorId, disk.vmid])
+      if (id !== undefined) index.set(id, [...(index.get(id) ?? []), disk]);
   }
   indexes.set(inventory, index);
   return index;
+}
+
+export function disksWithVmid(site: Site, vmid: number): MirroredDisk[] {
+  return site.inventories.flatMap((inventory) => byId(inventory).get(vmid) ?? []);
 }
 
 /** The guest's disks and copies on all nodes of this site, newest first, followed by its recovery points. */

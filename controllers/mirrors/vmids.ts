@@ -3,7 +3,7 @@ import { type Guest, type GuestMirror, MANAGERS } from "../../crds/index.ts";
 import type { Write } from "../../lib/kube/index.ts";
 import { allocateVmids, noteUsed, reservedBefore, usedBefore } from "../guests/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
-import { mirroredDisks } from "./disks.ts";
+import { disksWithVmid, mirroredDisks } from "./disks.ts";
 import { guestOf, type Site } from "./site.ts";
 import { accept } from "./standby.ts";
 
@@ -11,8 +11,18 @@ import { accept } from "./standby.ts";
 export function lacksVmid(site: Site, record: GuestMirror): boolean {
   const { role, vmid, dataTime } = record.status ?? {};
   if (role !== "Standby" || guestOf(site, record) !== undefined) return false;
-  const isUsable = vmid !== undefined && (dataTime !== undefined || fitsDisks(site, record, vmid));
+  const isUsable =
+    vmid !== undefined &&
+    !isPromotedOn(site, record, vmid) &&
+    (dataTime !== undefined || fitsDisks(site, record, vmid));
   return !isUsable && "volumes" in accept(site, record);
+}
+
+/** Whether another mirrored guest ran on disks with this vmid. They may be its newest; a copy can be sent again. */
+function isPromotedOn(site: Site, { spec, status }: GuestMirror, vmid: number): boolean {
+  return disksWithVmid(site, vmid).some(
+    ({ role, uid, mirrorId = spec.id }) => role === "Own" && mirrorId !== spec.id && uid !== status?.guestUid,
+  );
 }
 
 /**
@@ -22,9 +32,7 @@ export function lacksVmid(site: Site, record: GuestMirror): boolean {
 function fitsDisks(site: Site, record: GuestMirror, vmid: number): boolean {
   const own = mirroredDisks(site, record);
   if (own.length > 0) return own.some((disk) => disk.vmid === vmid);
-  return !site.inventories.some(({ status }) =>
-    status?.disks?.some((disk) => disk.vmid === vmid && disk.uid !== undefined && disk.role !== "Missing"),
-  );
+  return disksWithVmid(site, vmid).every(({ uid }) => uid === undefined);
 }
 
 /**
@@ -44,7 +52,8 @@ export function giveVmids(
   ]);
   const disks = site.inventories.flatMap(({ status }) => status?.disks ?? []);
   // A recreated GuestMirror reuses the vmid of its existing copies.
-  const kept = (record: GuestMirror) => mirroredDisks(site, record)[0]?.vmid;
+  const kept = (record: GuestMirror) =>
+    mirroredDisks(site, record).find(({ vmid }) => !isPromotedOn(site, record, vmid))?.vmid;
   const asking = lacking.map(
     (record) => ({ metadata: record.metadata, spec: { vmid: kept(record) }, status: { nodeName: "" } }) as Guest,
   );
