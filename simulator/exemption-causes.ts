@@ -99,12 +99,7 @@ export function isAmbiguous({ subject: name, world: { api, disks, names }, healt
     return data !== undefined && data.name === undefined && data.content === newest && health.isKnown(node, KNOWN_MS);
   };
   const isUnbound = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName === undefined;
-  // A failover that has not started yet leaves the HAResource on another host than that of the last run.
-  const { nodeName = "", lastFailover } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status ?? {};
-  const candidates = lastFailover?.targetNodeName === nodeName && health.isKnown(nodeName, 0) ? [nodeName] : names;
-  return (
-    volumes.length > 0 && isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !candidates.some(hasLastRun)
-  );
+  return volumes.length > 0 && isUnbound && ops.some((op) => deletes(op, "Guest", name)) && !names.some(hasLastRun);
 }
 
 /** Whether a guest without hot-plug needs a volume that stayed behind on a former host when it was removed. */

@@ -297,8 +297,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "ambiguous-guest": {
     rules: /^(data\.unused|guest\.not-running|progress\.not-running)/,
-    because:
-      "this Guest was recreated, and the disks of its last run are on no healthy host, or not on its failover's target",
+    because: "this Guest was recreated, and the disks of its last run are on no healthy host",
     see: "reference/recovery.md#an-ambiguous-guest",
     applies: isAmbiguous,
   },

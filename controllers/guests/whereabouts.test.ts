@@ -101,10 +101,11 @@ describe("a guest whose status was lost belongs where it was", () => {
       vmid: 100,
     });
   });
-  test("where its disks are, if HA has refused the copy on another host", () => {
-    const resource = { state: "Recovery", nodeName: "n1" };
+  test("where its HAResource has it, if that host has older disks: HA moves it to the newest", () => {
+    const resource = { state: "RequestStart", nodeName: "n1" };
     const setup = (n1) => ({ resource, spec: { volumes: ROOT }, hosts: { n1, n2: { disks: [disk] } } });
-    assert.equal(given(setup({ disks: [{ ...disk, replicaOf: "100-0" }] })).nodeName, "n2");
+    const { nodeName, lastNodeName } = given(setup({ disks: [{ ...disk, replicaOf: "100-0" }] }));
+    assert.deepEqual([nodeName, lastNodeName], ["n1", "n2"]);
     assert.match(says(setup({})), /^PlaceUnclear/, "n1 may have lost newer disks");
   });
   test("where its HAResource has it, also when that host is gone: HA decides what comes next", () =>

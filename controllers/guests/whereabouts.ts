@@ -79,7 +79,8 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
           onHost(
             guest,
             found,
-            placesOf(guest, withoutRefused(witnesses, found, disks)),
+            ownerWithDisks(found, known, disks, witnesses) ?? found.node,
+            places,
             silent,
             mayBeNew && isOfOthers(found, known, disks),
           ));
@@ -111,15 +112,19 @@ function placesOf({ metadata: { name }, status }: Guest, { nodes, leases, resour
   return places;
 }
 
-/** An HAResource in `Recovery` does not contradict the host that was found, if its own node has older disks. */
-function withoutRefused(
-  witnesses: Witnesses,
-  found: GuestAdoption,
+/**
+ * The node of a stopped guest's HAResource, if that node has disks of it too. They may be older than those found. The
+ * guest is still bound there, because only HA may move it, and does so when its start is refused.
+ */
+function ownerWithDisks(
+  { guest, vmid }: GuestAdoption,
+  known: readonly FoundOnNode<FoundGuest>[],
   disks: readonly FoundOnNode<FoundDisk>[],
-): Witnesses {
-  const others = disks.flatMap(({ node, what }) => (what.vmid === found.vmid && node !== found.node ? node : []));
-  const isRefused = ({ status }: HAResource) => status?.state === "Recovery" && others.includes(status.nodeName ?? "");
-  return { ...witnesses, resources: witnesses.resources.filter((resource) => !isRefused(resource)) };
+  { resources }: Witnesses,
+): string | undefined {
+  if (known.some(({ what }) => what.name === guest && what.running)) return undefined;
+  const owner = resources.find(({ metadata }) => metadata.name === guest)?.status?.nodeName;
+  return disks.find(({ node, what }) => node === owner && what.vmid === vmid)?.node;
 }
 
 /** Disks of unknown origin may belong to a deleted guest that still runs on a silent host, under its former name. */
@@ -167,10 +172,11 @@ function isOfOthers(
   );
 }
 
-/** Decides the binding of a guest whose disks or process a host has reported. */
+/** Decides the binding of a guest whose disks or process a host has reported. @param nodeName where to bind it */
 function onHost(
   guest: Guest,
   found: GuestAdoption,
+  nodeName: string,
   places: ReadonlyMap<string, string>,
   silent: readonly string[],
   isForeign: boolean,
@@ -180,7 +186,7 @@ function onHost(
   const confirm = `${adoptCommand(guest)} --node ${node}`;
   if (chosen !== undefined && chosen !== node)
     return unclear(`${chosen} was chosen, but its process or its newest data are on ${node}; confirm that: ${confirm}`);
-  const [elsewhere] = [...places].filter(([place]) => place !== node);
+  const [elsewhere] = [...places].filter(([place]) => place !== node && place !== nodeName);
   if (elsewhere !== undefined)
     return unclear(
       `${node} has its disks or a process of it, but ${elsewhere[1]}; see docs/reference/recovery.md#an-ambiguous-guest`,
@@ -200,7 +206,10 @@ function onHost(
     const message = `${node} has disks of vmid ${vmid} that name no Guest. If other software made them, apply the Guest with spec.source.importedFrom. To take them without its checks: ${adoptCommand(guest)}`;
     return { is: "NotAdopted", message };
   }
-  return { is: "Known", given: bindingOf(guest, found) };
+  return {
+    is: "Known",
+    given: { ...bindingOf(guest, found), ...(nodeName !== node && { nodeName, lastNodeName: node }) },
+  };
 }
 
 /** Decides the binding of a guest that no responding host has reported. */
