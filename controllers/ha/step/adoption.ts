@@ -12,7 +12,7 @@ export function adoptNew(world: World): readonly AnyChange[] {
   for (const id in world.view.guests) if (world.guests.get(id) === undefined) unknown.push(id);
   return unknown.sort().flatMap((id) => {
     const view = named(world.view.guests, id);
-    return view && view.requested !== "Ignored" ? adopt(id, view, world.left.get(id)) : [];
+    return view && view.requested !== "Ignored" ? adopt(id, view, world) : [];
   });
 }
 
@@ -30,17 +30,14 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
   const view = named(world.view.guests, id);
   if (record.withoutHa && view?.withoutHa === undefined) {
     const isWanted = view !== undefined && view.requested !== "Ignored";
-    return [{ dropped: id }, ...(isWanted ? adopt(id, view, world.left.get(id)) : [])];
+    return [{ dropped: id }, ...(isWanted ? adopt(id, view, world) : [])];
   }
   if (!view) return guestIsAway(id, record, world) ?? [leaveHa(id, "deleted", leftBehind(record))];
   if (view.requested === "Ignored") return [leaveHa(id, "ignored")];
   // The HAResource was deleted and recreated, which lost its status and command. Treat the guest as new.
   if (record.uid !== undefined && view.uid !== undefined && record.uid !== view.uid) {
     const left = leftBehind(record);
-    return [
-      record.withoutHa ? { dropped: id } : drop(id, "deleted", left),
-      ...adopt(id, view, left ?? world.left.get(id)),
-    ];
+    return [record.withoutHa ? { dropped: id } : drop(id, "deleted", left), ...adopt(id, view, world, left)];
   }
   // Remember whether the guest should run, so that a later switch to `runStrategy: Manual` neither starts nor stops it.
   if (record.withoutHa && !isOnDemand(view.withoutHa) && record.desiredState !== view.requested)
@@ -78,9 +75,11 @@ function leftBehind({ state, node, guestUid }: GuestRecord): LeftBehind | undefi
  * Adds a guest to the CRM's state. An HA guest that was last seen on a node other than its bound node may still run
  * there. To prevent a second start, it enters the state Error, unless it already runs on its bound node.
  */
-function adopt(id: string, view: GuestView, left: LeftBehind | undefined): readonly AnyChange[] {
+function adopt(id: string, view: GuestView, world: World, left = world.left.get(id)): readonly AnyChange[] {
   const { owner, uid, guestUid } = view;
-  const last = view.lastNode ?? (left?.guestUid === guestUid ? undefined : left?.node) ?? owner;
+  const { agentAlive, guests } = named(world.view.nodes, left?.node ?? "") ?? {};
+  const hasEnded = agentAlive === true && guests?.has(id) === false;
+  const last = view.lastNode ?? (left?.guestUid === guestUid || hasEnded ? undefined : left?.node) ?? owner;
   const objects = { ...(uid === undefined ? {} : { uid }), ...(guestUid === undefined ? {} : { guestUid }) };
   if (view.withoutHa !== undefined) return [adoptWithoutHa(id, view, objects)];
   const adopted = haEvent("guest.adopt", id, { node: owner });
