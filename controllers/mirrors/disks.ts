@@ -62,11 +62,14 @@ export function unrecordedPrimary(
   { status = {} }: GuestMirror,
   disks: readonly MirroredDisk[],
 ): MirroredDisk | undefined {
-  const [newest] = disks;
+  // Until the guest starts, promoted disks have the run of the disks that they replace, and only a later epoch.
+  const ofLastRun = disks.filter(({ run, role }) => run === disks[0]?.run && role === "Own");
+  const [newest] =
+    disks[0]?.role === "Own" ? ofLastRun.sort((a, b) => (b.mirrorEpoch ?? 0) - (a.mirrorEpoch ?? 0)) : [];
   // A disk has no epoch until its first mirror run. Epoch 1 is that of the first primary, which needed no promotion.
   const together = disks.filter(({ nodeName, role }) => nodeName === newest?.nodeName && role === "Own");
   const epoch = Math.max(1, ...together.map(({ mirrorEpoch = 1 }) => mirrorEpoch));
-  if (newest?.role !== "Own" || disks.some(({ mirrorEpoch = 0 }) => mirrorEpoch > epoch)) return undefined;
+  if (newest === undefined || disks.some(({ mirrorEpoch = 0 }) => mirrorEpoch > epoch)) return undefined;
   // A move or failover leaves disks of one epoch on several nodes, and the node with the newest may report last.
   const isRecovering =
     status.phase === "Promoting" && status.promotedDataTime === undefined && !site.isLost(newest.nodeName);

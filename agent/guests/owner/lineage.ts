@@ -40,14 +40,14 @@ export async function stampRun(
 
 /**
  * Stamps the disks of a promoted guest that has not run at this site as `final`. They still have the stamp of the
- * mirror's snapshot, so no copy of them would count as the newest data, and a migration's target would refuse the start.
+ * promoted snapshot, so no copy of them would count as the newest data, and a migration's target would refuse the start.
  */
 export async function finalizePromoted(guest: Guest, disks: readonly DiskReport[], { storages }: Parts): Promise<void> {
   if (!disks.some(({ mirrorEpoch, final }) => mirrorEpoch !== undefined && final !== true)) return;
   for (const volume of storages.localVolumes(guest)) {
     const driver = storages.of(volume.storage);
     const { stamp, replicaOf } = (await driver?.inspect([volume]))?.[0] ?? {};
-    if (replicaOf === undefined && stamp?.epoch !== undefined && stamp.run === currentRun(guest))
+    if (replicaOf === undefined && stamp !== undefined && stamp.sequence > 0 && stamp.run === currentRun(guest))
       await driver?.replication?.stamp(volume, { ...stamp, final: true });
   }
 }
