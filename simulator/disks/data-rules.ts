@@ -240,7 +240,7 @@ export class DataRules implements DiskObserver {
     if (this.#migrated.has(metadata.uid)) return;
     this.#migrated.add(metadata.uid);
     const { guestName, targetNodeName: node } = spec;
-    const { api, disks, nodes, recorder } = this.#world;
+    const { api, disks, nodes } = this.#world;
     if (status?.sourceNodeName === node || this.#world.isAtPeer(guestName)) return;
     // The promotion decides which data are the newest, and is judged when it ends.
     const { phase } = api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guestName })?.status ?? {};
@@ -249,8 +249,7 @@ export class DataRules implements DiskObserver {
     if (guest === undefined || !nodes.has(node)) return;
     const contentOn = (host = "") => disks.at(host).startable(guest.volumes)?.content;
     // An etcd restore can erase the mirror of a guest that ran last at the peer. A move then sends what its source has.
-    const start = recorder.events.findLast(({ kind, subject }) => kind === "data.start" && subject === guestName);
-    const ranAtPeer = phase === undefined && start !== undefined && !nodes.has(String(start.node));
+    const ranAtPeer = phase === undefined && !nodes.has(guest.lastNode ?? node);
     const [has, newest] = [contentOn(node), ranAtPeer ? contentOn(status?.sourceNodeName) : guest.newest];
     const shown = { node, has: numberOf(has), newest: numberOf(newest) };
     // The received disks of a live migration have the writes before they replace the copies.

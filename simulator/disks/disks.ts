@@ -29,6 +29,8 @@ export interface Writer {
   readonly everyMs: number;
   /** The guest's latest write to its first volume, on any host. */
   newest: Content;
+  /** The host on which the guest wrote last. */
+  lastNode?: string;
   /** The highest sequence number of the guest's writes, including writes lost in an unplanned promotion. */
   highest?: number;
   /** When the guest last had two conflicting write histories, as after running twice, in virtual milliseconds. */
@@ -412,6 +414,7 @@ export class Disks {
     const volumes = attached.flatMap((id) => opened.find(id) ?? []);
     const areOwn = volumes.length === attached.length && volumes.every(({ replicaOf }) => replicaOf === undefined);
     if (!areOwn || !isOneMoment(volumes)) this.observer?.lacksDisks(guest, node);
+    guest.lastNode = node;
     const record = this.#next(
       guest,
       volumes[0]?.content,
