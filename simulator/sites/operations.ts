@@ -1,12 +1,14 @@
 /** Executes the steps of two-site scenarios. Single-site steps go to their node's site, or their guest's primary. */
 import {
   findCondition,
+  GUEST_MIRRORS,
   GUESTS,
   isErased,
   MIRROR_ANNOTATION,
   MIRRORS,
   PROMOTIONS,
   REPLICATION_JOBS,
+  WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { change, create, remove } from "../administration.ts";
@@ -139,6 +141,7 @@ function repair(op: Op, sites: Sites): void {
       continue;
     }
     runMirror(sites, guest, { setAside: hasLostBase(sites, guest) });
+    if (op.early !== true) confirmLostDisks(sites, guest);
     promoteIfAdvised(sites, guest, op.early === true);
     startIfNeeded(sites, guest);
   }
@@ -151,6 +154,16 @@ function retryJobs(cluster: World): void {
     const consent = hasErasedHistory(cluster, spec.guestName, target) && { setAsideOnNodeName: target };
     change(cluster, REPLICATION_JOBS, metadata.name, { spec: { ...consent, runNow: `${cluster.time.now}` } });
   }
+}
+
+/** A recreated GuestMirror takes its role from the guest's disks. If no site has them, its condition asks the user. */
+function confirmLostDisks(sites: Sites, guest: string): void {
+  const home = homeOf(sites, guest);
+  const record = sites.record(home, guest);
+  const { phase, contactRequest = "" } = record?.status ?? {};
+  if (phase !== undefined || findCondition(record, "Ready")?.reason !== "WaitsForPeer") return;
+  if (![...sites.clusters.values()].some((cluster) => hasOwnDisks(cluster, guest)))
+    change(home, GUEST_MIRRORS, guest, { metadata: { annotations: { [WITHOUT_PEER_ANNOTATION]: contactRequest } } });
 }
 
 /** @param isEarly hosts may still be booting, with disks that let an erased promotion resume by itself */
