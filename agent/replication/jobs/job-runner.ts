@@ -131,10 +131,14 @@ export class JobRunner {
       await this.#tasks.cancel(name);
       const lock = await this.#options.locks.acquire(job.spec.guestName, lockOf(job), signal).catch(() => undefined);
       const guest = this.#sourceOf(job);
-      if (guest !== undefined && lock !== undefined && !this.#tasks.isRunning(name))
-        return this.#start(job, guest, lock, "Final", onRecorded);
-      lock?.release();
-      if (guest === undefined || lock === undefined) return;
+      if (guest === undefined || lock === undefined) return lock?.release();
+      if (this.#tasks.isRunning(name)) {
+        lock.release();
+        continue;
+      }
+      await this.#start(job, guest, lock, "Final", onRecorded);
+      // Repeat a run that another operation aborted, because the host may power off before the next is due.
+      if (!lock.signal.aborted) return;
     }
   }
 
