@@ -1,6 +1,14 @@
 /** Operations of a scenario that change hosts, their processes or their network. */
 
-import { ADOPT_ANNOTATION, adoptOn, CLUSTERS, findCondition, GUESTS, STORE_WENT_BACK } from "../crds/index.ts";
+import {
+  ADOPT_ANNOTATION,
+  adoptOn,
+  CLUSTERS,
+  decidedOf,
+  findCondition,
+  GUESTS,
+  STORE_WENT_BACK,
+} from "../crds/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { administer, change, create, remove } from "./administration.ts";
 import { declaredObjects } from "./cluster-objects.ts";
@@ -169,7 +177,8 @@ function adoptWithoutHostless(world: Stage): void {
     const { name, uid = "" } = guest.metadata;
     const { message = "" } = findCondition(guest, "Ready") ?? {};
     const [, silent, node] = /bring (.*) back, or continue without it: .* --node ([\w-]+)/.exec(message) ?? [];
-    if (node !== undefined && silent?.split(", ").every((each) => !world.scenario.nodes[each]?.joined))
+    if (node === undefined || decidedOf(guest) !== "Adopt") continue;
+    if (silent?.split(", ").every((each) => !world.scenario.nodes[each]?.joined))
       change(world, GUESTS, name, { metadata: { uid, annotations: { [ADOPT_ANNOTATION]: adoptOn(uid, node) } } });
   }
 }
