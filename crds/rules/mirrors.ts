@@ -128,7 +128,7 @@ export function provesPromotion(
   { phase, epoch = 0 }: { readonly phase?: string | undefined; readonly epoch?: number },
   peer: PeerStatement | undefined,
 ): boolean {
-  const isAhead = phase === "Following" && peer?.role === "Primary" && peer.epoch < epoch;
+  const isAhead = (phase === "Demoting" || phase === "Following") && peer?.role === "Primary" && peer.epoch < epoch;
   return onDisks > epoch || (onDisks === epoch && isAhead);
 }
 
