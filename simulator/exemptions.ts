@@ -319,6 +319,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/replication.md#failed-runs",
     applies: ({ details }) => details.isErased === true,
   },
+  "base-lost": {
+    rules: /^loss\.mirror-delayed/,
+    because: "a lost pool or an unplanned promotion left the receiver without a common snapshot, so it needs consent",
+    see: "how-to/replication.md#failed-runs",
+    applies: ({ details }) => details.lacksBase === true,
+  },
   "namespace-deleted": {
     rules: PROGRESS,
     because: "the cluster's namespace is being deleted",

@@ -10,7 +10,7 @@ import type { Writer } from "../disks/disks.ts";
 import { missingSpan } from "../disks/records.ts";
 import type { World } from "../world.ts";
 import { homeOf } from "./objects.ts";
-import { boundNode, hasControllers, hasErasedHistory, isHealthy, type Sites } from "./sites.ts";
+import { boundNode, hasControllers, hasErasedHistory, hasLostBase, isHealthy, type Sites } from "./sites.ts";
 
 /** The replication lag allowed beyond a job's interval. It covers one transfer, and the pause for a guest's move. */
 const GRACE_MS = 30_000;
@@ -71,7 +71,12 @@ export class BoundedLoss {
         const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs };
         const isErased =
           late && path.kind !== "mirror" && path.nodes.every((node) => hasErasedHistory(cluster, guest.name, node));
-        cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late && { ...late, hadFault, isErased });
+        const lacksBase = late && hasLostBase(this.#sites, guest.name);
+        cluster.judge.check(
+          `loss.${path.kind}-delayed`,
+          guest.name,
+          late && { ...late, hadFault, isErased, lacksBase },
+        );
       }
     }
     this.#states = states;

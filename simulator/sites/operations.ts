@@ -20,6 +20,7 @@ import { createMirror, homeOf } from "./objects.ts";
 import {
   boundNode,
   hasErasedHistory,
+  hasLostBase,
   hasOwnDisks,
   mirroredGuests,
   openPromotions,
@@ -198,13 +199,6 @@ function mendPool(op: Op, cluster: World, sites: Sites): void {
   const based = mirroredGuests(sites).filter((guest) => sharesSnapshot(sites, guest));
   cluster.inject(op);
   for (const guest of based) if (!sharesSnapshot(sites, guest)) sites.withoutBase.add(guest);
-}
-
-/** Whether the mirror asks for `setAside`, after a pool or an unplanned promotion has lost the sites' last base. */
-function hasLostBase(sites: Sites, guest: string): boolean {
-  const primary = sites.primaryOf(guest);
-  if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;
-  return sites.withoutBase.has(guest) && !sharesSnapshot(sites, guest);
 }
 
 function hasLostMirror(sites: Sites, name: string): boolean {

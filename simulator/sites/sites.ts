@@ -111,3 +111,11 @@ export function sharesSnapshot({ clusters, disks }: Sites, guest: string, only =
   );
   return one.some((id) => other.includes(id));
 }
+
+/** Whether the mirror asks for `setAside`, after a pool or an unplanned promotion has lost its receiver's base. */
+export function hasLostBase(sites: Sites, guest: string): boolean {
+  const primary = sites.primaryOf(guest);
+  if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;
+  const [receiver] = sites.record(sites.peerOf(primary), guest)?.status?.nodeNames ?? [];
+  return sites.withoutBase.has(guest) && !sharesSnapshot(sites, guest, receiver);
+}
