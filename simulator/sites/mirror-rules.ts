@@ -196,9 +196,12 @@ function droppedVolumes(
   if (first === undefined) return [];
   const declared = api.peek(GUESTS, mirror.metadata)?.spec.volumes?.map(({ name }) => name);
   const { snapshotName } = mirror.status?.nodes?.find(({ name }) => name === holder) ?? {};
-  // An idle guest's last write can predate a run without a removed volume.
-  const isInRun = (volume: string) =>
-    !removed.has(volume) || pool.find({ ...first, volume })?.snapshots.some(({ name }) => name === snapshotName);
+  // An idle guest's last write can predate a run without a removed volume. A guest that has run on these disks loses
+  // that volume as at any restart, for example if etcd restores have erased it at both sites.
+  const isInRun = (volume: string) => {
+    const { snapshots = [], content } = pool.find({ ...first, volume }) ?? {};
+    return !removed.has(volume) || snapshots.some((each) => each.name === snapshotName && each.content === content);
+  };
   return (
     pool.find(first)?.content?.volumes?.filter((name) => declared?.includes(name) === false && isInRun(name)) ?? []
   );
