@@ -52,8 +52,15 @@ const NOTHING: readonly AnyChange[] = [];
  * Keeps tracking a guest whose Guest object is gone while its HAResource remains. It may still be running, and a
  * recreated Guest may name another node, so the CRM must remember where it is.
  */
-function guestIsAway(id: string, { node }: GuestRecord, world: World): readonly AnyChange[] | undefined {
+function guestIsAway(
+  id: string,
+  { node, state, command }: GuestRecord,
+  world: World,
+): readonly AnyChange[] | undefined {
   if (world.view.withoutGuest?.has(id) !== true) return undefined;
+  // Withdraw a failover's permission to start from an older copy: the adoption may find newer disks, or choose others.
+  if (state === "Started" && command.data !== undefined && command.data.newest !== true)
+    return [{ guest: id, reissuesCommand: true }];
   return world.newRound ? [{ events: [haEvent("guest.away", id, { node })] }] : NOTHING;
 }
 

@@ -186,7 +186,8 @@ export class Draft implements World {
     old?: GuestRecord,
   ): GuestCommand {
     this.#commandCount += 1;
-    const found = named(this.view.guests, id)?.data;
+    // While its Guest is missing, assume that the guest has local disks: it may be bound to a node with older ones.
+    const found = this.view.withoutGuest?.has(id) ? {} : named(this.view.guests, id)?.data;
     // If a guest without HA was allowed to start from an outdated copy, carry that permission over to the new command.
     // Stop commands carry it too, because the guest may next start at host boot, without a start command.
     const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
