@@ -107,6 +107,11 @@ describe("a guest whose status was lost belongs where it was", () => {
     const { nodeName, lastNodeName } = given(setup({ disks: [{ ...disk, replicaOf: "100-0" }] }));
     assert.deepEqual([nodeName, lastNodeName], ["n1", "n2"]);
     assert.match(says(setup({})), /^PlaceUnclear/, "n1 may have lost newer disks");
+    const ignored = {
+      ...setup({ disks: [{ ...disk, replicaOf: "100-0" }] }),
+      resource: { ...resource, state: "Ignored" },
+    };
+    assert.match(says(ignored), /^PlaceUnclear/, "HA would not move it");
   });
   test("where its HAResource has it, also when that host is gone: HA decides what comes next", () =>
     assert.deepEqual(given({ silent: ["n3"], resource: { nodeName: "n3" } }), { nodeName: "n3" }));

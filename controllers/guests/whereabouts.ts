@@ -123,7 +123,9 @@ function ownerWithDisks(
   { resources }: Witnesses,
 ): string | undefined {
   if (known.some(({ what }) => what.name === guest && what.running)) return undefined;
-  const owner = resources.find(({ metadata }) => metadata.name === guest)?.status?.nodeName;
+  const { state, nodeName: owner } = resources.find(({ metadata }) => metadata.name === guest)?.status ?? {};
+  // HA does not move an ignored guest, and a start by hand would use the older disks.
+  if (state === "Ignored") return undefined;
   return disks.find(({ node, what }) => node === owner && what.vmid === vmid)?.node;
 }
 
