@@ -8,6 +8,7 @@ import {
   type ReplicationJob,
   SHOWN_EVERY_SECONDS,
 } from "../../../crds/index.ts";
+import { classify } from "../../../lib/errors.ts";
 import { gauge, TaskRunner } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
 import {
@@ -129,9 +130,14 @@ export class JobRunner {
     const { name } = job.metadata;
     while (!signal.aborted && this.#isOurs(job)) {
       await this.#tasks.cancel(name);
-      const lock = await this.#options.locks.acquire(job.spec.guestName, lockOf(job), signal).catch(() => undefined);
+      const lock = await this.#options.locks.acquire(job.spec.guestName, lockOf(job), signal).catch(classify);
+      if (!("release" in lock)) {
+        // Another operation can also abort the wait for the lock.
+        if (lock.reason === "Aborted") continue;
+        return;
+      }
       const guest = this.#sourceOf(job);
-      if (guest === undefined || lock === undefined) return lock?.release();
+      if (guest === undefined) return lock.release();
       if (this.#tasks.isRunning(name)) {
         lock.release();
         continue;
