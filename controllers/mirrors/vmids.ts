@@ -4,6 +4,7 @@ import type { Write } from "../../lib/kube/index.ts";
 import { allocateVmids, noteUsed, reservedBefore, usedBefore } from "../guests/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { disksWithVmid, mirroredDisks } from "./disks.ts";
+import { isFresh } from "./record.ts";
 import { guestOf, type Site } from "./site.ts";
 import { accept } from "./standby.ts";
 
@@ -11,14 +12,14 @@ import { accept } from "./standby.ts";
 export function lacksVmid(site: Site, record: GuestMirror): boolean {
   const { role, vmid, dataTime } = record.status ?? {};
   if (role !== "Standby" || guestOf(site, record) !== undefined) return false;
-  const isUsable =
-    vmid !== undefined &&
-    !isPromotedOn(site, record, vmid) &&
-    (dataTime !== undefined || fitsDisks(site, record, vmid));
+  const hasCopy = dataTime !== undefined;
+  // A complete copy is given up only while the peer answers, and so can send it again.
+  const mustYield = (given: number) => isPromotedOn(site, record, given) && (!hasCopy || isFresh(site, record, {}));
+  const isUsable = vmid !== undefined && !mustYield(vmid) && (hasCopy || fitsDisks(site, record, vmid));
   return !isUsable && "volumes" in accept(site, record);
 }
 
-/** Whether another mirrored guest ran on disks with this vmid. They may be its newest; a copy can be sent again. */
+/** Whether another mirrored guest ran on disks with this vmid. They may be its newest. */
 function isPromotedOn(site: Site, { spec, status }: GuestMirror, vmid: number): boolean {
   return disksWithVmid(site, vmid).some(
     ({ role, uid, mirrorId = spec.id }) => role === "Own" && mirrorId !== spec.id && uid !== status?.guestUid,
