@@ -88,8 +88,9 @@ export function awaitsReset({ subject, details, world: { api, disks, nodes, cloc
   const { volumes = [], newest } = disks.writers.get(subject) ?? {};
   const data = disks.at(name).startable(volumes);
   const hasLastRun = newest !== undefined && data?.name === undefined && data?.content === newest;
-  const sendsNewest = isBroken && status?.state === "Relocate" && hasLastRun;
-  return sendsNewest || (isBroken && !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS));
+  // HA should not choose such a host to forward an older copy. Any other move has no choice of its source.
+  const mustSend = isBroken && status?.state === "Relocate" && (hasLastRun || status.command?.data === undefined);
+  return mustSend || (isBroken && !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS));
 }
 
 export function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {
