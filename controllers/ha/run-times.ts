@@ -2,6 +2,8 @@
  * Tracks until when a guest may have run on a lost node. A failover loses the writes between the guest's last
  * replication and that time.
  */
+import { CRM_HOLDER } from "../../crds/index.ts";
+import { leaseHolder } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff } from "./device-proof.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
@@ -43,9 +45,13 @@ const guardedIn = onceForEach(
 );
 
 /** Whether no trusted watchdog ends the guest on a lost node, so that it may write until the node is proven off. */
-export function mayOutliveReset(name: string, guest: string, { nodes, resources, leases }: Guarding): boolean {
+export function mayOutliveReset(name: string, guest: string, objects: Guarding): boolean {
+  return !guardedIn(objects.resources).has(guest) || needsDevice(name, objects);
+}
+
+function needsDevice(name: string, { nodes, leases }: Guarding): boolean {
   const node = nodes.find(({ metadata }) => metadata.name === name);
-  return !guardedIn(resources).has(guest) || (node && fencingInForce(node, leaseOf(name, leases))) === "Hardware";
+  return node !== undefined && fencingInForce(node, leaseOf(name, leases)) === "Hardware";
 }
 
 export class RunTimes {
@@ -72,7 +78,7 @@ export class RunTimes {
         times.outSince = undefined;
         times.until = now;
       }
-      recordGuests(node, times.guests, mayBeQuorate, seen, now);
+      recordGuests(node, times, mayBeQuorate, seen, now);
     }
   }
 
@@ -83,17 +89,16 @@ export class RunTimes {
   }
 }
 
-/** Advances the times of the guests that the Lease of a node outside the membership still lists. */
-function recordGuests(
-  node: string,
-  guests: NodeTimes["guests"],
-  mayBeQuorate: boolean,
-  seen: Seen,
-  now: Milliseconds,
-): void {
+/** Advances the times of the guests that may still run on a node outside the membership. */
+function recordGuests(node: string, times: NodeTimes, mayBeQuorate: boolean, seen: Seen, now: Milliseconds): void {
   const { alive, spokeAt } = seen.membership;
+  const { guests } = times;
   const [lease, confirmed] = [leaseOf(node, seen.leases), seen.confirmedOff?.get(node)];
   if (confirmed !== undefined && isStillOff(confirmed, lease, false)) return;
+  const isHeld = lease !== undefined && !["", CRM_HOLDER].includes(leaseHolder(lease));
+  // A Lease that an etcd restore has brought back may not list every guest, so use the time of the whole node.
+  if (!alive.has(node) && isHeld && (mayBeQuorate || needsDevice(node, seen)))
+    times.until = Math.max(times.until, now - seen.fenceDelay);
   for (const guest of guestsIn(lease) ?? []) {
     if (alive.has(node)) guests.set(guest, spokeAt.get(node) ?? now);
     // The fence delay is left out, as it is with a watchdog.
