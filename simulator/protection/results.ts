@@ -110,9 +110,10 @@ export class Results {
   #snapshotReady({ metadata, spec, status = {} }: GuestSnapshot, newest: Content): void {
     const { nodeName: node = "", snapshotName, volumes = [] } = status;
     const asked = this.#survivor(spec.guestName, newest);
-    const vmid = this.#world.disks.writers.get(spec.guestName)?.volumes[0]?.vmid;
+    const { vmid, volume: first } = this.#world.disks.writers.get(spec.guestName)?.volumes[0] ?? {};
     if (vmid === undefined || !this.#isSteady(node)) return;
-    const data = volumes.flatMap(({ name: volume }) => {
+    const ordered = volumes.toSorted((a, b) => Number(b.name === first) - Number(a.name === first));
+    const data = ordered.flatMap(({ name: volume }) => {
       const { snapshots = [] } = this.#world.disks.at(node).find({ vmid, volume }) ?? {};
       return snapshots.flatMap(({ name, content }) => (name === snapshotName ? { id: { vmid, volume }, content } : []));
     });
