@@ -259,10 +259,12 @@ export class DataRules implements DiskObserver {
 
   /** Call it after an etcd restore. It changes the volumes in each spec as an edit would. */
   storeRestored(): void {
-    const { api, disks } = this.#world;
+    const { api, disks, guests, nodes } = this.#world;
     for (const { metadata, spec } of api.all(GUESTS)) {
       const guest = disks.writers.get(metadata.name);
-      if (guest === undefined || this.#world.isAtPeer(guest.name)) continue;
+      // A restore that erases the mirror makes the peer seem to be the primary.
+      const runsHere = guests.nodesOf(metadata.name).some((node) => nodes.has(node));
+      if (guest === undefined || (this.#world.isAtPeer(guest.name) && !runsHere)) continue;
       const names = spec.volumes?.map(({ name }) => name) ?? [];
       for (const name of names) if (guest.removed.has(name)) guest.returned.add(name);
       disks.declared(guest.name, [...guest.returned], names);

@@ -23,7 +23,7 @@ import { type Content, numberOf } from "../disks/records.ts";
 import { RUN_OR_FAILOVER } from "../disks/shown-losses.ts";
 import type { SimEvent } from "../recorder.ts";
 import type { World } from "../world.ts";
-import { boundNode, openPromotions, type Sites, sharesSnapshot } from "./sites.ts";
+import { boundNode, hasControllers, openPromotions, type Sites, sharesSnapshot } from "./sites.ts";
 
 /** The time allowed for the two sites' agents to reconnect once the network permits it. */
 const CONNECTED_MS = 15_000;
@@ -51,9 +51,10 @@ export class MirrorRules {
   /** Whether the guest must stay stopped because the peer is unreachable or cannot rule out that it promoted it. */
   awaitsPeer(cluster: World, guest: string): boolean {
     if (!waitsForPeer(this.#sites.record(cluster, guest))) return false;
-    const { api } = this.#sites.peerOf(cluster);
-    const isRestored = findCondition(api.all(CLUSTERS)[0], "StoreWentBack")?.status === "True";
-    return !this.#areConnected([...this.#disconnectedAt.keys()]) || !isAdopted(api) || isRestored;
+    const peer = this.#sites.peerOf(cluster);
+    const isRestored = findCondition(peer.api.all(CLUSTERS)[0], "StoreWentBack")?.status === "True";
+    const canAnswer = hasControllers(peer) && isAdopted(peer.api) && !isRestored;
+    return !canAnswer || !this.#areConnected([...this.#disconnectedAt.keys()]);
   }
 
   /**
@@ -196,11 +197,11 @@ function droppedVolumes(
   if (first === undefined) return [];
   const declared = api.peek(GUESTS, mirror.metadata)?.spec.volumes?.map(({ name }) => name);
   const { snapshotName } = mirror.status?.nodes?.find(({ name }) => name === holder) ?? {};
-  // An idle guest's last write can predate a run without a removed volume. A guest that has run on these disks loses
+  // An idle guest's last write can predate a run without a removed volume. A guest that was started on these disks loses
   // that volume as at any restart, for example if etcd restores have erased it at both sites.
   const isInRun = (volume: string) => {
-    const { snapshots = [], content } = pool.find({ ...first, volume }) ?? {};
-    return !removed.has(volume) || snapshots.some((each) => each.name === snapshotName && each.content === content);
+    const { snapshots = [], stamp } = pool.find({ ...first, volume }) ?? {};
+    return !removed.has(volume) || (stamp?.sequence !== 0 && snapshots.some(({ name }) => name === snapshotName));
   };
   return (
     pool.find(first)?.content?.volumes?.filter((name) => declared?.includes(name) === false && isInRun(name)) ?? []
