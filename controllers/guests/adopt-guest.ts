@@ -5,6 +5,7 @@ import {
   type FoundDisk,
   type FoundGuest,
   type Guest,
+  type HAResource,
   MAX_UIDS,
   volumesOf,
 } from "../../crds/index.ts";
@@ -16,6 +17,8 @@ import { usedDisks, volumesOnDisks, whichStorage } from "./adopt-storages.ts";
 export interface GuestAdoption extends Home {
   readonly guest: string;
   readonly vmid: number | undefined;
+  /** The node to bind the guest to, if not the one with its newest disks. See `withOwner`. */
+  readonly owner?: string;
   /** The uids of earlier Guest objects for this guest, with which its disks may still be labelled. */
   readonly uids: readonly string[];
   /** The Guest's `status.volumes`, if that field was lost and had to be rebuilt from the disks found. */
@@ -125,15 +128,33 @@ function missingStorageOf(guest: Guest, missing: readonly FoundOnNode<string>[])
   return used[0] && `storage "${used[0].what}" is missing on ${nodes.join(", ")}`;
 }
 
+/**
+ * Keeps a stopped guest on the node of its HAResource, if that node has older disks of it. Only HA may move the guest,
+ * and does so when its start there is refused.
+ */
+export function withOwner(
+  found: GuestAdoption,
+  known: readonly FoundOnNode<FoundGuest>[],
+  disks: readonly FoundOnNode<FoundDisk>[],
+  resources: readonly HAResource[],
+): GuestAdoption {
+  const { state, nodeName } = resources.find(({ metadata }) => metadata.name === found.guest)?.status ?? {};
+  const runs = known.some(({ what }) => what.name === found.guest && what.running);
+  // HA does not move an ignored guest, and a start by hand would use the older disks.
+  if (runs || state === "Ignored" || nodeName === found.node) return found;
+  const held = disks.find(({ node, what }) => node === nodeName && what.vmid === found.vmid);
+  return held === undefined ? found : { ...found, owner: held.node };
+}
+
 /** The Guest status that binds a guest to the node and disks that were found for it. */
-export function bindingOf({ status }: Guest, { node, vmid, uids, run, volumes }: GuestAdoption): AssignedStatus {
+export function bindingOf({ status }: Guest, { node, owner, vmid, uids, run, volumes }: GuestAdoption): AssignedStatus {
   return {
-    nodeName: node,
+    nodeName: owner ?? node,
     ...(vmid !== undefined && { vmid }),
     ...(uids.length > 0 && { adoptedFrom: [...uids] }),
     ...(volumes && { volumes }),
     // The host may fail before it reports. Without this field, every node would then seem to have the newest data.
-    ...(status?.lastNodeName === undefined && { lastNodeName: node }),
+    ...((status?.lastNodeName === undefined || owner !== undefined) && { lastNodeName: node }),
     ...(run !== undefined && { lastNodeName: node, run: { number: run } }),
   };
 }

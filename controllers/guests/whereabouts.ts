@@ -19,7 +19,7 @@ import {
 } from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
 import type { AssignedStatus } from "../binding.ts";
-import { adoptGuest, bindingOf, type GuestAdoption } from "./adopt-guest.ts";
+import { adoptGuest, bindingOf, type GuestAdoption, withOwner } from "./adopt-guest.ts";
 import type { FoundOnNode } from "./adopt-home.ts";
 
 /** The API objects that may show on which node a guest was before its Guest lost `status.nodeName`. */
@@ -78,8 +78,7 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
         : (ifRenamed(found, known, silent, witnesses) ??
           onHost(
             guest,
-            found,
-            ownerWithDisks(found, known, disks, witnesses) ?? found.node,
+            withOwner(found, known, disks, witnesses.resources),
             places,
             silent,
             mayBeNew && isOfOthers(found, known, disks),
@@ -110,23 +109,6 @@ function placesOf({ metadata: { name }, status }: Guest, { nodes, leases, resour
   ];
   for (const node of running) if (node !== undefined) places.set(node, `it has a process on ${node}`);
   return places;
-}
-
-/**
- * The node of a stopped guest's HAResource, if that node has disks of it too. They may be older than those found. The
- * guest is still bound there, because only HA may move it, and does so when its start is refused.
- */
-function ownerWithDisks(
-  { guest, vmid }: GuestAdoption,
-  known: readonly FoundOnNode<FoundGuest>[],
-  disks: readonly FoundOnNode<FoundDisk>[],
-  { resources }: Witnesses,
-): string | undefined {
-  if (known.some(({ what }) => what.name === guest && what.running)) return undefined;
-  const { state, nodeName: owner } = resources.find(({ metadata }) => metadata.name === guest)?.status ?? {};
-  // HA does not move an ignored guest, and a start by hand would use the older disks.
-  if (state === "Ignored") return undefined;
-  return disks.find(({ node, what }) => node === owner && what.vmid === vmid)?.node;
 }
 
 /** Disks of unknown origin may belong to a deleted guest that still runs on a silent host, under its former name. */
@@ -174,21 +156,20 @@ function isOfOthers(
   );
 }
 
-/** Decides the binding of a guest whose disks or process a host has reported. @param nodeName where to bind it */
+/** Decides the binding of a guest whose disks or process a host has reported. */
 function onHost(
   guest: Guest,
   found: GuestAdoption,
-  nodeName: string,
   places: ReadonlyMap<string, string>,
   silent: readonly string[],
   isForeign: boolean,
 ): Whereabouts {
-  const { node, vmid, uids } = found;
+  const { node, owner, vmid, uids } = found;
   const chosen = chosenNodeOf(guest);
   const confirm = `${adoptCommand(guest)} --node ${node}`;
   if (chosen !== undefined && chosen !== node)
     return unclear(`${chosen} was chosen, but its process or its newest data are on ${node}; confirm that: ${confirm}`);
-  const [elsewhere] = [...places].filter(([place]) => place !== node && place !== nodeName);
+  const [elsewhere] = [...places].filter(([place]) => place !== node && place !== owner);
   if (elsewhere !== undefined)
     return unclear(
       `${node} has its disks or a process of it, but ${elsewhere[1]}; see docs/reference/recovery.md#an-ambiguous-guest`,
@@ -208,10 +189,7 @@ function onHost(
     const message = `${node} has disks of vmid ${vmid} that name no Guest. If other software made them, apply the Guest with spec.source.importedFrom. To take them without its checks: ${adoptCommand(guest)}`;
     return { is: "NotAdopted", message };
   }
-  return {
-    is: "Known",
-    given: { ...bindingOf(guest, found), ...(nodeName !== node && { nodeName, lastNodeName: node }) },
-  };
+  return { is: "Known", given: bindingOf(guest, found) };
 }
 
 /** Decides the binding of a guest that no responding host has reported. */

@@ -11,7 +11,7 @@ test("a stopped guest is not adopted from an old disk while another host's pool 
       metadata: { name },
       status: { found },
     }));
-    const { adopted, unclear } = adoptGuests({ nodes, guests, alive: new Set(["n1", "n2"]) });
+    const { adopted, unclear } = adoptGuests({ resources: [], nodes, guests, alive: new Set(["n1", "n2"]) });
     return [adopted.map(({ node }) => node), unclear];
   };
   assert.deepEqual(outcome({}), [["n1"], []]);
@@ -24,7 +24,7 @@ test("the Guest of a standby stays bound to its node when only the Cluster is ap
   const nodes = ["n1", "n2"].map((name) => ({ metadata: { name }, status: { found: { disks } } }));
   const nodeOf = (status) => {
     const guests = [{ metadata: { name: "web", uid: "u" }, spec: { vmid: 100, volumes }, status }];
-    return adoptGuests({ nodes, guests, alive: new Set(["n1", "n2"]) }).adopted[0].node;
+    return adoptGuests({ resources: [], nodes, guests, alive: new Set(["n1", "n2"]) }).adopted[0].node;
   };
   assert.deepEqual([{}, { nodeName: "n2" }, { nodeName: "n3" }].map(nodeOf), ["n1", "n2", "n1"]);
 });

@@ -9,13 +9,15 @@ import {
   type FoundGuest,
   findCondition,
   type Guest,
+  type HAResource,
   hadDisks,
 } from "../../crds/index.ts";
-import { adoptGuest, type FoundOnNode, type GuestAdoption } from "../guests/index.ts";
+import { adoptGuest, type FoundOnNode, type GuestAdoption, withOwner } from "../guests/index.ts";
 
 export interface GuestsInput {
   readonly nodes: readonly ClusterNode[];
   readonly guests: readonly Guest[];
+  readonly resources: readonly HAResource[];
   readonly alive: ReadonlySet<string>;
 }
 
@@ -32,7 +34,12 @@ export interface GuestsAdoption {
  * Matches Guest objects with the guests and disks that already exist on the hosts.
  * @returns a problem only while a Guest still waits for its GuestTemplate to be applied
  */
-export function adoptGuests({ nodes, guests, alive }: GuestsInput): GuestsAdoption | { readonly problem: string } {
+export function adoptGuests({
+  nodes,
+  guests,
+  resources,
+  alive,
+}: GuestsInput): GuestsAdoption | { readonly problem: string } {
   const hosts = nodes.filter(({ metadata }) => alive.has(metadata.name));
   const known = hosts.flatMap(({ metadata, status }): FoundOnNode<FoundGuest>[] =>
     (status?.found?.guests ?? []).map((what) => ({ node: metadata.name, what })),
@@ -54,7 +61,7 @@ export function adoptGuests({ nodes, guests, alive }: GuestsInput): GuestsAdopti
     if (awaitsTemplate(guest) && isRemembered && findCondition(guest, "Ready") === undefined)
       return { problem: `Guest "${name}" does not have the fields of its GuestTemplate yet; try again` };
     if (typeof found === "string" || awaitsTemplate(guest)) unclear.push(name);
-    else matched.push(found);
+    else matched.push(withOwner(found, known, disks, resources));
   }
   const byVmid = Map.groupBy(matched, ({ vmid }) => vmid);
   const isTwin = ({ vmid }: GuestAdoption) => vmid !== undefined && (byVmid.get(vmid)?.length ?? 0) > 1;

@@ -6,6 +6,7 @@ import {
   corosyncName,
   decidedOf,
   type Guest,
+  type HAResource,
 } from "../../crds/index.ts";
 import type { GuestAdoption } from "../guests/index.ts";
 import { adoptGuests, type GuestsAdoption } from "./adopt-guests.ts";
@@ -19,6 +20,7 @@ export interface AdoptionInput {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
   readonly guests: readonly Guest[];
+  readonly resources: readonly HAResource[];
   /** Nodes whose agents renew their Leases. */
   readonly alive: ReadonlySet<string>;
   readonly published: Published | undefined;

@@ -45,12 +45,13 @@ export function takeOver(
  * with a start, because no guest starts until a later write publishes corosync.conf.
  */
 function takeGuest(guest: Guest, adoption: GuestAdoption): Work {
-  const { node, vmid, uids } = adoption;
+  const { node, owner, vmid, uids } = adoption;
   const { uid, annotations } = guest.metadata;
   const { status } = guest;
   const adoptedFrom = [...uids].sort();
   const isBound =
-    status?.nodeName === node &&
+    status?.nodeName === (owner ?? node) &&
+    (owner === undefined || status.lastNodeName === node) &&
     status.vmid === vmid &&
     (adoptedFrom.length === 0 || adoptedFrom.join() === [...(status.adoptedFrom ?? [])].sort().join());
   const marked = { metadata: { uid, annotations: { [PROVISIONED_ANNOTATION]: "true" } } };
