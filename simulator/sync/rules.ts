@@ -121,13 +121,17 @@ export class SyncRules {
 
   /** Called when a guest starts without its latest writes. Checks that no status claims a lossless failover. */
   loses({ name, newest }: Writer, node: string, content: Content): void {
-    const { api, time } = this.#world;
+    const { api, recorder, time } = this.#world;
     const key = { namespace: NAMESPACE, name };
     if (api.peek(GUESTS, key)?.status?.synchronous === undefined) return;
     const violated = () =>
       this.#judge.check("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
     const { command, lastFailover: before } = api.peek(HA_RESOURCES, key)?.status ?? {};
-    if (command?.data?.newest && api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node) violated();
+    // After a lossy failover and a failed start, `newest` only means that the move to this node loses nothing more.
+    const last = recorder.events.findLast(({ kind, subject }) => subject === name && kind === "service.recover");
+    const isRelocated = last?.dataTime !== undefined && last.target !== node && last.t * 1000 > (newest?.at ?? 0);
+    const isTarget = api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node;
+    if (command?.data?.newest && isTarget && !isRelocated) violated();
     const startedAt = time.now;
     time.after(SHOWN_WITHIN_MS, () => {
       const { lossless, startTime } = api.peek(HA_RESOURCES, key)?.status?.lastFailover ?? {};
