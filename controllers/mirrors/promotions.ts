@@ -174,7 +174,8 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
     return { entry: { ...now(was, "Starting", "Starting", "it is started"), startTime: rfc3339(site.wallMs) } };
   if (phase !== "Promoting") return { entry: failed(was, "PeerIsUp", "the peer has taken the guest meanwhile") };
   const { type, acceptDataAgeSeconds: acceptedAge } = promotion.spec;
-  const definition = definitionOrWhy(site, record, type === "Planned");
+  // A promotion that repeats an erased one gets no data from the peer, whose latest definition may have more volumes.
+  const definition = definitionOrWhy(site, record, type === "Planned" && record.status?.promotedDataTime !== undefined);
   if ("reason" in definition)
     return { entry: failed(was, definition.reason, `${definition.message}. Then promote again`) };
   const held = heldOf(record);

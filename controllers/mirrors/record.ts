@@ -98,8 +98,12 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     factsOf(site, record, guest, promoted, given),
   );
   const { phase, epoch, handover } = standing;
+  // A node can report promoted disks here before its DiskInventory does. Another node's copy must not be promoted then.
+  const isRecovered = phase === "Promoting" && was.phase !== phase && !standing.isFromCopy;
+  const owner = isRecovered && was.nodes?.find((node) => node.role === "Primary" && node.epoch === epoch);
   const place = {
     ...placeOf(site, record, guest, standing, given),
+    ...(owner && { nodeNames: [owner.name] }),
     ...(phase === "Promoting" &&
       promoted?.mirrorEpoch === epoch && { vmid: promoted.vmid, nodeNames: [promoted.nodeName] }),
   };
