@@ -1,5 +1,5 @@
 /**
- * Checks that no operation, such as a backup, makes a running guest's copy lag by more than the `intervalSeconds` of
+ * Checks that no operation, such as a backup, makes a running guest's copy lag by more than the period of
  * its ReplicationJob or Mirror, plus `GRACE_MS`. The lag is read from the simulated disks.
  *
  * A fault or slow link between guest and copy excuses a lag until the copy advances, because retries back off.
@@ -35,6 +35,11 @@ interface PathState {
   copyAt: number;
   /** Whether the copy has advanced since the last fault. */
   hasAdvanced: boolean;
+}
+
+/** The seconds between runs. Undefined for a schedule that is not due within a scenario. */
+function periodOf(spec: { readonly intervalSeconds?: number; readonly schedule?: string }): number | undefined {
+  return spec.intervalSeconds ?? (spec.schedule === "*/1" ? 60 : undefined);
 }
 
 export class BoundedLoss {
@@ -97,7 +102,7 @@ export class BoundedLoss {
   #paths(cluster: World, guest: string, source: string): Path[] {
     const sites = this.#sites;
     const paths = cluster.api.all(REPLICATION_JOBS).flatMap(({ metadata, spec, status }): Path[] => {
-      const { guestName, intervalSeconds, suspend } = spec;
+      const [{ guestName, suspend }, intervalSeconds] = [spec, periodOf(spec)];
       const nodes = [status?.targetNodeName ?? spec.targetNodeName];
       const isActive = guestName === guest && !suspend && metadata.deletionTimestamp === undefined;
       if (!isActive || intervalSeconds === undefined) return [];
@@ -110,9 +115,10 @@ export class BoundedLoss {
     const { phase, epoch } = sites.record(cluster, guest)?.status ?? {};
     const receivers = sites.record(peer, guest)?.status?.nodeNames?.slice(0, 1) ?? [];
     if (phase !== "Active") return paths;
-    if (spec?.intervalSeconds !== undefined) {
+    const period = spec && periodOf(spec);
+    if (period !== undefined) {
       const name = `mirror ${metadata?.uid} ${epoch}`;
-      paths.push({ name, kind: "mirror", intervalSeconds: spec.intervalSeconds, nodes: peer.names, receivers });
+      paths.push({ name, kind: "mirror", intervalSeconds: period, nodes: peer.names, receivers });
     }
     // A promoted site with several copies must replicate between its own hosts too. Expect it to do so at least as
     // often as the guest's least frequent ReplicationJob at the original site.

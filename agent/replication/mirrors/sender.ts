@@ -31,6 +31,8 @@ const QUIET_RETRIES = 4;
 /** The longest time that a planned promotion waits for the final snapshot to reach a synchronous target. */
 const LOCAL_SYNC_WITHIN_MS = 3_000;
 const LOCAL_SYNC_POLL_MS = 50;
+/** How long a completed run overrides the cached GuestMirror. */
+const CACHE_LAG_MS = 30_000;
 
 /** Text to find and replace in replication errors, so that their advice fits a Mirror instead of a ReplicationJob. */
 const REMEDY = ["name the target in spec.setAsideOnNodeName", "set spec.setAside of the Mirror"] as const;
@@ -62,6 +64,8 @@ interface CompletedRun {
   readonly sent: MirrorRun;
   /** When the mirror run began, on the monotonic clock. */
   readonly beganMs: number;
+  /** When it was written to the GuestMirror, on the same clock. */
+  readonly recordedMs: number;
   readonly nextSyncTime: string | undefined;
 }
 
@@ -165,7 +169,9 @@ export class Sender {
     const { phase, epoch = 0, handover, settings, nextSyncTime, mirrorName } = status;
     const known = this.#done.get(metadata.name);
     const done = known?.uid === metadata.uid ? known : undefined;
-    const sent = done?.sent ?? status.sent;
+    // An etcd restore can erase the run from the status. The schedule advances only once the status has a run again.
+    const recent = done && clock.elapsedMs() - done.recordedMs < CACHE_LAG_MS ? done : undefined;
+    const sent = recent?.sent ?? status.sent;
     if (phase === "Sending") return handover !== undefined && sent?.handover !== handover ? "Handover" : undefined;
     if (phase !== "Active" || settings === undefined || mirrorName === undefined) return undefined;
     if (settings.runNow !== undefined && settings.runNow !== sent?.runNow) return "Asked";
@@ -177,7 +183,7 @@ export class Sender {
         ? "Interval"
         : undefined;
     const nextMs = Date.parse(nextSyncTime ?? "");
-    const isUsed = done?.nextSyncTime === nextSyncTime || Date.parse(sent.dataTime) >= nextMs;
+    const isUsed = recent?.nextSyncTime === nextSyncTime || Date.parse(sent.dataTime) >= nextMs;
     return nextMs <= clock.wallMs() && !isUsed ? "Schedule" : undefined;
   }
 
@@ -293,6 +299,7 @@ export class Sender {
       uid: metadata.uid,
       sent,
       beganMs,
+      recordedMs: this.#parts.clock.elapsedMs(),
       nextSyncTime: isUsed ? nextSyncTime : undefined,
     });
     if ((this.#last.get(metadata.name) ?? Infinity) <= beganMs) this.#last.delete(metadata.name);
