@@ -21,7 +21,7 @@ import { isStoppedEverywhere, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { step } from "./step.ts";
 import { preparation } from "./take-over.ts";
-import { giveVmids } from "./vmids.ts";
+import { giveVmids, lacksVmid } from "./vmids.ts";
 
 const NOW = "2026-01-01T12:00:00Z";
 const ROOT = { name: "root", storageName: "tank", size: "1Gi", replicate: true };
@@ -709,4 +709,20 @@ it("a confirmation supersedes the peer's erased promotion of the same epoch, and
     return step({ phase: "Active", epoch: 2 }, facts).epoch;
   };
   assert.deepEqual([epochAfter("erased", true), epochAfter("erased", false), epochAfter(undefined, true)], [3, 2, 2]);
+});
+
+describe("a complete copy whose vmid is that of another guest's promoted disks", () => {
+  const disks = [{ vmid: 100, role: "Own", uid: "other", mirrorId: "id-other" }];
+  const yields = (connected: boolean, said: object) => {
+    const here = site({
+      alive: ["b1"],
+      peers: [{ ...peer(), status: { nodes: [{ name: "b1", connected }] } }],
+      inventories: [{ metadata: { name: "b1" }, status: { disks } }] as unknown as Site["inventories"],
+    });
+    const reply = { ...said, answers: contactRequest(here, 1, {}) };
+    return lacksVmid(here, record("web", {}, { vmid: 100, peer: reply }));
+  };
+  it("is given up while the primary answers", () => assert.equal(yields(true, { role: "Primary" }), true));
+  it("is kept if the primary is lost after its reply", () => assert.equal(yields(false, { role: "Primary" }), false));
+  it("is kept if the peer has lost the guest", () => assert.equal(yields(true, {}), false));
 });

@@ -5,7 +5,7 @@ import { allocateVmids, noteUsed, reservedBefore, usedBefore } from "../guests/i
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { disksWithVmid, mirroredDisks } from "./disks.ts";
 import { isFresh } from "./record.ts";
-import { guestOf, type Site } from "./site.ts";
+import { guestOf, isConnected, peerOf, type Site } from "./site.ts";
 import { accept } from "./standby.ts";
 
 /** Whether this site accepts a peer's guest as its standby, but has no usable vmid for the copy yet. */
@@ -13,8 +13,10 @@ export function lacksVmid(site: Site, record: GuestMirror): boolean {
   const { role, vmid, dataTime } = record.status ?? {};
   if (role !== "Standby" || guestOf(site, record) !== undefined) return false;
   const hasCopy = dataTime !== undefined;
-  // A complete copy is given up only while the peer answers, and so can send it again.
-  const mustYield = (given: number) => isPromotedOn(site, record, given) && (!hasCopy || isFresh(site, record, {}));
+  // A complete copy is given up only while the peer can send it again. A reply stays fresh after the peer is lost.
+  const canResend = () =>
+    record.status?.peer?.role === "Primary" && isFresh(site, record, {}) && isConnected(site, peerOf(site, record));
+  const mustYield = (given: number) => isPromotedOn(site, record, given) && (!hasCopy || canResend());
   const isUsable = vmid !== undefined && !mustYield(vmid) && (hasCopy || fitsDisks(site, record, vmid));
   return !isUsable && "volumes" in accept(site, record);
 }
