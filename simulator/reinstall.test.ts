@@ -28,3 +28,11 @@ test("ClusterNodes that are recreated between two HA rounds get their state agai
     ["Online", "Online", "Online"],
   );
 });
+
+test("an idle agent reports its node's status again after an etcd restore", async () => {
+  const setup = { nodes: Object.fromEntries(["n1", "n2", "n3"].map((name) => [name, { power: true, network: true }])) };
+  const steps = [[{ op: "store.backup" }], [{ op: "node.power", node: "n3", on: false }], [{ op: "store.restore" }]];
+  const world = await World.make(parseScenario({ setup, steps, step_times: [15, 20, 50], end_time: 70 }));
+  await world.run();
+  assert.deepEqual(world.api.all(CLUSTER_NODES)[0].status.corosync.members, [1, 2]);
+});
