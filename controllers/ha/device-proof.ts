@@ -1,13 +1,13 @@
 /** What fence devices prove about a host, and when they may be used. Pure. */
 import {
   type ClusterNode,
-  CRM_HOLDER,
   FENCE_ANNOTATION,
   type FenceRequest,
   type FencingMode,
   parseFenceRequest,
 } from "../../crds/index.ts";
-import { type Lease, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
+import { type Lease, leaseTerm } from "../../lib/kube/index.ts";
+import { holderOf } from "./running.ts";
 
 /** The confirmation by fence devices that a host is powered off. */
 export interface ConfirmedOff {
@@ -60,7 +60,6 @@ export function fenceRequest(
  */
 export function maySwitchOff({ spec }: ClusterNode, lease: Lease | undefined, host: HostObservation): boolean {
   const { mode, devices = [] } = spec.fencing;
-  const isHeld = lease !== undefined && !["", CRM_HOLDER].includes(leaseHolder(lease));
-  const isLost = isHeld && host.isSilent && !host.isMember;
+  const isLost = holderOf(lease) === "agent" && host.isSilent && !host.isMember;
   return devices.length > 0 && isLost && (host.isRequested || (mode !== "Watchdog" && !host.quorumOverride));
 }

@@ -3,7 +3,6 @@
 import {
   BEAT_ANNOTATION,
   type ClusterNode,
-  CRM_HOLDER,
   type HAResource,
   MEMBERSHIP_ANNOTATION,
   type NodeMembership,
@@ -14,7 +13,7 @@ import {
 } from "../../crds/index.ts";
 import { type Lease, leaseEpoch, leaseHolder } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
-import { guestsIn } from "./running.ts";
+import { guestsIn, holderOf } from "./running.ts";
 import type { LeaseSample, MembershipReport } from "./step/index.ts";
 
 export interface SampleInput {
@@ -77,8 +76,7 @@ function sample(
   if (lease === undefined) return undefined;
   const token = tokenOf(lease);
   const report = reportIn(lease);
-  const name = leaseHolder(lease);
-  const holder = name === CRM_HOLDER ? "crm" : name === "" ? "none" : "agent";
+  const holder = holderOf(lease);
   const guests = guestsIn(lease);
   const runsGuests = holder === "none" && resources.some(({ metadata }) => guests?.has(metadata.name) === true);
   const beat = parseBeat(lease.metadata.annotations?.[BEAT_ANNOTATION]);

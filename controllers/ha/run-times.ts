@@ -2,12 +2,10 @@
  * Tracks until when a guest may have run on a lost node. A failover loses the writes between the guest's last
  * replication and that time.
  */
-import { CRM_HOLDER } from "../../crds/index.ts";
-import { leaseHolder } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff } from "./device-proof.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
-import { guestsIn } from "./running.ts";
+import { guestsIn, holderOf } from "./running.ts";
 import type { FenceObservations, MembershipView, Milliseconds } from "./step/index.ts";
 
 interface NodeTimes {
@@ -95,9 +93,8 @@ function recordGuests(node: string, times: NodeTimes, mayBeQuorate: boolean, see
   const { guests } = times;
   const [lease, confirmed] = [leaseOf(node, seen.leases), seen.confirmedOff?.get(node)];
   if (confirmed !== undefined && isStillOff(confirmed, lease, false)) return;
-  const isHeld = lease !== undefined && !["", CRM_HOLDER].includes(leaseHolder(lease));
   // A Lease that an etcd restore has brought back may not list every guest, so use the time of the whole node.
-  if (!alive.has(node) && isHeld && (mayBeQuorate || needsDevice(node, seen)))
+  if (!alive.has(node) && holderOf(lease) === "agent" && (mayBeQuorate || needsDevice(node, seen)))
     times.until = Math.max(times.until, now - seen.fenceDelay);
   for (const guest of guestsIn(lease) ?? []) {
     if (alive.has(node)) guests.set(guest, spokeAt.get(node) ?? now);

@@ -3,9 +3,15 @@ import { CRM_HOLDER, GUESTS_ANNOTATION, nodeOfLease, parseRunningGuests, parseVa
 import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
 
+/** Who holds a node's Lease. */
+export function holderOf(lease: Lease | undefined): "agent" | "crm" | "none" {
+  const name = lease === undefined ? "" : leaseHolder(lease);
+  return name === CRM_HOLDER ? "crm" : name === "" ? "none" : "agent";
+}
+
 /** The running guests that a node's Lease lists. Undefined without a list, or if the CRM has taken the Lease. */
 export function guestsIn(lease: Lease | undefined): ReadonlySet<string> | undefined {
-  return lease === undefined || leaseHolder(lease) === CRM_HOLDER ? undefined : namesIn(lease);
+  return lease === undefined || holderOf(lease) === "crm" ? undefined : namesIn(lease);
 }
 
 const namesIn = onceForEach(({ metadata }: Lease) => {
@@ -18,8 +24,7 @@ const namesIn = onceForEach(({ metadata }: Lease) => {
  * An empty list of running guests would not prove this: fencing clears it even if guests without HA still run.
  */
 export function vacatedIn(lease: Lease | undefined): readonly string[] | undefined {
-  const isFree = lease !== undefined && ["", CRM_HOLDER].includes(leaseHolder(lease));
-  return isFree ? parseVacated(lease.metadata.annotations) : undefined;
+  return lease === undefined || holderOf(lease) === "agent" ? undefined : parseVacated(lease.metadata.annotations);
 }
 
 /** The nodes whose Leases list the guest as running, including stale Leases. Sorted. */

@@ -2,7 +2,6 @@ import {
   type AnyResource,
   bytesOf,
   type ClusterNode,
-  CRM_HOLDER,
   findCondition,
   type Guest,
   guestsByName,
@@ -25,7 +24,6 @@ import {
   whyNotStartable,
   withoutHa,
 } from "../../crds/index.ts";
-import { leaseHolder } from "../../lib/kube/index.ts";
 import { Memo } from "../../lib/memo.ts";
 import { nodeWithoutLoad } from "../runtime/index.ts";
 import { complaints } from "./complaints.ts";
@@ -34,7 +32,7 @@ import { insistsOnLive, LiveMigrationView } from "./live-moves.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { groupsOf, policyOf, rulesOf } from "./placement-view.ts";
 import { isQueued } from "./queued.ts";
-import { guestsIn } from "./running.ts";
+import { guestsIn, holderOf } from "./running.ts";
 import type {
   AgentMode,
   CrmView,
@@ -122,7 +120,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
   const { objects } = input;
   const node = objects.nodes.find((n) => n.metadata.name === name);
   const lease = leaseOf(name, objects.leases);
-  const holder = lease === undefined ? "" : leaseHolder(lease);
+  const holder = holderOf(lease);
   const mode = lease?.metadata.annotations?.[MODE_ANNOTATION] ?? "Idle";
   const observed = input.observations.get(name);
   const listed = guestsIn(lease);
@@ -135,11 +133,11 @@ function nodeView(name: string, input: ViewInput): NodeView {
     maintenance: wantsMaintenance(node),
     ...(isCordoned(node) && { cordoned: true }),
     ...(node !== undefined && leaves(node, objects) ? { leaving: true } : {}),
-    lease: holder === CRM_HOLDER ? "crm" : holder === "" ? "none" : "agent",
+    lease: holder,
     fence: observed?.fence ?? { proven: false, reasons: ["this controller has not watched the node yet"] },
     ...(observed?.spokeAt === undefined ? {} : { spokeAt: observed.spokeAt }),
     ...(guests === undefined ? {} : { guests }),
-    ...(guests === undefined && listed !== undefined && holder !== "" && { lastGuests: listed }),
+    ...(guests === undefined && listed !== undefined && holder !== "none" && { lastGuests: listed }),
     ...(observed?.abandoned && { abandoned: observed.abandoned }),
     hardwareFencing: observed?.maySwitchOff === true,
     ...(observed?.guestsWait === true ? { guestsWait: true } : {}),
