@@ -98,15 +98,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     factsOf(site, record, guest, promoted, given),
   );
   const { phase, epoch, handover } = standing;
-  // A node can report promoted disks here before its DiskInventory does. Another node's copy must not be promoted then.
-  const isRecovered = phase === "Promoting" && was.phase !== phase && !standing.isFromCopy;
-  const owner = isRecovered && was.nodes?.find((node) => node.role === "Primary" && node.epoch === epoch);
-  const place = {
-    ...placeOf(site, record, guest, standing, given),
-    ...(owner && { nodeNames: [owner.name] }),
-    ...(phase === "Promoting" &&
-      promoted?.mirrorEpoch === epoch && { vmid: promoted.vmid, nodeNames: [promoted.nodeName] }),
-  };
+  const place = { ...placeOf(site, record, guest, standing, given), ...erasedPlace(record, standing, promoted) };
   const copied = roleOf(phase) === "Standby" || phase === "Promoting" ? copiedDefinition(site, record) : undefined;
   const status = {
     observedGeneration: record.metadata.generation,
@@ -337,6 +329,17 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   const { nodeName, lastNodeName = nodeName } = guest.status;
   const sentTime = sent?.dataTime !== undefined && sent.epoch === record.status?.epoch ? sent.dataTime : dataTime;
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
+}
+
+/** Where a promotion that an etcd restore has erased left its disks. Another node's copy must not be promoted. */
+function erasedPlace({ status }: GuestMirror, standing: RoleState, promoted: MirroredDisk | undefined) {
+  const { phase, epoch, isFromCopy } = standing;
+  if (phase !== "Promoting") return undefined;
+  if (promoted?.mirrorEpoch === epoch) return { vmid: promoted.vmid, nodeNames: [promoted.nodeName] };
+  if (status?.phase === phase || isFromCopy) return undefined;
+  // A node can report promoted disks in the GuestMirror before its DiskInventory does.
+  const owner = status?.nodes?.find((node) => node.role === "Primary" && node.epoch === epoch);
+  return owner && { nodeNames: [owner.name] };
 }
 
 /**

@@ -10,15 +10,17 @@ import { accept } from "./standby.ts";
 
 /** Whether this site accepts a peer's guest as its standby, but has no usable vmid for the copy yet. */
 export function lacksVmid(site: Site, record: GuestMirror): boolean {
-  const { role, vmid, dataTime } = record.status ?? {};
-  if (role !== "Standby" || guestOf(site, record) !== undefined) return false;
-  const hasCopy = dataTime !== undefined;
+  if (record.status?.role !== "Standby" || guestOf(site, record) !== undefined) return false;
+  return !keepsVmid(site, record) && "volumes" in accept(site, record);
+}
+
+function keepsVmid(site: Site, record: GuestMirror): boolean {
+  const { vmid, dataTime, peer } = record.status ?? {};
+  if (vmid === undefined) return false;
+  if (!isPromotedOn(site, record, vmid)) return dataTime !== undefined || fitsDisks(site, record, vmid);
   // A complete copy is given up only while the peer can send it again. A reply stays fresh after the peer is lost.
-  const canResend = () =>
-    record.status?.peer?.role === "Primary" && isFresh(site, record, {}) && isConnected(site, peerOf(site, record));
-  const mustYield = (given: number) => isPromotedOn(site, record, given) && (!hasCopy || canResend());
-  const isUsable = vmid !== undefined && !mustYield(vmid) && (hasCopy || fitsDisks(site, record, vmid));
-  return !isUsable && "volumes" in accept(site, record);
+  const canResend = peer?.role === "Primary" && isFresh(site, record, {}) && isConnected(site, peerOf(site, record));
+  return dataTime !== undefined && !canResend;
 }
 
 /** Whether another mirrored guest ran on disks with this vmid. They may be its newest. */
