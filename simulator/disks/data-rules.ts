@@ -46,7 +46,7 @@ import { LastRuns } from "./last-runs.ts";
 import type { Pool } from "./pool.ts";
 import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { Removals } from "./removals.ts";
-import { ShownLosses } from "./shown-losses.ts";
+import { pendingFailover, ShownLosses } from "./shown-losses.ts";
 import { TrueReports } from "./true-reports.ts";
 
 /** A failed replication run delays the next one by up to this long. */
@@ -250,7 +250,9 @@ export class DataRules implements DiskObserver {
     const contentOn = (host = "") => disks.at(host).startable(guest.volumes)?.content;
     // An etcd restore can erase the mirror of a guest that ran last at the peer. A move then sends what its source has.
     const ranAtPeer = phase === undefined && !nodes.has(guest.lastNode ?? node);
-    const [has, newest] = [contentOn(node), ranAtPeer ? contentOn(status?.sourceNodeName) : guest.newest];
+    // So does a move after a failover that has not started the guest. The loss is judged at its start.
+    const movesCopy = ranAtPeer || pendingFailover(this.#world, guestName) !== undefined;
+    const [has, newest] = [contentOn(node), movesCopy ? contentOn(status?.sourceNodeName) : guest.newest];
     const shown = { node, has: numberOf(has), newest: numberOf(newest) };
     // The received disks of a live migration have the writes before they replace the copies.
     const isReceived = guest.volumes.every((id) => disks.at(node).find(id)?.incoming?.content === newest);

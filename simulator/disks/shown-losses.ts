@@ -8,7 +8,13 @@ import type { Stage } from "../stage.ts";
 import type { Health } from "./health.ts";
 import type { LateWrites } from "./last-runs.ts";
 
-export const RUN_OR_FAILOVER = /^(data\.(start|resume)|service\.recover)$/;
+const RUN_OR_FAILOVER = /^(data\.(start|resume)|service\.recover)$/;
+
+/** The failover since the guest's last run, at either site. */
+export function pendingFailover({ recorder }: Pick<Stage, "recorder">, guest: string): SimEvent | undefined {
+  const last = recorder.events.findLast(({ kind, subject }) => subject === guest && RUN_OR_FAILOVER.test(kind));
+  return last?.kind === "service.recover" ? last : undefined;
+}
 
 interface Loss {
   readonly node: string;

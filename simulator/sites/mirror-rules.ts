@@ -20,8 +20,7 @@ import type { StoreWrite } from "../api/memory-api.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import { type Content, numberOf } from "../disks/records.ts";
-import { RUN_OR_FAILOVER } from "../disks/shown-losses.ts";
-import type { SimEvent } from "../recorder.ts";
+import { pendingFailover } from "../disks/shown-losses.ts";
 import type { World } from "../world.ts";
 import { boundNode, hasControllers, openPromotions, type Sites, sharesSnapshot } from "./sites.ts";
 
@@ -187,12 +186,7 @@ export class MirrorRules {
 }
 
 /** The volumes of the run on `holder` that the promoted Guest does not declare. */
-function droppedVolumes(
-  { api, disks }: World,
-  mirror: GuestMirror,
-  { volumes, removed }: Writer,
-  holder: string,
-): string[] {
+function droppedVolumes({ api, disks }: World, mirror: GuestMirror, { volumes }: Writer, holder: string): string[] {
   const [[first], pool] = [volumes, disks.at(holder)];
   if (first === undefined) return [];
   const declared = api.peek(GUESTS, mirror.metadata)?.spec.volumes?.map(({ name }) => name);
@@ -201,17 +195,12 @@ function droppedVolumes(
   // that volume as at any restart, for example if etcd restores have erased it at both sites.
   const isInRun = (volume: string) => {
     const { snapshots = [], stamp } = pool.find({ ...first, volume }) ?? {};
-    return !removed.has(volume) || (stamp?.sequence !== 0 && snapshots.some(({ name }) => name === snapshotName));
+    const isInUse = volumes.some((id) => id.volume === volume);
+    return isInUse || (stamp?.sequence !== 0 && snapshots.some(({ name }) => name === snapshotName));
   };
   return (
     pool.find(first)?.content?.volumes?.filter((name) => declared?.includes(name) === false && isInRun(name)) ?? []
   );
-}
-
-/** The failover since the guest's last run, at either site. */
-function pendingFailover({ recorder }: Sites, guest: string): SimEvent | undefined {
-  const last = recorder.events.findLast(({ kind, subject }) => subject === guest && RUN_OR_FAILOVER.test(kind));
-  return last?.kind === "service.recover" ? last : undefined;
 }
 
 function waitsForPeer(record: GuestMirror | undefined): boolean {
