@@ -77,6 +77,8 @@ export class NodeReplication {
   readonly #reverseReplication: ReverseReplication;
   /** By guest name: until when (monotonic time) replication avoids pausing a guest that has just migrated here. */
   readonly #sparedUntil = new RecentMap<string, number>();
+  /** By node: its last known endpoint. An etcd restore can erase that of an agent that still listens. */
+  readonly #endpoints = new RecentMap<string, { readonly address?: string; readonly port?: number } | undefined>();
   readonly #receiver: ReplicationReceiver;
 
   constructor(context: ContextOf<NodeReplicationOptions>, collaborators: Collaborators<NodeReplicationOptions>) {
@@ -441,7 +443,8 @@ export class NodeReplication {
 
   async #peer(targetName: string, guest: Pick<Guest, "metadata">, way?: TransferOptions): Promise<TransferPeer> {
     const { caches } = this.#options;
-    const endpoint = caches.node(targetName)?.status?.agent?.transferEndpoint;
+    const endpoint = caches.node(targetName)?.status?.agent?.transferEndpoint ?? this.#endpoints.get(targetName);
+    this.#endpoints.set(targetName, endpoint);
     if (endpoint?.address === undefined) {
       throw new QuorateError(
         "TargetNotReady",
