@@ -385,6 +385,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "internals/volumes.md#removing-a-volume",
     applies: lacksReturnedVolume,
   },
+  "volume-erased": {
+    rules: /^data\.wrong-disks/,
+    because: "an etcd restore erased the only Guest that listed the volume; its disk is kept",
+    see: "how-to/disaster-recovery.md#etcd-was-restored",
+    applies: ({ details }) => details.areErased === true,
+  },
   "blank-volume-replaced": {
     rules: /^data\.copy-unusable/,
     because: "the former host's disk of a new volume was never written or replicated, and a first copy replaces it",

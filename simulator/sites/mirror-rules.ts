@@ -153,7 +153,8 @@ export class MirrorRules {
     const volumes = guest.volumes.filter((id) => !isUnplanned || inRun?.includes(id.volume) !== false);
     const { content } = pool.startable(volumes) ?? {};
     const dropped = droppedVolumes(cluster, before, guest, holder);
-    cluster.judge.check("data.wrong-disks", name, dropped.length > 0 && { node: holder, dropped });
+    const areErased = dropped.every((volume) => this.#isErasedVolume(cluster, name, volume));
+    cluster.judge.check("data.wrong-disks", name, dropped.length > 0 && { node: holder, dropped, areErased });
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
     const lacksBase = sharesSnapshot(sites, name) && !sharesSnapshot(sites, name, holder);
@@ -173,6 +174,16 @@ export class MirrorRules {
     if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
   }
 
+  /** Whether etcd was restored since the guest last ran at this site, and the peer's Guest does not list the volume. */
+  #isErasedVolume(cluster: World, name: string, volume: string): boolean {
+    const start = this.#sites.recorder.events.findLast(
+      ({ kind, subject, node }) => kind === "data.start" && subject === name && cluster.nodes.has(String(node)),
+    );
+    if (start === undefined || cluster.dataRules.health.restoredAt < start.t * 1000) return false;
+    const { volumes } = this.#sites.peerOf(cluster).api.peek(GUESTS, { namespace: NAMESPACE, name })?.spec ?? {};
+    return volumes?.every((each) => each.name !== volume) === true;
+  }
+
   /** Whether a failover since the guest's last run chose `content` at the former primary, and reports its loss. */
   #failedOverTo(content: Content, { name, volumes, newest }: Writer, { api, disks, recoveryBound }: World): boolean {
     const last = pendingFailover(this.#sites, name);
@@ -186,7 +197,12 @@ export class MirrorRules {
 }
 
 /** The volumes of the run on `holder` that the promoted Guest does not declare. */
-function droppedVolumes({ api, disks }: World, mirror: GuestMirror, { volumes }: Writer, holder: string): string[] {
+function droppedVolumes(
+  { api, disks }: World,
+  mirror: GuestMirror,
+  { volumes, removed }: Writer,
+  holder: string,
+): string[] {
   const [[first], pool] = [volumes, disks.at(holder)];
   if (first === undefined) return [];
   const declared = api.peek(GUESTS, mirror.metadata)?.spec.volumes?.map(({ name }) => name);
@@ -195,8 +211,7 @@ function droppedVolumes({ api, disks }: World, mirror: GuestMirror, { volumes }:
   // that volume as at any restart, for example if etcd restores have erased it at both sites.
   const isInRun = (volume: string) => {
     const { snapshots = [], stamp } = pool.find({ ...first, volume }) ?? {};
-    const isInUse = volumes.some((id) => id.volume === volume);
-    return isInUse || (stamp?.sequence !== 0 && snapshots.some(({ name }) => name === snapshotName));
+    return !removed.has(volume) || (stamp?.sequence !== 0 && snapshots.some(({ name }) => name === snapshotName));
   };
   return (
     pool.find(first)?.content?.volumes?.filter((name) => declared?.includes(name) === false && isInRun(name)) ?? []

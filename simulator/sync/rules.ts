@@ -127,11 +127,13 @@ export class SyncRules {
     const violated = () =>
       this.#judge.check("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
     const { command, lastFailover: before } = api.peek(HA_RESOURCES, key)?.status ?? {};
-    // After a lossy failover and a failed start, `newest` only means that the move to this node loses nothing more.
+    // After a lossy failover and a failed start, `newest` only means that a later start loses nothing more.
     const last = recorder.events.findLast(({ kind, subject }) => subject === name && kind === "service.recover");
-    const isRelocated = last?.dataTime !== undefined && last.target !== node && last.t * 1000 > (newest?.at ?? 0);
+    const failed = recorder.events.findLast(({ kind, subject }) => subject === name && kind === "start.fail");
+    const isLater = last !== undefined && (last.target !== node || (failed?.t ?? 0) > last.t);
+    const isRepeated = isLater && last.dataTime !== undefined && last.t * 1000 > (newest?.at ?? 0);
     const isTarget = api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node;
-    if (command?.data?.newest && isTarget && !isRelocated) violated();
+    if (command?.data?.newest && isTarget && !isRepeated) violated();
     const startedAt = time.now;
     time.after(SHOWN_WITHIN_MS, () => {
       const { lossless, startTime } = api.peek(HA_RESOURCES, key)?.status?.lastFailover ?? {};
