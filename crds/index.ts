@@ -154,7 +154,7 @@ export {
   wasNeverUsed,
   withoutSources,
 } from "./rules/guest-disks.ts";
-export { guestsBoundTo, guestsByName, guestsByVmid, jobsByGuest } from "./rules/guest-index.ts";
+export { guardedIn, guestsBoundTo, guestsByName, guestsByVmid, jobsByGuest } from "./rules/guest-index.ts";
 export { manualLock, manualLockMessage } from "./rules/guest-lock.ts";
 export { isHalted } from "./rules/halted.ts";
 export * from "./rules/ledger.ts";

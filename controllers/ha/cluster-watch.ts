@@ -88,6 +88,7 @@ export function observerInput({ cluster, nodes, resources, leases }: ClusterObje
   const isEnded = quorumOverride?.expirationTime === cluster.status?.config?.overrideRisk?.endedExpirationTime;
   const active = quorumOverride !== undefined && !isEnded && Date.parse(quorumOverride.expirationTime) > wallMs;
   return {
+    cluster,
     nodes,
     resources,
     leases,

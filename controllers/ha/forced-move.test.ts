@@ -214,7 +214,7 @@ describe("a forced Migration of a guest under HA", () => {
 
 describe("a forced Migration after other commands", () => {
   it("does not rely on a consent or a confirmation from before an etcd restore", async () => {
-    const { world, serverClock, lose, force, confirmOff, seen } = await cluster();
+    const { world, serverClock, lose, force, confirmOff } = await cluster();
     await lose();
     await confirmOff();
     // A restore shows this again, whatever n1 has done since.
@@ -222,18 +222,16 @@ describe("a forced Migration after other commands", () => {
       for (const node of ["n2", "n3"]) world.annotations.set(node, { [GUESTS_ANNOTATION]: "{}", ...more });
     };
     agentsSay({ [STORE_WENT_BACK_ANNOTATION]: "2026-01-01T00:00:05Z" });
-    await world.until(
-      "settled",
-      async () => findCondition(await world.get(CLUSTERS, "lab"), "StoreWentBack")?.status === "False",
-    );
-    agentsSay({});
+    const restore = async () => findCondition(await world.get(CLUSTERS, "lab"), "StoreWentBack");
+    await world.until("a confirmation is needed", async () => /confirm-off n1$/.test((await restore())?.message));
     assert.equal((await world.get(CLUSTER_NODES, "n1")).metadata.annotations?.[HOST_OFF_ANNOTATION], undefined);
+    await confirmOff();
+    await world.until("settled", async () => (await restore()).status === "False");
+    agentsSay({});
     // The API server's clock has not moved, so this Migration predates the restore.
     assert.equal(await force(), "StoreWentBack n1");
     await serverClock.advance(world.clock.elapsedMs());
-    assert.equal(await force("n3", 7_200), "SourceNotProvenOff n1");
-    await confirmOff();
-    assert.equal(await seen(), "Starting n3");
+    assert.equal(await force("n3", 7_200), "Starting n3");
   });
 
   it("refuses a copy that lacks a volume which came after the last run", async () => {

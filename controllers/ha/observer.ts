@@ -15,7 +15,7 @@ import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./d
 import { type LeasePosition, regressionOf } from "./lease-regression.ts";
 import { type SampleInput, samplesOf, tokenOf } from "./lease-samples.ts";
 import { leaseOf } from "./objects.ts";
-import { RunTimes } from "./run-times.ts";
+import { RunTimes, type Seen } from "./run-times.ts";
 import { vacatedIn } from "./running.ts";
 import {
   BY_HAND,
@@ -33,7 +33,7 @@ import {
 } from "./step/index.ts";
 import type { NodeObservation } from "./view.ts";
 
-export interface ObserverInput extends SampleInput {
+export interface ObserverInput extends SampleInput, Pick<Seen, "cluster"> {
   readonly quorumOverride: boolean;
   /** Nodes that may still apply `spec.quorumOverride`. They can stay quorate alone, so no watchdog resets them. */
   readonly mayRunOverride?: readonly string[];

@@ -179,9 +179,9 @@ describe("after a restore", () => {
     world.observe();
     assert.ok(world.state.storeWentBack, "it is noticed");
     world.pass(40, ["n1", "n2"]);
-    assert.ok(world.state.storeWentBack, "web may run on n3 for half a minute more: it must not be started on n1");
+    assert.match(world.state.storeWentBack.waitsFor, /n3 is not there, and is not proven off/);
     world.pass(45, ["n1", "n2"]);
-    assert.equal(world.state.storeWentBack, undefined);
+    assert.match(world.state.storeWentBack.waitsFor, /"web" may run on it without a watchdog/);
   });
 
   test("a node with unknown timings is never proven off by a timeout", () => {

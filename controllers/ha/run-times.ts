@@ -2,7 +2,7 @@
  * Tracks until when a guest may have run on a lost node. A failover loses the writes between the guest's last
  * replication and that time.
  */
-import { onceForEach } from "../../lib/memo.ts";
+import { guardedIn, predatesRestore } from "../../crds/index.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff } from "./device-proof.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { guestsIn, holderOf } from "./running.ts";
@@ -20,6 +20,7 @@ interface NodeTimes {
 }
 
 export interface Seen extends Guarding {
+  readonly cluster?: ClusterObjects["cluster"];
   readonly membership: MembershipView;
   readonly observations: FenceObservations;
   readonly confirmedOff?: ReadonlyMap<string, ConfirmedOff> | undefined;
@@ -33,14 +34,6 @@ export interface Seen extends Guarding {
 }
 
 type Guarding = Pick<ClusterObjects, "nodes" | "resources" | "leases">;
-
-/** An agent may close its watchdog once its guests are frozen. */
-const guardedIn = onceForEach(
-  (resources: Guarding["resources"]) =>
-    new Set(
-      resources.flatMap(({ metadata, status }) => (status?.guarded && status.state !== "Freeze" ? metadata.name : [])),
-    ),
-);
 
 /** Whether no trusted watchdog ends the guest on a lost node, so that it may write until the node is proven off. */
 export function mayOutliveReset(name: string, guest: string, objects: Guarding): boolean {
@@ -93,8 +86,8 @@ function recordGuests(node: string, times: NodeTimes, mayBeQuorate: boolean, see
   const { guests } = times;
   const [lease, confirmed] = [leaseOf(node, seen.leases), seen.confirmedOff?.get(node)];
   if (confirmed !== undefined && isStillOff(confirmed, lease, false)) return;
-  // A Lease that an etcd restore has brought back may not list every guest, so use the time of the whole node.
-  if (!alive.has(node) && holderOf(lease) === "agent" && (mayBeQuorate || needsDevice(node, seen)))
+  // A Lease that an etcd restore has brought back may not list every guest, and the watchdog may not be armed.
+  if (!alive.has(node) && holderOf(lease) === "agent" && predatesRestore(seen.cluster, lease?.spec?.renewTime))
     times.until = Math.max(times.until, now - seen.fenceDelay);
   for (const guest of guestsIn(lease) ?? []) {
     if (alive.has(node)) guests.set(guest, spokeAt.get(node) ?? now);

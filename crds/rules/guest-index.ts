@@ -1,6 +1,6 @@
-/** Indexes of Guests and their jobs, built once for each list of a watch cache. */
+/** Indexes of Guests, their jobs and their HAResources, built once for each list of a watch cache. */
 import { onceForEach } from "../../lib/memo.ts";
-import type { Guest, ReplicationJob } from "../types.ts";
+import type { Guest, HAResource, ReplicationJob } from "../types.ts";
 
 export const guestsByName = onceForEach(
   (guests: readonly Guest[]): ReadonlyMap<string, Guest> =>
@@ -24,3 +24,13 @@ const guestsByNode = onceForEach((guests: readonly Guest[]) => Map.groupBy(guest
 export function guestsBoundTo(node: string, guests: readonly Guest[]): readonly Guest[] {
   return guestsByNode(guests).get(node) ?? [];
 }
+
+/** The guests that a watchdog would end. An agent may close its watchdog once its guests are in `Freeze` or `Error`. */
+export const guardedIn = onceForEach(
+  (resources: readonly HAResource[]): ReadonlySet<string> =>
+    new Set(
+      resources.flatMap(({ metadata, status: { guarded, state } = {} }) =>
+        guarded && state !== "Freeze" && state !== "Error" ? metadata.name : [],
+      ),
+    ),
+);

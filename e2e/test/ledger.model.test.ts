@@ -17,6 +17,13 @@ describe("an etcd restore, model-checked", () => {
     it("runs a guest without volumes once", async () =>
       assert.match(await search(model, "-DN=2", "-DDISKLESS"), /errors: 0\n/));
 
+  if (LONG)
+    it("runs a guest once whose watchdog was closed, unless a timeout settles the restore", async () => {
+      const disarm = (...flags) => search(model, "-DN=3", "-DDISKLESS", "-DDISARM", ...flags);
+      assert.match(await disarm(), /errors: 0\n/);
+      assert.match(await disarm("-DTRUSTS_TIME"), /assertion violated/);
+    });
+
   for (const [defect, hosts] of LONG ? Object.entries(HOSTS_BY_DEFECT) : [])
     it(`is unsafe with ${defect}`, async () =>
       assert.match(await search(model, `-DN=${hosts}`, `-D${defect}`), /assertion violated/));

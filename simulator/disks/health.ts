@@ -132,7 +132,7 @@ export class Health {
   /** Whether the controllers can rely on a watchdog to end the guest, if its host is lost. */
   hasWatchdog(name: string, node: string): boolean {
     const { guarded, state } = this.#world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status ?? {};
-    const isGuarded = (this.guards.has(name) || guarded === true) && state !== "Freeze";
+    const isGuarded = (this.guards.has(name) || guarded === true) && state !== "Freeze" && state !== "Error";
     return isGuarded && !this.needsDevice(node) && !this.overridden.has(node);
   }
 

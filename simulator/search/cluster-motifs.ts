@@ -315,11 +315,21 @@ const failover: Motif = () => [
   [20, { op: "delay" }],
 ];
 
+/** The guest moves, loses its watchdog, and keeps running on a cut-off host until a user powers that off. */
+const unguardedElsewhere: Motif = ({ random }) => [
+  [0, { op: "service.move", target: "$copy", mode: "restart" }],
+  [random.between(10, 25), { op: "disarm", mode: random.pick(["freeze", "ignore"]) }],
+  [random.between(30, 40), network("$copy", false)],
+  [random.between(42, 60), { op: "store.restore" }],
+  [random.between(110, 140), power("$copy", false), { op: "node.confirm-off", node: "$copy" }],
+];
+
 /** Fault sequences: etcd is backed up, the guest changes its node, and etcd is restored to the outdated state. */
 export const RESTORES = [
   later(followed(once("store.backup"), on("$copy", move)), restore()),
   later(followed(once("store.backup"), change), restore(), restore(), restore(), once("store.restore")),
   later(followed(once("store.backup"), failover), restore("$host")),
+  followed(once("store.backup"), unguardedElsewhere),
 ];
 
 /** Backs etcd up at any moment of a history that ends at `end`, and restores it at a later one, or soon after the end. */

@@ -1,7 +1,7 @@
 /*
  * One guest, and one restore of etcd at any moment. Hosts lose power and boot at any time, and an agent is silent for
  * any time, so no timeout helps. Two hosts have a QDevice. The fence itself is in fencing.pml: here, a host that is no
- * member is off.
+ * member is off, except that with DISARM it keeps its guest once the watchdogs are closed.
  *
  * The guest never runs twice in the cluster. Unless a person has confirmed a host as off, it never starts while the
  * objects lack its last run or its mirror. With DISKLESS the guest has no runs, so no ledger claims anything.
@@ -20,7 +20,8 @@
  *   NO_CLAIMS     a start ignores the claims in the Leases
  *   STAYS_SURE    a detected restore does not renew the wait for other agents (with two hosts)
  *   IGNORES_GAP   a gap in renewals does not renew that wait (with three hosts)
- *   NO_WITNESSES  the assumption: half of the hosts have stored the last start and the mirror before the restore.
+ *   TRUSTS_TIME   a restore is settled without a confirmation that the absent hosts are off (with DISARM)
+ *   NO_WITNESSES  the assumption: half of the hosts have stored the last fact before the restore.
  *                 Of two hosts, one that stays up or outlives the other remembers a renewal since the backup
  */
 #ifndef N
@@ -31,7 +32,7 @@
 #define size(set) (((set) & 1) + ((set) >> 1 & 1) + ((set) >> 2 & 1))
 #define quorate (2 * size(up) >= N)
 
-/* Sets of hosts. A fact is the latest start, or the beginning of a mirror. */
+/* Sets of hosts. A fact is the latest start, the beginning of a mirror, or a disarm. */
 byte up = ALL, runs = 1;
 byte bound = 1, listed = 1;     /* in etcd: the binding, and the Leases that name the guest */
 byte savedBound, savedListed;
@@ -47,6 +48,8 @@ mtype = { Early, Saved, Restored };
 mtype phase = Early;
 bool lacks;                     /* the backup lacks a fact, and then the restored objects do */
 bool confirmed;
+bool closed;                    /* the watchdogs are closed */
+bool unguarded, savedUnguarded; /* in etcd: no timeout proves the guest stopped */
 
 inline fact() { if :: phase == Saved -> lacks = true; knows = 0 :: else fi }
 
@@ -76,6 +79,11 @@ inline renew() {
   k = 0
 }
 
+inline settle() {
+  flagged = flagged & up & ~me; unguarded = closed;
+  if :: runs & up -> bound = runs; fenced = false :: else fi
+}
+
 /* The agent's Lease is as it left it. */
 #define acts ((began & me) && quorate && !(flagged & me) && !(phase == Restored && (counted & me)))
 #define witnesses (heard[_pid] & ~flagged | me)
@@ -90,6 +98,13 @@ inline renew() {
 #else
 #define claimed (phase == Restored && lacks && (claims | knows & me))
 #endif
+/* A person confirms only hosts that are off. */
+#define areOff (!(runs & ~up))
+#ifdef TRUSTS_TIME
+#define accounted true
+#else
+#define accounted areOff
+#endif
 /* An agent that has not renewed since the restore reports nothing to the controllers. */
 #define reporters (phase == Restored -> up & ~counted & ~flagged : up)
 
@@ -102,13 +117,17 @@ end:
   /* With three hosts, those that are not absent are a majority. */
   :: d_step { N == 2 && acts && (sure & me) -> absent[_pid] = ALL & ~up; store() }
   :: d_step { up & me ->
-       up = up & ~me; runs = runs & ~me; sure = sure & ~me; heard[_pid] = 0; counted = counted & ~me | stored & me;
+       up = up & ~me; runs = (closed -> runs : runs & ~me); sure = sure & ~me; heard[_pid] = 0; counted = counted & ~me | stored & me;
        began = began & ~me; met = met & ~me; savedMet = savedMet & ~me }
   :: d_step { !(up & me) -> up = up | me }
+#ifdef DISARM
+  :: d_step { acts && !closed -> closed = true; unguarded = true; renew(); fact() }
+  :: d_step { runs & ~up & me -> runs = runs & ~me }
+#endif
   :: d_step { acts && !(sure & me) && verified -> sure = sure | me; heard[_pid] = 0;
        /* An agent stores a member long before that member has seen it renew. */
        if :: N == 2 && up == ALL -> absent[0] = 0; absent[1] = 0 :: else fi }
-  :: d_step { acts && !(sure & me) && !(awaited & up) -> confirmed = true; sure = sure | me; heard[_pid] = 0 }
+  :: d_step { acts && !(sure & me) && !(awaited & up) && areOff -> confirmed = true; sure = sure | me; heard[_pid] = 0 }
   :: d_step { acts && (sure & me) && bound == me && !(runs & me) && !(listed & ~me) && !claimed ->
        assert(!runs);
 #ifndef DISKLESS
@@ -119,11 +138,12 @@ end:
   /* A move. */
   :: d_step { acts && bound == me -> runs = runs & ~me; renew(); bound = 1 << (_pid + 1) % N }
   /* A fence needs reports. The failover to this host needs only its record, which a restore can bring back. */
-  :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !(flagged & up) -> listed = listed & ~bound; fenced = true }
+  :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !flagged && !(unguarded && (runs & bound)) ->
+       listed = listed & ~bound; fenced = true }
   :: d_step { acts && fenced && !(flagged & up) -> fenced = false; bound = me }
   /* The restore is settled once all members have reported. The binding follows the process. */
-  :: d_step { (flagged & up & me) && quorate && !(up & ~heard[_pid]) ->
-       flagged = flagged & ~me; heard[_pid] = 0; if :: runs -> bound = runs; fenced = false :: else fi }
+  :: d_step { (flagged & up & me) && quorate && !(up & ~heard[_pid]) && accounted -> heard[_pid] = 0; settle() }
+  :: d_step { acts && flagged && !(flagged & up) && accounted -> settle() }
   od
 }
 
@@ -131,13 +151,15 @@ end:
 
 active proctype etcd() {
   byte k;
-  d_step { phase = Saved; savedBound = bound; savedListed = listed; savedMet = met; savedFenced = fenced };
+  d_step { phase = Saved; savedBound = bound; savedListed = listed; savedMet = met; savedFenced = fenced;
+    savedUnguarded = unguarded };
 end:
   d_step {
 #ifndef NO_WITNESSES
     !lacks || 2 * size(knows) >= N && (N > 2 || !((began | savedMet) & ~counted | alone & ~stored)) ->
 #endif
     phase = Restored; bound = savedBound; listed = savedListed; met = savedMet; fenced = savedFenced; savedFenced = false;
+    unguarded = savedUnguarded; savedUnguarded = false;
 #ifndef IGNORES_GAP
     /* A gap ends the verification, and renewals that were seen before it do not count. */
     for (k : 0 .. N - 1) {

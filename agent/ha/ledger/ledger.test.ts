@@ -29,7 +29,7 @@ async function boot(files, ...revisions) {
     namespace: "lab",
     clock: new ManualClock(),
     log: { error: () => {} },
-    caches: { guests: () => guests, cluster: () => undefined },
+    caches: { guests: () => guests, resources: () => files.resources ?? [], cluster: () => undefined },
     host: {
       readFile: async (path) => files[path],
       writeFileAtomic: async (path, text) => {
@@ -150,6 +150,21 @@ describe("the ledger", () => {
     };
     const backup = await observe("with the Promotion");
     await observe("without it");
+    assert.equal((await boot(files)).observeLease(backup), true);
+  });
+
+  it("detects, after a reboot, a restore that erases a disarm", async () => {
+    const files = {};
+    const ledger = await boot(files, guest());
+    const observe = async (guarded) => {
+      files.resources = [{ metadata: { name: "web1" }, status: { state: "Started", guarded } }];
+      await ledger.save();
+      const [, lease] = [renew(ledger), renew(ledger)];
+      await ledger.save();
+      return lease;
+    };
+    const backup = await observe(true);
+    await observe(false);
     assert.equal((await boot(files)).observeLease(backup), true);
   });
 

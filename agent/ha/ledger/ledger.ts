@@ -4,6 +4,7 @@ import {
   findCondition,
   type Guest,
   type GuestMirror,
+  guardedIn,
   isBehindLedger,
   LEDGER_ANNOTATION,
   type LedgerEntry,
@@ -25,7 +26,7 @@ import { erasedPromotions, published, withMirror, withRun, withSuccessor } from 
 import { readLedger, type StoredLedger, writeLedger } from "./file.ts";
 
 interface LedgerOptions extends Pick<NodeContext, "namespace" | "host" | "clock" | "log"> {
-  readonly caches: Pick<NodeCaches, "cluster" | "guests">;
+  readonly caches: Pick<NodeCaches, "cluster" | "guests" | "resources">;
 }
 
 type Verification = Pick<StoredLedger, "verifiedBootId" | "absent">;
@@ -52,6 +53,7 @@ export class Ledger {
   #guests = new Map<string, Guest>();
   #list: readonly Guest[] | undefined;
   readonly #mirrors = new Map<string, GuestMirror>();
+  #guarded: ReadonlySet<string> = new Set();
   #published: LedgerEntry[] | undefined;
   #isChanged = false;
   /**
@@ -83,6 +85,7 @@ export class Ledger {
   readonly save = sharedCall(async (): Promise<void> => {
     const { host, namespace, clock } = this.#options;
     this.#enterGuests();
+    this.#enterGuards();
     const { renewals } = this.#header;
     const hasCount = this.#saved.renewals < this.#countToStore && renewals >= this.#countToStore;
     const isOld = renewals > this.#saved.renewals && clock.elapsedMs() - this.#saved.at >= IDLE_MS;
@@ -234,6 +237,13 @@ export class Ledger {
         this.#enter(withSuccessor(withRun(this.#entries.get(each) ?? { uid: each }, guest), guest));
       for (const entry of this.#entriesOf(guest)) this.#enter(withMirror(entry, guest));
     }
+  }
+
+  /** An undetected etcd restore would let a timeout move a guest whose watchdog has been closed since the backup. */
+  #enterGuards(): void {
+    const guarded = guardedIn(this.#options.caches.resources());
+    if (guarded !== this.#guarded && [...this.#guarded].some((name) => !guarded.has(name))) this.recordChange();
+    this.#guarded = guarded;
   }
 
   #enter(entry: LedgerEntry): void {

@@ -84,7 +84,8 @@ describe("after an etcd restore", () => {
     const nodes = (more: Partial<NodeView>) => spoken(2000, { n3: { ...away, ...more } });
     const released = { lease: "none", fence: { proven: true, reasons: ["given back"] } } as const;
     assert.match(waitsFor({ nodes: nodes(released) }, 1000 + M - 1) ?? "", /n3 is not there, and is not proven off/);
-    assert.equal(waitsFor({ nodes: nodes(released) }, 1000 + M), undefined);
+    const guests = { web: guest("n1", { runsOn: ["n1"] }) };
+    assert.equal(waitsFor({ guests, nodes: nodes(released) }, 1000 + M), undefined);
     assert.match(waitsFor({ nodes: nodes({}) }, 1000 + 5 * M) ?? "", /reports do not prove it off yet/);
     const { fenceTime: _unknown, ...unknown } = node({ ...away, ...released });
     const unsafe = view({ ...sign, nodes: { ...spoken(2000), n3: unknown } });
@@ -96,11 +97,10 @@ describe("after an etcd restore", () => {
     assert.equal(blind.state.storeWentBack?.since, 50_000, "nobody says who is away");
   });
 
-  test("a guest without HA may be on any absent node, except on one that never joined", () => {
-    const guests = { web: guest("n1", { withoutHa: "Always" }) };
+  test("a guest that runs nowhere may be on any absent node, except on one that never joined", () => {
     const away = { member: false, agentAlive: false, lease: "none" } as const;
     const reason = (more: Partial<NodeView>) =>
-      waitsFor({ guests, nodes: spoken(2000, { n3: { ...away, ...more } }) }, 1000 + M);
+      waitsFor({ nodes: spoken(2000, { n3: { ...away, ...more } }) }, 1000 + M);
     assert.match(reason({}) ?? "", /confirm-off n3$/);
     assert.match(reason({ joined: "Unknown" }) ?? "", /delete its ClusterNode, as .*#a-dead-node/);
     assert.equal(reason({ joined: "Never" }), undefined);

@@ -96,24 +96,16 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   if (node.lease === "agent" && !node.fence.proven)
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet. If this lasts, make sure that it is off and ${confirmation}`;
   if (node.joined === "Never") return undefined;
-  const guest = unaccountedWithoutHa(world);
-  return (
-    guest &&
-    `node ${name} is not there, and "${guest}", which no watchdog guards, may have moved to it after the backup. ${remedy}`
-  );
+  // The restore may have erased both a move to this node and whatever closed its watchdog, such as a disarm.
+  const guest = unaccountedGuest(world);
+  return guest && `node ${name} is not there, and "${guest}" may run on it without a watchdog. ${remedy}`;
 }
 
-/**
- * Finds a non-HA guest that may have moved to a currently absent node since the etcd backup: its recorded node is
- * online, but no agent reports the guest as running. Starting it could make it run twice.
- */
-function unaccountedWithoutHa({ view }: World): string | undefined {
+/** A guest that no agent reports as running. */
+function unaccountedGuest({ view }: World): string | undefined {
   return Object.keys(view.guests)
     .sort()
-    .find((id) => {
-      const { withoutHa, runsOn, owner = "" } = named(view.guests, id) ?? {};
-      return withoutHa !== undefined && runsOn === undefined && named(view.nodes, owner)?.member === true;
-    });
+    .find((id) => named(view.guests, id)?.runsOn === undefined);
 }
 
 function settle(world: World): readonly AnyChange[] {
