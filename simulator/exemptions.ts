@@ -388,7 +388,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "volume-erased": {
     rules: /^data\.wrong-disks/,
     because: "an etcd restore erased the only Guest that listed the volume; its disk is kept",
-    see: "how-to/disaster-recovery.md#etcd-was-restored",
+    see: "reference/recovery.md#after-an-etcd-restore",
     applies: ({ details }) => details.areErased === true,
   },
   "blank-volume-replaced": {

@@ -315,7 +315,6 @@ export class ClusterCrm {
       quorate: observer.membership(leasesAt).quorate,
       storeWentBack: observer.returns,
       strangers: [...observer.configuredNodes(leasesAt)].filter((name) => !declared.has(name)),
-      overriddenAt: observer.overriddenAt,
       sameRound,
       observations: observer.observations(this.#observed(objects, now.wallMs), leasesAt),
       requests,

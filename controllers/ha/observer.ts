@@ -68,7 +68,6 @@ export class LeaseObserver {
   readonly #lastAlive = new Map<string, Milliseconds>();
   /** Node -> since when it is known to have rebooted and rejoined corosync without its agent starting. */
   #vacantSince = new Map<string, Milliseconds>();
-  #overriddenAt: Milliseconds | undefined;
   /** Node -> the last time that it may have run with `spec.quorumOverride`. Its fencing delay counts only from then. */
   readonly #overriddenUntil = new Map<string, Milliseconds>();
   #verdict = "";
@@ -96,7 +95,6 @@ export class LeaseObserver {
   /** Records the cached Leases. Call it often: a long gap between calls restarts the wait before fencing a node. */
   observe(input: ObserverInput, now: Milliseconds): void {
     const parameters = this.#parameters;
-    if (input.quorumOverride) this.#overriddenAt = now;
     for (const node of input.mayRunOverride ?? []) this.#overriddenUntil.set(node, now);
     if (parameters === undefined) return;
     const { nodes, samples } = samplesOf(input);
@@ -191,11 +189,6 @@ export class LeaseObserver {
         return isClosing(now - since, fenceDelay) || isClosing(silentFor, silence?.delay);
       }),
     );
-  }
-
-  /** When `spec.quorumOverride` was last seen to be active; undefined if never. */
-  get overriddenAt(): Milliseconds | undefined {
-    return this.#overriddenAt;
   }
 
   membership(now: Milliseconds): MembershipView {

@@ -59,7 +59,6 @@ class Restored {
   readonly leases = new Map<string, Held>();
   owner: string;
   now = 0;
-  quorumOverride = false;
   state: CrmState;
   last: CrmStepResult | undefined;
 
@@ -113,9 +112,8 @@ class Restored {
       { state: "Started" },
       { state: this.state.guests.web?.state, node: this.owner },
     );
-    const { quorumOverride } = this;
     const resources = [resource as HAResource];
-    const input = { nodes, resources, leases, quorumOverride, votes: votesInForce(cluster, nodes) };
+    const input = { nodes, resources, leases, quorumOverride: false, votes: votesInForce(cluster, nodes) };
     this.observer.observe(input, this.now);
     const objects = { cluster, nodes, leases, groups: [], rules: [], jobs: [], inventories: [], migrations: [] };
     const view = crmView({
@@ -124,7 +122,6 @@ class Restored {
       quorate: this.observer.membership(this.now).quorate,
       storeWentBack: this.observer.returns,
       strangers: [],
-      overriddenAt: this.observer.overriddenAt,
       sameRound: false,
       observations: this.observer.observations(input, this.now),
       requests: [],
@@ -167,33 +164,16 @@ function leaseOf(name: string, { holder, beat, guests, members, wentBack }: Held
 }
 
 describe("after a restore", () => {
-  // n3 runs web, and its device can not be set below a minute. In the backup n3 was off in order and web was on n1. n3
-  // is cut off as the store goes back; its host resets 70 s later.
-  test("an unreachable node whose host survives longer than the others is waited for as long as it lives", () => {
+  // In the backup n3 was off in order and web was on n1. n3 runs web, and is cut off as etcd is restored.
+  test("an unreachable node is never proven off by a timeout", () => {
     const world = new Restored({}, "n1");
-    world.observer.setTimings(COMMON, new Map([["n3", { ...COMMON, fenceDelay: 72_000 }]]));
-    world.pass(5, ["n1", "n2", "n3"]);
-    world.leases.set("n3", { holder: "", beat: 10, guests: [], members: [] });
-    world.renew("n1", { beat: 10 });
-    world.renew("n2", { beat: 11 });
-    world.observe();
-    assert.ok(world.state.storeWentBack, "it is noticed");
-    world.pass(40, ["n1", "n2"]);
-    assert.match(world.state.storeWentBack.waitsFor, /n3 is not there, and is not proven off/);
-    world.pass(45, ["n1", "n2"]);
-    assert.match(world.state.storeWentBack.waitsFor, /"web" may run on it without a watchdog/);
-  });
-
-  test("a node with unknown timings is never proven off by a timeout", () => {
-    const world = new Restored({}, "n1");
-    world.observer.setTimings(COMMON, new Map([["n3", undefined]]));
     world.pass(5, ["n1", "n2", "n3"]);
     world.leases.set("n3", { holder: "", beat: 10, guests: [], members: [] });
     world.renew("n1", { beat: 10 });
     world.renew("n2", { beat: 11 });
     world.observe();
     world.pass(100, ["n1", "n2"]);
-    assert.ok(world.state.storeWentBack);
+    assert.match(world.state.storeWentBack.waitsFor, /confirm-off n3$/);
   });
 
   // web runs on n2. The first backup is compared, and n3's agent is waited for; then an older one is put back, in which
@@ -272,17 +252,5 @@ describe("after a restore", () => {
     const taken: string[] = [];
     for (let i = 0; i < 60; i += 1) taken.push(...world.pass(1, ["n1", "n2"]).taken);
     assert.deepEqual(taken, []);
-  });
-
-  test("time under a quorum override proves nothing for a node that is unreachable", () => {
-    const world = new Restored({}, "n1");
-    world.pass(5, ["n1", "n2", "n3"]);
-    world.quorumOverride = true;
-    world.leases.set("n3", { holder: "", beat: 10, guests: [], members: [] });
-    world.renew("n1", { beat: 10 });
-    world.renew("n2", { beat: 11 });
-    world.observe();
-    world.pass(60, ["n1", "n2"]);
-    assert.ok(world.state.storeWentBack, "n3 may be quorate by the override, and run web");
   });
 });

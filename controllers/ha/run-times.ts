@@ -2,10 +2,10 @@
  * Tracks until when a guest may have run on a lost node. A failover loses the writes between the guest's last
  * replication and that time.
  */
-import { guardedIn, predatesRestore } from "../../crds/index.ts";
+import { findCondition, guardedIn, STORE_WENT_BACK } from "../../crds/index.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff } from "./device-proof.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
-import { guestsIn, holderOf } from "./running.ts";
+import { guestsIn } from "./running.ts";
 import type { FenceObservations, MembershipView, Milliseconds } from "./step/index.ts";
 
 interface NodeTimes {
@@ -86,8 +86,8 @@ function recordGuests(node: string, times: NodeTimes, mayBeQuorate: boolean, see
   const { guests } = times;
   const [lease, confirmed] = [leaseOf(node, seen.leases), seen.confirmedOff?.get(node)];
   if (confirmed !== undefined && isStillOff(confirmed, lease, false)) return;
-  // A Lease that an etcd restore has brought back may not list every guest, and the watchdog may not be armed.
-  if (!alive.has(node) && holderOf(lease) === "agent" && predatesRestore(seen.cluster, lease?.spec?.renewTime))
+  // After an etcd restore, any guest may run on an absent node without a watchdog, even if its Lease is released.
+  if (!alive.has(node) && findCondition(seen.cluster, STORE_WENT_BACK)?.status === "True")
     times.until = Math.max(times.until, now - seen.fenceDelay);
   for (const guest of guestsIn(lease) ?? []) {
     if (alive.has(node)) guests.set(guest, spokeAt.get(node) ?? now);

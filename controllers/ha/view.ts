@@ -75,7 +75,6 @@ export interface ViewInput extends Pick<DataPlaces, "ranUntil" | "reportedUntil"
   /** Messages that describe the evidence of an etcd restore, if there is any. */
   readonly storeWentBack?: readonly string[];
   readonly strangers?: readonly string[];
-  readonly overriddenAt?: Milliseconds | undefined;
 }
 
 const MODES: ReadonlySet<string> = new Set<AgentMode>([
@@ -104,7 +103,6 @@ export function crmView(input: ViewInput): CrmView {
     sameRound: input.sameRound,
     ...(input.storeWentBack === undefined ? {} : { storeWentBack: input.storeWentBack }),
     ...(input.strangers === undefined ? {} : { strangers: input.strangers }),
-    ...(input.overriddenAt === undefined ? {} : { overriddenAt: input.overriddenAt }),
     nodes: Object.fromEntries(nodes),
     guests: guestViews(input, running, moves),
     withoutGuest: new Map(withoutGuest(objects).map((name) => [name, running.get(name) ?? moves.handedTo(name)])),

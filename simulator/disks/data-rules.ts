@@ -76,6 +76,8 @@ export class DataRules implements DiskObserver {
   readonly #judge: Judge;
   readonly losses: ShownLosses;
   readonly health: Health;
+  /** The Guests as the last etcd restore brought them back. */
+  restoredGuests: readonly Guest[] = [];
   readonly #reports: TrueReports;
   readonly #copies: UsableCopies | undefined;
   readonly #sync: SyncRules;
@@ -262,7 +264,8 @@ export class DataRules implements DiskObserver {
   /** Call it after an etcd restore. It changes the volumes in each spec as an edit would. */
   storeRestored(): void {
     const { api, disks, guests, nodes } = this.#world;
-    for (const { metadata, spec } of api.all(GUESTS)) {
+    this.restoredGuests = api.all(GUESTS);
+    for (const { metadata, spec } of this.restoredGuests) {
       const guest = disks.writers.get(metadata.name);
       // A restore that erases the mirror makes the peer seem to be the primary.
       const runsHere = guests.nodesOf(metadata.name).some((node) => nodes.has(node));

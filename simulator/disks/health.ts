@@ -158,7 +158,7 @@ export class Health {
   #noteWitnesses(): void {
     const joined = this.#joined;
     const online = joined.filter((node) => this.isOnline(node, REPORTED_MS));
-    const absent = joined.filter((node) => this.#isWell(`off ${node}`, REPORTED_MS));
+    const absent = joined.filter((node) => this.isOff(node, REPORTED_MS));
     for (const known of this.#witnessed.values()) known.absent = known.absent.filter((node) => absent.includes(node));
     for (const node of online) {
       const { boots } = this.#world.host(node);
@@ -226,6 +226,10 @@ export class Health {
   /** Whether the node's agent has been down, or cut off from the API server, throughout the last `ms`. */
   lacksAgent(node: string, ms: number): boolean {
     return this.#isWell(`silent ${node}`, ms);
+  }
+
+  isOff(node: string, ms: number): boolean {
+    return this.#isWell(`off ${node}`, ms);
   }
 
   hasQuorum(node: string, ms: number): boolean {

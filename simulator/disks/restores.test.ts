@@ -82,7 +82,6 @@ describe("a guest that has moved since the backup of etcd", () => {
       92: restore,
       94: power(true, "node3"),
       96: power(true, "node1"),
-      125: { op: "node.confirm-off", node: "node2" },
     };
     const guest = { jobs: { node2: { interval: 5 }, node3: { interval: 10 } } };
     const { starts, resource } = await play({ guest, steps, until: 160 });

@@ -174,14 +174,16 @@ export class MirrorRules {
     if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
   }
 
-  /** Whether etcd was restored since the guest last ran at this site, and the peer's Guest does not list the volume. */
+  /** Whether an etcd restore since the guest's last start here left the volume in the Guest of neither site. */
   #isErasedVolume(cluster: World, name: string, volume: string): boolean {
     const start = this.#sites.recorder.events.findLast(
       ({ kind, subject, node }) => kind === "data.start" && subject === name && cluster.nodes.has(String(node)),
     );
-    if (start === undefined || cluster.dataRules.health.restoredAt < start.t * 1000) return false;
-    const { volumes } = this.#sites.peerOf(cluster).api.peek(GUESTS, { namespace: NAMESPACE, name })?.spec ?? {};
-    return volumes?.every((each) => each.name !== volume) === true;
+    const { health, restoredGuests } = cluster.dataRules;
+    const atPeer = this.#sites.peerOf(cluster).api.peek(GUESTS, { namespace: NAMESPACE, name });
+    if (start === undefined || health.restoredAt < start.t * 1000 || atPeer === undefined) return false;
+    const guests = [atPeer, ...restoredGuests.filter(({ metadata }) => metadata.name === name)];
+    return !guests.some(({ spec }) => spec.volumes?.some((each) => each.name === volume));
   }
 
   /** Whether a failover since the guest's last run chose `content` at the former primary, and reports its loss. */

@@ -79,31 +79,20 @@ describe("after an etcd restore", () => {
     }
   });
 
-  test("it waits until an absent node is proven off, whatever its restored Lease shows", () => {
-    const away = { member: false, agentAlive: false, spokeAt: 0 };
-    const nodes = (more: Partial<NodeView>) => spoken(2000, { n3: { ...away, ...more } });
-    const released = { lease: "none", fence: { proven: true, reasons: ["given back"] } } as const;
-    assert.match(waitsFor({ nodes: nodes(released) }, 1000 + M - 1) ?? "", /n3 is not there, and is not proven off/);
+  test("it waits until an absent node is confirmed off, whatever its restored Lease shows", () => {
     const guests = { web: guest("n1", { runsOn: ["n1"] }) };
-    assert.equal(waitsFor({ guests, nodes: nodes(released) }, 1000 + M), undefined);
-    assert.match(waitsFor({ nodes: nodes({}) }, 1000 + 5 * M) ?? "", /reports do not prove it off yet/);
-    const { fenceTime: _unknown, ...unknown } = node({ ...away, ...released });
-    const unsafe = view({ ...sign, nodes: { ...spoken(2000), n3: unknown } });
-    assert.match(
-      step(waiting(record("Started", "n1")), unsafe, 1e6).state.storeWentBack?.waitsFor ?? "",
-      /n3 is not there/,
-    );
+    const reason = (more: Partial<NodeView>, now = 1000 + 5 * M) =>
+      waitsFor({ guests, nodes: spoken(2000, { n3: { member: false, agentAlive: false, ...more } }) }, now);
+    for (const lease of ["agent", "none", "crm"] as const) {
+      assert.match(reason({ lease, fence: { proven: true, reasons: [] } }), /confirm-off n3$/);
+      assert.equal(reason({ lease, fence: { proven: true, confirmedOff: true, reasons: [] } }), undefined);
+    }
+    assert.match(reason({ joined: "Unknown" }), /delete its ClusterNode, as .*#a-dead-node/);
+    assert.match(reason({ joined: "Never", fenceTime: undefined }), /delete its ClusterNode/);
+    assert.match(reason({ joined: "Never" }, 1000 + M - 1), /may have joined since/);
+    assert.equal(reason({ joined: "Never" }, 1000 + M), undefined);
     const blind = step(waiting(record("Started", "n1")), view({ ...sign, quorate: false }), 50_000);
     assert.equal(blind.state.storeWentBack?.since, 50_000, "nobody says who is away");
-  });
-
-  test("a guest that runs nowhere may be on any absent node, except on one that never joined", () => {
-    const away = { member: false, agentAlive: false, lease: "none" } as const;
-    const reason = (more: Partial<NodeView>) =>
-      waitsFor({ nodes: spoken(2000, { n3: { ...away, ...more } }) }, 1000 + M);
-    assert.match(reason({}) ?? "", /confirm-off n3$/);
-    assert.match(reason({ joined: "Unknown" }) ?? "", /delete its ClusterNode, as .*#a-dead-node/);
-    assert.equal(reason({ joined: "Never" }), undefined);
   });
 
   test("a restored Lease held by the CRM is released, so that the member can report", () => {

@@ -1,6 +1,6 @@
 /**
  * Handles an etcd restore, after which the recorded guest locations may be stale. Nothing is started, moved or
- * recovered until every node has reported its guests or is proven off. The records are then corrected to match.
+ * recovered until every node has reported its guests or is confirmed off. The records are then corrected to match.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
@@ -70,7 +70,7 @@ function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
   return hasIdleDisks && world.now - since < REPORT_GRACE ? "the nodes are reporting their disks again" : undefined;
 }
 
-/** Why HA still waits for this node after an etcd restore. Undefined once it has listed its guests or is proven off. */
+/** Why HA still waits for this node after an etcd restore. Undefined once it has listed its guests or is confirmed off. */
 function waitedForOf(name: string, since: Milliseconds, world: World): string | undefined {
   const node = named(world.view.nodes, name);
   if (node === undefined) return undefined;
@@ -82,30 +82,14 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
       : undefined;
   }
   if (node.fence.confirmedOff === true) return undefined;
-  // Count the wait for the absent host's watchdog reset from the etcd restore, or from a later quorum override.
-  const { overriddenAt = since } = world.view;
-  const away = world.now - Math.max(since, overriddenAt, world.nodes.get(name)?.lastOnline ?? since);
-  const { fenceTime } = node;
-  const confirmation = `confirm that: kubectl quorate confirm-off ${name}`;
-  const removal = "delete its ClusterNode, as docs/how-to/cluster.md#a-dead-node describes";
-  // Suggest `kubectl quorate confirm-off` only if the node has a Lease, because that command needs one.
-  const remedy = `Bring the node back, or make sure that it is off and ${node.joined ? removal : confirmation}`;
-  if (fenceTime === undefined)
-    return `node ${name} is not there, and is not proven off by any timeout: guests may run on it. ${remedy}`;
-  if (away < fenceTime) return `node ${name} is not there, and is not proven off: guests may run on it`;
-  if (node.lease === "agent" && !node.fence.proven)
-    return `node ${name} is not there, and its Lease and the reports do not prove it off yet. If this lasts, make sure that it is off and ${confirmation}`;
-  if (node.joined === "Never") return undefined;
-  // The restore may have erased both a move to this node and whatever closed its watchdog, such as a disarm.
-  const guest = unaccountedGuest(world);
-  return guest && `node ${name} is not there, and "${guest}" may run on it without a watchdog. ${remedy}`;
-}
-
-/** A guest that no agent reports as running. */
-function unaccountedGuest({ view }: World): string | undefined {
-  return Object.keys(view.guests)
-    .sort()
-    .find((id) => named(view.guests, id)?.runsOn === undefined);
+  // The members' reports may yet show that the node joined after the backup.
+  if (node.joined === "Never" && node.fenceTime !== undefined)
+    return world.now - since < node.fenceTime ? `node ${name} is not there, and may have joined since` : undefined;
+  // No timeout helps: the restore may have erased a disarm, a move or a whole Guest. `confirm-off` needs a Lease.
+  const remedy = node.joined
+    ? "delete its ClusterNode, as docs/how-to/cluster.md#a-dead-node describes"
+    : `confirm that: kubectl quorate confirm-off ${name}`;
+  return `node ${name} is not there, and guests may run on it without a watchdog. Bring the node back, or make sure that it is off and ${remedy}`;
 }
 
 function settle(world: World): readonly AnyChange[] {

@@ -416,8 +416,6 @@ export interface CrmView {
   readonly storeWentBack?: readonly string[];
   /** Nodes that have no ClusterNode, but are in the corosync configuration of a member. */
   readonly strangers?: readonly string[];
-  /** When the CRM last saw `spec.quorumOverride` active, which lets a cut-off node keep quorum and run guests. */
-  readonly overriddenAt?: Milliseconds;
   readonly nodes: Readonly<Record<string, NodeView>>;
   readonly guests: Readonly<Record<string, GuestView>>;
   /** HAResources whose Guest is deleted or unbound, each with the nodes that still run the guest. */
