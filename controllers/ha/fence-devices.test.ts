@@ -6,8 +6,11 @@ import {
   CLUSTERS,
   FENCE_ANNOTATION,
   type FenceOutcome,
+  findCondition,
   formatFenceRequest,
   type NodeFencing,
+  STORE_WENT_BACK,
+  STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
 import { MemoryLab, namespace } from "./testing/memory-lab.ts";
 
@@ -146,6 +149,19 @@ describe("a manually fenced host", () => {
     await lab.pass(2);
     assert.equal(await startedOn(lab), "n2");
     assert.equal((await statusOf(lab))?.fence?.lastFence?.by, "ipmi");
+  });
+
+  it("ends the wait for it after an etcd restore", async () => {
+    const lab = await labWith({ mode: "Watchdog" });
+    const restore = async () => findCondition(await lab.api.get(CLUSTERS, { namespace, name: "lab" }), STORE_WENT_BACK);
+    lab.members = cut;
+    lab.says = { [STORE_WENT_BACK_ANNOTATION]: "2026-01-01T00:00:05Z" };
+    await lab.pass(40);
+    assert.match((await restore()).message, /confirm-off n1/);
+    await request(lab);
+    await answers(lab, "Off");
+    await lab.pass(2);
+    assert.equal((await restore()).reason, "Settled");
   });
 
   it("is left alone after another boot, and when an earlier leader has done it", async () => {

@@ -7,7 +7,9 @@ import {
   type FenceAnswer,
   type FenceOrder,
   type FenceRequest,
+  findCondition,
   MANAGERS,
+  STORE_WENT_BACK,
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, leaseTerm, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
@@ -78,6 +80,7 @@ export class FenceOrders {
     const lost = nodesOf("fenceHardware");
     const taken = nodesOf("takeLease");
     const requests = fenceRequests(objects, wallMs);
+    const isRestored = findCondition(objects.cluster, STORE_WENT_BACK)?.status === "True";
     const events: HaEvent[] = [];
     const writes = objects.nodes.flatMap((node) => {
       const { name } = node.metadata;
@@ -87,7 +90,9 @@ export class FenceOrders {
       if (before === undefined && !isAsked && !isSettled) return [];
       // A completed power-off order proves the node off. Keep it until the cache shows that the CRM holds its Lease.
       const kept = taken.has(name) ? before?.order : undefined;
-      const order = isAsked ? this.#orderFor(node, objects, view, now, !lost.has(name)) : kept;
+      // The CRM fences nothing after an etcd restore, so a user's request must be able to prove a lost host off.
+      const isLost = lost.has(name) || (isRestored && named(view.nodes, name)?.hardwareFencing === true);
+      const order = isAsked ? this.#orderFor(node, objects, view, now, !isLost) : kept;
       if (order === undefined) this.#given.delete(name);
       events.push(...orderEvents(name, before, this.#given.get(name), objects.nodes, request));
       return isDeepStrictEqual(node.status?.fence?.order, order) ? [] : [orderWrite(node, order)];
@@ -97,7 +102,7 @@ export class FenceOrders {
 
   /**
    * Builds the order for another node's agent to power `node` off.
-   * @param isThere true if only a user, not the CRM, wants the host off. Such an order is no proof for a failover.
+   * @param isThere true if a user wants a host off that is not lost. Such an order is no proof for a failover.
    */
   #orderFor(
     node: ClusterNode,
