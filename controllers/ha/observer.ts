@@ -74,8 +74,8 @@ export class LeaseObserver {
   readonly #positions = new Map<string, LeasePosition>();
   /** Node -> a description of the last regression of its Lease, which indicates an etcd restore. */
   readonly #wentDown = new Map<string, string>();
-  /** The etcd restores that live agents report. */
-  #reportedReturns: readonly string[] = [];
+  /** By node: the etcd restore that its live agent reports. */
+  #reportedReturns: ReadonlyMap<string, string> = new Map();
   /** Node -> when the uptime in its Lease last changed. */
   readonly #beatAt = new Map<string, Milliseconds>();
 
@@ -138,7 +138,7 @@ export class LeaseObserver {
 
   /** The evidence of etcd restores, as messages. Each restore yields different text, so a message also serves as id. */
   get returns(): readonly string[] {
-    return [...this.#wentDown.values(), ...this.#reportedReturns];
+    return [...this.#wentDown.values(), ...[...this.#reportedReturns.values()].sort()];
   }
 
   /** Discards the evidence of an etcd restore, once the leader has corrected the guests' locations. */
@@ -148,7 +148,7 @@ export class LeaseObserver {
 
   /** Detects an etcd restore: a Lease regresses, or an agent reports that its Lease is older than its last write. */
   #detectRestore(leases: readonly Lease[], spokeAt: ReadonlyMap<string, Milliseconds>, now: Milliseconds): void {
-    const reported: string[] = [];
+    const reported = new Map<string, string>();
     for (const lease of leases) {
       const node = nodeOfLease(lease.metadata.name);
       if (node === undefined) continue;
@@ -160,9 +160,9 @@ export class LeaseObserver {
       const isRecent =
         beat === undefined || now - (this.#beatAt.get(node) ?? Number.NEGATIVE_INFINITY) <= REPORT_MAX_AGE_MS;
       if (since !== undefined && isRecent && spokeAt.has(node))
-        reported.push(`the agent of ${node} reports this since ${since.slice(0, 40)}`);
+        reported.set(node, `the agent of ${node} reports this since ${since.slice(0, 40)}`);
     }
-    this.#reportedReturns = reported.sort();
+    this.#reportedReturns = reported;
   }
 
   #advance(node: string, position: LeasePosition, now: Milliseconds): void {
@@ -239,6 +239,7 @@ export class LeaseObserver {
           member: isMember,
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
           agentAlive: alive.has(name),
+          ...(this.#reportedReturns.has(name) && { reportsRestore: true }),
           fence,
           ...(abandoned && { abandoned }),
           ...(fenceTime === undefined ? {} : { fenceTime }),

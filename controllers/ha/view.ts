@@ -57,6 +57,7 @@ export interface NodeObservation {
   /** Whether `spec.fencing.afterSuccess: None` keeps the node's guests from failing over automatically. */
   readonly guestsWait?: boolean;
   readonly memberInDoubt?: boolean;
+  readonly reportsRestore?: boolean;
   readonly abandoned?: readonly string[];
 }
 
@@ -126,6 +127,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
   return {
     member: observed?.member ?? false,
     ...(observed?.memberInDoubt && { memberInDoubt: true }),
+    ...(observed?.reportsRestore && { reportsRestore: true }),
     agentAlive: observed?.agentAlive ?? false,
     agentMode: MODES.has(mode) ? (mode as AgentMode) : "Idle",
     maintenance: wantsMaintenance(node),

@@ -82,7 +82,10 @@ describe("after an etcd restore", () => {
   test("it waits until an absent node is confirmed off, whatever its restored Lease shows", () => {
     const guests = { web: guest("n1", { runsOn: ["n1"] }) };
     const reason = (more: Partial<NodeView>, now = 1000 + 5 * M) =>
-      waitsFor({ guests, nodes: spoken(2000, { n3: { member: false, agentAlive: false, ...more } }) }, now);
+      waitsFor(
+        { guests, nodes: spoken(2000, { n3: { member: false, agentAlive: false, spokeAt: undefined, ...more } }) },
+        now,
+      );
     for (const lease of ["agent", "none", "crm"] as const) {
       assert.match(reason({ lease, fence: { proven: true, reasons: [] } }), /confirm-off n3$/);
       assert.equal(reason({ lease, fence: { proven: true, confirmedOff: true, reasons: [] } }), undefined);

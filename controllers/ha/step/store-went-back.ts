@@ -21,8 +21,10 @@ export function handleStoreWentBack(world: World): readonly AnyChange[] | undefi
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
   // An agent that detects an etcd restore starts no guests until the CRM acknowledges it. The agent may miss the
-  // acknowledgement, so repeat the handling periodically while an agent still reports the restore.
-  const isRepeatDue = now - settledAt >= EVENT_REPEAT_INTERVAL;
+  // acknowledgement, so repeat the handling periodically while a member still reports the restore. Other
+  // agents cannot resume, so a repetition for them would only discard the confirmations of absent hosts.
+  const isMissed = Object.values(view.nodes).some(({ member, reportsRestore }) => member && reportsRestore);
+  const isRepeatDue = isMissed && now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isRepeatDue || !settledReturns.includes(each));
   if (known === undefined) {
     if (signs.length === 0) return undefined;
@@ -74,7 +76,8 @@ function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
 function waitedForOf(name: string, since: Milliseconds, world: World): string | undefined {
   const node = named(world.view.nodes, name);
   if (node === undefined) return undefined;
-  if (node.member || node.agentAlive) {
+  // An agent without quorum lists its guests in a released Lease, and its host cannot be confirmed off.
+  if (node.member || node.agentAlive || node.spokeAt !== undefined) {
     if (node.spokeAt === undefined || node.spokeAt <= since)
       return `the agent of node ${name} has not renewed its Lease since; if this lasts for minutes, restart the agent, or power the host off`;
     return node.guests === undefined

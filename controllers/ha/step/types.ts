@@ -228,6 +228,8 @@ export interface NodeView {
   readonly member: boolean;
   /** The node's corosync membership may be stale: the CRM has not seen a renewal of any Lease that reports it. */
   readonly memberInDoubt?: boolean;
+  /** The node's live agent reports an etcd restore. */
+  readonly reportsRestore?: boolean;
   /** The node's agent renews its Lease, or released it cleanly. A dead agent alone causes no failover. */
   readonly agentAlive: boolean;
   readonly agentMode: AgentMode;
