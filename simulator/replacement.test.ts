@@ -88,9 +88,8 @@ test("after a restore of etcd from before the removal, the named command lets HA
   world.inject({ op: "store.restore" });
   await time.runUntil(110_000);
   removeDeadHost();
-  await time.runUntil(150_000);
+  await time.runUntil(114_000);
   assert.match(restore().message, /kubectl quorate confirm-off n1/);
-  world.inject({ op: "node.confirm-off", node: "n1" });
   await time.runUntil(190_000);
   const [{ status }] = api.all(GUESTS);
   assert.deepEqual([restore().status, members(), status.nodeName, status.state], ["False", ["n2 1"], "n2", "Running"]);

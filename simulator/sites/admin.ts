@@ -1,7 +1,16 @@
 /** What an administrator does at one of two sites. */
+
 import assert from "node:assert/strict";
-import { ADOPT_ANNOTATION, CLUSTERS, findCondition, GUEST_MIRRORS } from "../../crds/index.ts";
-import { type KubeObject, NAMESPACES, type ResourceType } from "../../lib/kube/index.ts";
+import {
+  ADOPT_ANNOTATION,
+  CLUSTER_NODES,
+  CLUSTERS,
+  findCondition,
+  GUEST_MIRRORS,
+  HOST_OFF_ANNOTATION,
+  nodeLeaseName,
+} from "../../crds/index.ts";
+import { type KubeObject, LEASES, leaseTerm, NAMESPACES, type ResourceType } from "../../lib/kube/index.ts";
 import { CLUSTER, NAMESPACE } from "../cluster-objects.ts";
 import type { Site } from "./site.ts";
 import type { TwoSites } from "./two-sites.ts";
@@ -18,6 +27,13 @@ export async function edit(site: Site, type: ResourceType, name: string, change:
 
 export function disarm(site: Site, mode: "Freeze" | "Ignore" | null): Promise<void> {
   return edit(site, CLUSTERS, CLUSTER, { spec: { ha: { disarm: mode } } });
+}
+
+/** Confirms that a host is off, as with `kubectl quorate confirm-off`. */
+export function confirmOff(site: Site, node: string): Promise<void> {
+  const lease = site.api.peek(LEASES, keyOf(nodeLeaseName(node)));
+  const annotations = { [HOST_OFF_ANNOTATION]: lease && leaseTerm(lease) };
+  return edit(site, CLUSTER_NODES, node, { metadata: { annotations } });
 }
 
 /** Waits for the end of a Promotion. @returns the reason of its condition Ready */

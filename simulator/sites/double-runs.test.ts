@@ -10,17 +10,14 @@ import {
   GUEST_MIRRORS,
   GUESTS,
   HA_RESOURCES,
-  HOST_OFF_ANNOTATION,
   MIRROR_ANNOTATION,
   MIRROR_ENDED_ANNOTATION,
   MIRRORS,
-  nodeLeaseName,
   REPLICATION_JOBS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
-import { LEASES, leaseTerm } from "../../lib/kube/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
-import { disarm, edit, keyOf, manifestsOf, outcomeOf, reapply } from "./admin.ts";
+import { confirmOff, disarm, edit, keyOf, manifestsOf, outcomeOf, reapply } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
 const KINDS = [CLUSTERS, CLUSTER_NODES, GUESTS, HA_RESOURCES, REPLICATION_JOBS];
@@ -161,8 +158,7 @@ describe("a guest that is mirrored a second time", () => {
     a.powerOn();
     a.powerOff(a.nodes.slice(0, 1));
     await sites.run(90);
-    const term = leaseTerm(a.api.peek(LEASES, keyOf(nodeLeaseName("a1"))));
-    await edit(a, CLUSTER_NODES, "a1", { metadata: { annotations: { [HOST_OFF_ANNOTATION]: term } } });
+    await confirmOff(a, "a1");
     await sites.run(60);
   }
 

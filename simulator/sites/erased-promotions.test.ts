@@ -10,8 +10,15 @@ import {
   PROMOTIONS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
-import { edit, keyOf, manifestsOf, outcomeOf } from "./admin.ts";
+import { confirmOff, edit, keyOf, manifestsOf, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
+
+/** Confirms that the absent host of b is off, and waits until b has settled the etcd restore. */
+async function settleWithout(sites: TwoSites, node: string) {
+  await sites.run(25);
+  await confirmOff(sites.b, node);
+  await sites.until("the settling", () => sites.b.record(GUEST)?.status?.contactRequest?.startsWith("F") === true);
+}
 
 /** Site a is lost, and b runs the guest. `restore` reverts the etcd of b. */
 async function promote(backupBefore: "mirror" | "promotion", prepare?: (sites: TwoSites) => Promise<void>) {
@@ -78,7 +85,7 @@ it("a host that missed the promotion does not clear the peer, alone or beside a 
   await sites.run(30);
   assert.equal(sites.runsAt, "", "alone");
   b.powerOn([witness]);
-  await sites.until("the settling", () => b.record(GUEST)?.status?.contactRequest?.startsWith("F") === true);
+  await settleWithout(sites, sites.starts.at(-1).node);
   await sites.run(40);
   assert.deepEqual([sites.runsAt, a.record(GUEST)?.status?.peer?.epoch], ["", 2]);
 });
@@ -153,6 +160,7 @@ for (const returns of [true, false])
     promoted.restore();
     for (const site of [a, b]) site.powerOn();
     b.powerOff(b.nodes.slice(2));
+    await settleWithout(sites, "b3");
     await sites.until("the demotion", () => a.record(GUEST)?.status?.phase === "Following");
     await sites.run(30);
     const waiting = sites.promote(b);
@@ -298,7 +306,7 @@ for (const backupBefore of ["mirror", "promotion"] as const)
         b.powerOn();
         b.powerOff(host);
         a.powerOn();
-        await sites.until("the settling", () => b.record(GUEST)?.status?.contactRequest?.startsWith("F") === true);
+        await settleWithout(sites, host[0].name);
         await sites.run(40);
         assert.equal(sites.runsAt, "", sites.history.join());
         if (until === "a user confirms") {
