@@ -13,6 +13,7 @@ import {
 import { QuorateError } from "../../lib/errors.ts";
 import { change, create, remove } from "../administration.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
+import type { SimEvent } from "../recorder.ts";
 import { type Cast, castOf, STANDBY_ROLES } from "../roles.ts";
 import type { Op } from "../scenario.ts";
 import type { World } from "../world.ts";
@@ -187,12 +188,13 @@ function startIfNeeded(sites: Sites, guest: string): void {
     cluster.inject({ op: "service.want", service: guest, state: "started" });
 }
 
-/** Whether the guest was already off when a planned promotion began, and neither site has started it since. */
+/** Whether the guest was already off when its last promotion began, and neither site has started it since. */
 function wasHandedOverStopped({ recorder }: Sites, guest: string): boolean {
-  const last = recorder.events.findLast(
-    ({ kind, subject, phase }) => subject === guest && (phase === "Stopping" || /^(start|stop)\.begin$/.test(kind)),
-  );
-  return last?.phase === "Stopping";
+  const events = recorder.events.filter(({ subject }) => subject === guest);
+  const promoted = events.findLastIndex(({ phase }) => phase === "Promoting");
+  const isOff = ({ phase, from, to }: SimEvent, i: number) =>
+    phase === "Stopping" || (from === "Started" && to === "Stopped" && i < promoted);
+  return events.findLastIndex(isOff) > events.findLastIndex(({ kind }) => /^(start|stop)\.begin$/.test(kind));
 }
 
 function mendPool(op: Op, cluster: World, sites: Sites): void {
