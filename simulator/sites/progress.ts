@@ -163,6 +163,7 @@ export class Progress {
       })),
     );
     const down = mirroredGuests(sites)
+      .filter((guest) => !this.#awaitsFirstDisk(guest))
       .map((guest) => ({ kind: "progress.not-running", cluster: sites.primaryOf(guest), guest }))
       .map((finding) => ({ ...finding, needsPeer: !finding.cluster.isPrimary(finding.guest) }))
       .filter(({ cluster, guest, needsPeer }) => needsPeer || this.#isDown(cluster, guest))
@@ -178,6 +179,15 @@ export class Progress {
       shown,
     }));
     return [...unfinished, ...down, ...behind];
+  }
+
+  /** Whether the guest had lost its disks before its mirror began. The mirror begins once a user has recovered it. */
+  #awaitsFirstDisk(guest: string): boolean {
+    const { recorder } = this.#sites;
+    const hasBegun = recorder.events.some(
+      ({ kind, subject, phase }) => kind === "mirror.phase" && subject === guest && phase,
+    );
+    return !hasBegun && this.#sites.primaryOf(guest).dataRules.lacksData(guest);
   }
 
   #isUnknownAt(cluster: World, guest: string): boolean {
