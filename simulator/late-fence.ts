@@ -327,11 +327,13 @@ export class LateFence {
    * Whether an isolated host cannot stop a guest, and is still within the time allowed for its watchdog to reset it.
    */
   #awaitsReset(node: string, { since, bound }: Wait): boolean {
-    const { api, guests, nodes, time } = this.#world;
+    const { api, disks, guests, nodes, time } = this.#world;
     const host = nodes.get(node);
     const { config } = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.status ?? {};
     const due = since + bound + UNSTOPPABLE_MS + (config?.watchdogTimeoutSeconds ?? 0) * 1000;
-    const isStuck = [...guests.runningOn(node)].some((guest) => guests.hasFailedToStop(guest, node));
+    const isStuck = [...guests.runningOn(node)].some(
+      (guest) => guests.hasFailedToStop(guest, node) || disks.isStuck(guest, node),
+    );
     return isStuck && host !== undefined && this.#speaks(host) && time.now < due;
   }
 

@@ -32,6 +32,7 @@ interface PathState {
   idleAt: number;
   /** When other transfers over a slow link last blocked replication, in virtual milliseconds. */
   blockedAt?: number;
+  lackedBaseAt?: number;
   copyAt: number;
   /** Whether the copy has advanced since the last fault. */
   hasAdvanced: boolean;
@@ -76,7 +77,9 @@ export class BoundedLoss {
         const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs };
         const isErased =
           late && path.kind !== "mirror" && path.nodes.every((node) => hasErasedHistory(cluster, guest.name, node));
-        const lacksBase = late && hasLostBase(this.#sites, guest.name);
+        if (late && hasLostBase(this.#sites, guest.name)) state.lackedBaseAt = time.now;
+        // The full copy that follows the user's consent gets the usual time.
+        const lacksBase = time.now - (state.lackedBaseAt ?? -Infinity) <= limitMs(path);
         cluster.judge.check(
           `loss.${path.kind}-delayed`,
           guest.name,
