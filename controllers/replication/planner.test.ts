@@ -44,6 +44,10 @@ describe("when a job runs next", () => {
     });
     assert.deepEqual(tries, [1300, 1900, 2800, 4600, 6400, 8200]);
   });
+  test("a run that an error of the API server ended is retried within seconds", () => {
+    for (const failure of ["ServerError", "Conflict", "ApiServerTimeout"])
+      assert.deepEqual(planJob(job({ lastAttemptTime: 1000, failCount: 1, failure }), allOnline), { runAt: 1005 });
+  });
   test("a failed job waits for its target, and is due at once when it comes back late", () => {
     const failed = job({ lastAttemptTime: 1000, failCount: 1 });
     assert.deepEqual(

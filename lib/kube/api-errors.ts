@@ -89,13 +89,11 @@ export function errorOfAnswer(status: number, body: unknown, doing: string): Api
       return new GoneError("Gone", status, message);
     case 429:
       return new UnreachableError("TooManyRequests", status, message);
-    case 500:
+    default:
       // A server-side apply with an unknown field fails with HTTP 500, although it is the caller's error.
       return detail.startsWith("failed to create typed patch object")
         ? new InvalidError("UnknownField", status, message)
-        : new UnreachableError({ class: "transient", reason: answer.reason ?? "ServerError" }, status, message);
-    default:
-      return new UnreachableError({ class: "transient", reason: answer.reason ?? "ServerError" }, status, message);
+        : new UnreachableError("ServerError", status, message);
   }
 }
 

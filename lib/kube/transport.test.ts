@@ -255,7 +255,7 @@ describe("requests", () => {
       [404, "404 page not found", NotFoundError, "environment", "KindNotServed"],
       [409, { message: "modified", reason: "Conflict" }, ConflictError, "transient", "Conflict"],
       [409, { message: "exists", reason: "AlreadyExists" }, ConflictError, "transient", "AlreadyExists"],
-      [500, { message: "etcd is away", reason: "InternalError" }, UnreachableError, "transient", "InternalError"],
+      [500, { message: "etcd is away", reason: "InternalError" }, UnreachableError, "transient", "ServerError"],
       [
         500,
         { message: "failed to create typed patch object (x): .a: field not declared" },
