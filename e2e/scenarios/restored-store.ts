@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { before, it } from "node:test";
+import { findCondition, STORE_WENT_BACK } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 import type { Installed } from "../lab/installed/index.ts";
@@ -38,6 +39,7 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     // As docs/how-to/disaster-recovery.md says. Their watches begin at a revision that does not exist yet, so they miss
     // pods that came back with the store.
     await Promise.all(on.map((host) => host.run("systemctl", ["restart", "kubelet"])));
+    for (const { name } of lab.hosts.filter((host) => !host.isOn())) await confirmWhenAsked(name);
     for (const guest of THREE_GUESTS) await untilStartedOn(installed, guest, before[guest].node);
     timeline.mark("bindings corrected");
     await waitFor(
@@ -68,6 +70,16 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     for (const host of on) assert.equal(host.isOn(), true, `${host.name} was reset`);
     assert.deepEqual(await processesOf(lab), before, "a guest was ended, moved or restarted");
     assert.equal(ranTwice(lab, watch), undefined);
+  }
+
+  async function confirmWhenAsked(node: string): Promise<void> {
+    const asks = async () =>
+      findCondition(await installed.cluster(), STORE_WENT_BACK)?.message.includes(`confirm-off ${node}`);
+    await waitFor(asks, 120_000, `the Cluster to ask whether ${node} is off`);
+    // Longer than the fence delay, which must not end the wait.
+    await systemClock.sleep(30_000);
+    assert.equal(await asks(), true, `a timeout accounted for ${node}`);
+    await installed.plugin("confirm-off", node, "--yes");
   }
 
   /** The pods' status may still be that of the backup, so the hosts are asked. */
@@ -154,5 +166,14 @@ export function restoredStoreScenarios(scene: () => Scene): void {
       "web1 to be recovered",
     );
     assert.equal(ranTwice(lab, watch), undefined);
+  });
+
+  it("with that host still off: HA resumes once it is confirmed off", async () => {
+    for (const [guest, { node }] of Object.entries(await processesOf(lab)))
+      await untilStartedOn(installed, guest as ThreeGuests, node);
+    await lab.controlPlane.saveStore(backup());
+    // Leases must be renewed after the backup, or the restore changes nothing.
+    await systemClock.sleep(10_000);
+    await restoreAndSettle("store restored while a host is off");
   });
 }
