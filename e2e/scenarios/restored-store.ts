@@ -153,7 +153,7 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     assert.equal(ranTwice(lab, watch), undefined);
   });
 
-  it("works as before: a guest fails over from a host that is lost afterwards", async () => {
+  it("a guest fails over from a host that is lost afterwards, and a further restore waits for confirm-off", async () => {
     const lost = await waitFor(() => whereItRuns(lab, "web1"), 60_000, "web1 to run");
     await waitFor(() => controllersRunBeside(lost), 60_000, `controllers to run on another host than ${lost.name}`);
     await lost.powerOff();
@@ -166,9 +166,7 @@ export function restoredStoreScenarios(scene: () => Scene): void {
       "web1 to be recovered",
     );
     assert.equal(ranTwice(lab, watch), undefined);
-  });
 
-  it("with that host still off: HA resumes once it is confirmed off", async () => {
     for (const [guest, { node }] of Object.entries(await processesOf(lab)))
       await untilStartedOn(installed, guest as ThreeGuests, node);
     await lab.controlPlane.saveStore(backup());
