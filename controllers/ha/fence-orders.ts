@@ -7,9 +7,8 @@ import {
   type FenceAnswer,
   type FenceOrder,
   type FenceRequest,
-  findCondition,
+  isSettlingRestore,
   MANAGERS,
-  STORE_WENT_BACK,
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, leaseTerm, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
@@ -80,7 +79,7 @@ export class FenceOrders {
     const lost = nodesOf("fenceHardware");
     const taken = nodesOf("takeLease");
     const requests = fenceRequests(objects, wallMs);
-    const isRestored = findCondition(objects.cluster, STORE_WENT_BACK)?.status === "True";
+    const isRestored = isSettlingRestore(objects.cluster);
     const events: HaEvent[] = [];
     const writes = objects.nodes.flatMap((node) => {
       const { name } = node.metadata;

@@ -2,7 +2,7 @@
  * Tracks until when a guest may have run on a lost node. A failover loses the writes between the guest's last
  * replication and that time.
  */
-import { findCondition, guardedIn, STORE_WENT_BACK } from "../../crds/index.ts";
+import { guardedIn, isSettlingRestore } from "../../crds/index.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff } from "./device-proof.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { guestsIn } from "./running.ts";
@@ -87,8 +87,7 @@ function recordGuests(node: string, times: NodeTimes, mayBeQuorate: boolean, see
   const [lease, confirmed] = [leaseOf(node, seen.leases), seen.confirmedOff?.get(node)];
   if (confirmed !== undefined && isStillOff(confirmed, lease, false)) return;
   // After an etcd restore, any guest may run on an absent node without a watchdog, even if its Lease is released.
-  if (!alive.has(node) && findCondition(seen.cluster, STORE_WENT_BACK)?.status === "True")
-    times.until = Math.max(times.until, now - seen.fenceDelay);
+  if (!alive.has(node) && isSettlingRestore(seen.cluster)) times.until = Math.max(times.until, now - seen.fenceDelay);
   for (const guest of guestsIn(lease) ?? []) {
     if (alive.has(node)) guests.set(guest, spokeAt.get(node) ?? now);
     // The fence delay is left out, as it is with a watchdog.

@@ -5,6 +5,7 @@ import {
   conditionOf,
   type Finding,
   findCondition,
+  isSettlingRestore,
   MANAGERS,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
@@ -13,9 +14,7 @@ import type { Milliseconds, StoreWentBackRecord } from "./step/index.ts";
 
 /** Lets a new leader resume handling an etcd restore, from the condition StoreWentBack. Timeouts restart at `now`. */
 export function storeWentBackOf(cluster: Cluster, now: Milliseconds): StoreWentBackRecord | undefined {
-  return findCondition(cluster, STORE_WENT_BACK)?.status === "True"
-    ? { since: now, waitsFor: "all objects are being read again" }
-    : undefined;
+  return isSettlingRestore(cluster) ? { since: now, waitsFor: "all objects are being read again" } : undefined;
 }
 
 /** Writes the Cluster's condition StoreWentBack: True while the CRM handles an etcd restore, and False afterwards. */

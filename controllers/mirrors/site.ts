@@ -4,19 +4,18 @@ import {
   type Cluster,
   type ClusterPeer,
   type Finding,
-  findCondition,
   GUESTS_ANNOTATION,
   type Guest,
   type GuestMirror,
   isGuestOf,
   isSelected,
+  isSettlingRestore,
   type LeaseBeat,
   type Mirror,
   type MirrorVolumes,
   nodeOfLease,
   parseBeat,
   parseRunningGuests,
-  STORE_WENT_BACK,
   stopTimeoutOf,
 } from "../../crds/index.ts";
 import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
@@ -89,7 +88,7 @@ function isConfirmedOff({ nodes }: Site, lease: Lease): boolean {
 
 /** Whether an etcd restore is still being reconciled, so that the objects cannot be trusted. */
 export function isRestored({ cluster }: Site): boolean {
-  return findCondition(cluster, STORE_WENT_BACK)?.status === "True";
+  return isSettlingRestore(cluster);
 }
 
 export function guestOf({ guests }: Site, record: GuestMirror): Guest | undefined {

@@ -102,6 +102,11 @@ export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): b
   );
 }
 
+/** Whether the controllers have detected an etcd restore, and have yet to settle it. */
+export function isSettlingRestore(cluster: Pick<Cluster, "status"> | undefined): boolean {
+  return findCondition(cluster, STORE_WENT_BACK)?.status === "True";
+}
+
 /** Whether a request of this time may have returned with an etcd restore, after it was carried out or cancelled. */
 export function predatesRestore(cluster: Pick<Cluster, "status"> | undefined, time = ""): boolean {
   return Date.parse(findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime ?? "") >= Date.parse(time);

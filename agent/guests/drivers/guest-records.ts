@@ -1,11 +1,10 @@
 import {
   type Cluster,
   type DiskRemoval,
-  findCondition,
   type Guest,
   type GuestVolumeStatus,
+  isSettlingRestore,
   MAX_UIDS,
-  STORE_WENT_BACK,
   templateRecord,
   volumesOf,
 } from "../../../crds/index.ts";
@@ -204,7 +203,7 @@ export class GuestRecords {
    * before they were added, so their absence is no request to remove them.
    */
   async keepsDevices(guest: Guest, cluster: Cluster | undefined): Promise<boolean> {
-    if (findCondition(cluster, STORE_WENT_BACK)?.status === "True") return true;
+    if (isSettlingRestore(cluster)) return true;
     return (guest.metadata.generation ?? 0) < (await this.#generation(guest));
   }
 

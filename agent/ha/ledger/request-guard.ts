@@ -1,4 +1,4 @@
-import { CLUSTERS, findCondition, nodeLeaseName, STORE_WENT_BACK } from "../../../crds/index.ts";
+import { CLUSTERS, isSettlingRestore, nodeLeaseName } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { type KubeObject, LEASES, subscribeToFingerprints, type WatchCache } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
@@ -29,7 +29,7 @@ export function requestGuard(
     const isBehind = await ledger.isLeaseRestored(() => client.get(LEASES, { namespace, name: nodeLeaseName(node) }));
     const cluster = caches.cluster();
     if (isBehind || mayBeRestored() || cluster === undefined) return false;
-    return findCondition(await client.get(CLUSTERS, cluster.metadata), STORE_WENT_BACK)?.status !== "True";
+    return !isSettlingRestore(await client.get(CLUSTERS, cluster.metadata));
   };
   const lacksRun = (name: string) => {
     const guest = caches.guest(name);

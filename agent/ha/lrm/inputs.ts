@@ -7,7 +7,7 @@ import {
   formatMoves,
   guestsByName,
   type IsolationPolicy,
-  STORE_WENT_BACK,
+  isSettlingRestore,
   wantsMaintenance,
 } from "../../../crds/index.ts";
 import type { CorosyncObserver, Quorum } from "../../cluster/corosync/index.ts";
@@ -57,7 +57,7 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
     processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
     ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
     hasIncomingMigration: incoming.some(isUnderHa),
-    storeWentBack: findCondition(cluster, STORE_WENT_BACK)?.status === "True",
+    storeWentBack: isSettlingRestore(cluster),
     storeReadable: caches.readable,
     watchdog: {
       armed: keeper.isGuarding && watchdog?.quorate === true,

@@ -1,13 +1,12 @@
 import {
-  findCondition,
   type Guest,
   isNewestOn,
+  isSettlingRestore,
   MIGRATIONS,
   type Migration,
   pendingVolumes,
   RECOVERY_POINTS,
   type ReplicationJob,
-  STORE_WENT_BACK,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { WatchCache } from "../../../lib/kube/index.ts";
@@ -141,7 +140,7 @@ export class NodeReplication {
    */
   mayBeOutdated(guest: string): boolean {
     const { caches, guests, mayBeRestored } = this.#options;
-    const isUnsettled = mayBeRestored() || findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True";
+    const isUnsettled = mayBeRestored() || isSettlingRestore(caches.cluster());
     return isUnsettled && guests.running(guest) !== true;
   }
 

@@ -7,6 +7,7 @@ import {
   findCondition,
   GUEST_MIRRORS,
   type GuestMirror,
+  isSettlingRestore,
   LEDGER_ANNOTATION,
   nodeLeaseName,
   type PeerStatement,
@@ -156,7 +157,7 @@ export class Exchange {
   async #isRestored(): Promise<boolean> {
     const { client, namespace, node, caches, ledger, mayBeRestored } = this.#parts;
     const isBehind = await ledger.isLeaseRestored(() => client.get(LEASES, { namespace, name: nodeLeaseName(node) }));
-    return isBehind || mayBeRestored() || findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True";
+    return isBehind || mayBeRestored() || isSettlingRestore(caches.cluster());
   }
 
   /** The mirrors' last epochs as primary, from all hosts' ledgers. Undefined unless etcd was ever restored. */

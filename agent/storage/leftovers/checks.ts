@@ -11,11 +11,11 @@ import {
   holdersOfVolume,
   implicitResource,
   isRemovedVolume,
+  isSettlingRestore,
   MIGRATIONS,
   REPLICATION_JOBS,
   rankOf,
   rankOfVolume,
-  STORE_WENT_BACK,
   syncInForce,
   whyDiskIsNeeded,
 } from "../../../crds/index.ts";
@@ -54,7 +54,7 @@ export async function isHeldElsewhere(context: NodeContext, guest: Guest, volume
 export async function whyUnsettled(parts: LeftoverParts, guest: Guest): Promise<string | undefined> {
   const { caches, client, namespace } = parts;
   const { name } = guest.metadata;
-  if (parts.mayBeRestored() || findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True")
+  if (parts.mayBeRestored() || isSettlingRestore(caches.cluster()))
     return "etcd may have been restored; wait until that is settled";
   const { items } = await client.list(MIGRATIONS, { namespace });
   const { status } = (await client.get(HA_RESOURCES, { namespace, name })) ?? implicitResource(guest);

@@ -3,9 +3,9 @@ import { resolve } from "node:path";
 import {
   type Cluster,
   type ClusterNode,
-  findCondition,
   type Guest,
   type HAResource,
+  isSettlingRestore,
   nodeOfDisk,
   pausesWithoutTarget,
   pendingVolumes,
@@ -49,7 +49,7 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
   // disk on the new storage.
   const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
   if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
-  if (findCondition(view.cluster, STORE_WENT_BACK)?.status === "True")
+  if (isSettlingRestore(view.cluster))
     return waiting(`etcd was restored; see the Cluster's condition ${STORE_WENT_BACK}`);
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
   if (view.isRunning && pausesWithoutTarget(guest, view.jobs, view.cluster))

@@ -72,7 +72,7 @@ function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
   return hasIdleDisks && world.now - since < REPORT_GRACE ? "the nodes are reporting their disks again" : undefined;
 }
 
-/** Why HA still waits for this node after an etcd restore. Undefined once it has listed its guests or is confirmed off. */
+/** Why HA waits for this node after an etcd restore. Undefined once it has listed its guests or is confirmed off. */
 function waitedForOf(name: string, since: Milliseconds, world: World): string | undefined {
   const node = named(world.view.nodes, name);
   if (node === undefined) return undefined;
