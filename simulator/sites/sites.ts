@@ -101,11 +101,12 @@ export function hasErasedHistory(cluster: World, guest: string, node: string): b
   return wasErased && used.snapshots.every(({ id }) => own.snapshots.every((other) => other.id !== id));
 }
 
-/** Whether the two sites have a snapshot of the guest in common. @param only the one host to consider at its site */
-export function sharesSnapshot({ clusters, disks }: Sites, guest: string, only = ""): boolean {
+/** Whether the two sites have a snapshot of the guest in common. @param only the one host to consider at a site */
+export function sharesSnapshot({ clusters, disks }: Sites, guest: string, ...only: (string | undefined)[]): boolean {
   const { volumes = [] } = disks.writers.get(guest) ?? {};
   const [one = [], other = []] = [...clusters.values()].map(({ names }) =>
-    (names.includes(only) ? [only] : names)
+    names
+      .filter((node) => only.includes(node) || !names.some((each) => only.includes(each)))
       .flatMap((node) => volumes.flatMap((id) => disks.at(node).find(id)?.snapshots ?? []))
       .map(({ id }) => id),
   );
@@ -117,5 +118,5 @@ export function hasLostBase(sites: Sites, guest: string): boolean {
   const primary = sites.primaryOf(guest);
   if (sites.record(primary, guest)?.status?.transfer?.reason !== "NoCommonBase") return false;
   const [receiver] = sites.record(sites.peerOf(primary), guest)?.status?.nodeNames ?? [];
-  return sites.withoutBase.has(guest) && !sharesSnapshot(sites, guest, receiver);
+  return sites.withoutBase.has(guest) && !sharesSnapshot(sites, guest, receiver, boundNode(primary, guest));
 }
