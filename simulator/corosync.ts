@@ -57,6 +57,10 @@ export class Corosync {
   readonly #answered = new Map<string, Pings>();
   /** The hosts whose keeper announces, through a corosync process group, that no agent has been active since boot. */
   readonly vacant = new Set<string>();
+  /** By host: the last configuration version that it loaded, even if it is off. */
+  readonly versions = new Map<string, number>();
+  /** The largest vote total of any configuration that a host has loaded. */
+  #mostVotes = 0;
   #rings = 0;
   #isDisturbing = false;
 
@@ -95,6 +99,10 @@ export class Corosync {
     const daemon = this.#daemon(host);
     if (daemon.loaded === undefined || loaded === undefined) daemon.membership = NONE;
     daemon.loaded = loaded;
+    if (loaded !== undefined) {
+      this.versions.set(host, loaded.version);
+      this.#mostVotes = Math.max(this.#mostVotes, totalVotes(loaded));
+    }
     this.settle();
     if (loaded !== undefined && daemon.membership !== NONE) this.#form(host);
   }
@@ -160,11 +168,18 @@ export class Corosync {
   }
 
   /** Whether the hosts in `witnesses` have a majority, counting the QDevice if it votes for their partition, `ring`. */
-  isMajority(witnesses: readonly string[], ring: readonly string[]): boolean {
+  isMajority(witnesses: readonly string[], ring: readonly string[], leastTotal = 0): boolean {
     const loaded = this.#daemons.get(ring[0] ?? "")?.loaded;
     if (loaded === undefined) return false;
     const device = witnesses.length > 0 && this.#qdeviceFavours(ring) ? (loaded.config.qdevice?.votes ?? 0) : 0;
-    return (votesOf(loaded, witnesses) + device) * 2 > totalVotes(loaded);
+    return (votesOf(loaded, witnesses) + device) * 2 > Math.max(totalVotes(loaded), leastTotal);
+  }
+
+  /** Whether a host has missed the configuration of the majority `ring`, which is no majority of an earlier total. */
+  lacksFormerMajority(ring: readonly string[]): boolean {
+    const { version = 0, config } = this.loaded(ring[0] ?? "") ?? {};
+    const isMissed = config?.nodes.some(({ name }) => (this.versions.get(name) ?? version) < version) === true;
+    return isMissed && this.isMajority(ring, ring) && !this.isMajority(ring, ring, this.#mostVotes);
   }
 
   #daemon(host: string): Daemon {

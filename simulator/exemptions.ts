@@ -67,6 +67,16 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "concepts/fencing.md#how-it-works",
     applies: (failure) => failure.health.overridden.has(String(failure.details.unfenced)) && !hasOtherProof(failure),
   },
+  "votes-lowered": {
+    rules: /^(late-fence|data\.unused)/,
+    because: "a lost host has missed a change of corosync.conf, and the others are no majority of the earlier votes",
+    see: "concepts/fencing.md#how-it-works",
+    applies: (failure) => {
+      const { details, world } = failure;
+      const awaitsFence = details.guests !== undefined || (details.unfenced !== undefined && !hasOtherProof(failure));
+      return awaitsFence && world.corosync.lacksFormerMajority(world.names.filter((name) => world.isMember(name)));
+    },
+  },
   disarmed: {
     rules: /^data\.unused/,
     because: "the guest is under HA, and the Cluster has a disarm that does not wait for its failover",
