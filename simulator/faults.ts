@@ -1,18 +1,8 @@
 /** Operations of a scenario that change hosts, their processes or their network. */
 
-import {
-  ADOPT_ANNOTATION,
-  adoptOn,
-  CLUSTERS,
-  decidedOf,
-  findCondition,
-  GUESTS,
-  STORE_WENT_BACK,
-} from "../crds/index.ts";
 import { QuorateError } from "../lib/errors.ts";
-import { administer, change, create, remove } from "./administration.ts";
-import { declaredObjects } from "./cluster-objects.ts";
-import { nodesByAffinity } from "./eligible-nodes.ts";
+import { administer } from "./administration.ts";
+import { followAdvice } from "./advice.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -152,56 +142,12 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     administer({ op: "arm" }, world);
     administer({ op: "quorum.override" }, world);
     for (const service of world.lockedServices()) administer({ op: "service.unlock", service }, world);
-    correctNodes(world);
-    correctInitialNodes(world);
-    adoptWithoutHostless(world);
+    followAdvice(world);
   },
   "coordinator.stop": (_op, world) => world.crashLeader({ afterMs: 5000, withStandby: false }),
   "coordinator.start": () => undefined,
   "skip-round": () => undefined,
 };
-
-/** A recreated Guest without disks is a new one. It waits if the user's own rules forbid its `initialNodeName`. */
-function correctInitialNodes(world: Stage): void {
-  for (const guest of world.api.all(GUESTS)) {
-    const { name } = guest.metadata;
-    if (findCondition(guest, "Ready")?.reason !== "InitialNodeNotPossible" || world.disks.writers.has(name)) continue;
-    if (nodesByAffinity(name, world).every((node) => node.name !== guest.spec.initialNodeName))
-      change(world, GUESTS, name, { spec: { initialNodeName: null } });
-  }
-}
-
-/** Confirms an adoption that waits only for nodes whose hosts never joined, with the command in its condition. */
-function adoptWithoutHostless(world: Stage): void {
-  for (const guest of world.api.all(GUESTS)) {
-    const { name, uid = "" } = guest.metadata;
-    const { message = "" } = findCondition(guest, "Ready") ?? {};
-    const [, silent, node] = /bring (.*) back, or continue without it: .* --node ([\w-]+)/.exec(message) ?? [];
-    if (node === undefined || decidedOf(guest) !== "Adopt") continue;
-    if (silent?.split(", ").every((each) => !world.scenario.nodes[each]?.joined))
-      change(world, GUESTS, name, { metadata: { uid, annotations: { [ADOPT_ANNOTATION]: adoptOn(uid, node) } } });
-  }
-}
-
-/** Does what the Cluster asks for: applies erased ClusterNodes, and deletes hostless ones that may have joined. */
-function correctNodes(world: Stage): void {
-  const [cluster] = world.api.all(CLUSTERS);
-  const messages = [STORE_WENT_BACK, "ConfigInSync"].map((type) => findCondition(cluster, type)?.message ?? "");
-  const hadOverride = world.scenario.batches.some(({ ops }) => ops.some((op) => op.expected_votes !== undefined));
-  const mayHaveJoined = hadOverride || world.recorder.events.some(({ kind }) => kind === "config.erased");
-  const asks = (name: string, remedy: string) =>
-    messages.some((text) => text.includes(`node ${name} `) && text.includes(remedy));
-  // The condition names one node at a time, and a scenario has only a few repairs.
-  const hostless = Object.keys(world.scenario.nodes).filter((name) => !world.scenario.nodes[name]?.joined);
-  const removesHostless = mayHaveJoined && hostless.some((name) => asks(name, "delete its ClusterNode"));
-  for (const { type, object } of declaredObjects(world.scenario)) {
-    if (type.kind !== "ClusterNode") continue;
-    const { name } = object.metadata;
-    const isErased = world.scenario.nodes[name]?.joined && !world.api.peek(type, object.metadata);
-    if (isErased && asks(name, "apply its ClusterNode")) create(world, type, object);
-    if (removesHostless && hostless.includes(name) && world.api.peek(type, object.metadata)) remove(world, type, name);
-  }
-}
 
 /** Injects a fault into hosts, processes or the network. @throws QuorateError UnknownOperation */
 export function befall(op: Op, world: Stage): void {

@@ -88,8 +88,7 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
     const locked = world.lockedServices();
     world.restore?.();
     const restored = world.api.all(CLUSTERS)[0]?.status?.config?.version ?? 0;
-    if (world.names.some((name) => (world.corosync.loaded(name)?.version ?? 0) > restored))
-      world.env("config.erased", {});
+    if (Math.max(...world.corosync.versions.values()) > restored) world.env("config.erased", {});
     for (const service of world.lockedServices().filter((name) => !locked.includes(name)))
       world.time.after(30_000, () => administer({ op: "service.unlock", service }, world));
   },

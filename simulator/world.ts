@@ -10,9 +10,9 @@ import type { KubeApi } from "../lib/kube/index.ts";
 import { skippedWork } from "../lib/memo.ts";
 import { administer } from "./administration.ts";
 import { admit } from "./admission.ts";
+import { accountForAbsentNodes } from "./advice.ts";
 import { MemoryApi, type StoreWrite } from "./api/memory-api.ts";
 import { AUTHKEY, beginCluster, CLUSTER, NAMESPACE, RELEASE } from "./cluster-objects.ts";
-import { nodeToConfirm } from "./confirmations.ts";
 import { ControllersPod } from "./controllers-pod.ts";
 import { Corosync } from "./corosync.ts";
 import { type CrmWriteName, crmWriteOf } from "./crm-writes.ts";
@@ -346,8 +346,7 @@ export class World implements Stage {
     this.dataRules.check();
     this.#truth?.results.check();
     this.#truth?.standing.check();
-    const node = nodeToConfirm(this, this.#health);
-    if (node !== undefined) this.inject({ op: "node.confirm-off", node });
+    accountForAbsentNodes(this, this.#health, (node) => this.inject({ op: "node.confirm-off", node }));
     this.time.after(WRITE_MS, () => this.#write());
   }
 
