@@ -53,7 +53,9 @@ export class TrueReports {
     // this site may not know that a volume was added or removed there. An etcd restore can also put one back.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const known = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.spec.volumes;
-    const lists = [...(isLeftBehind ? removed : returned)].map((volume) => [...volumes, { vmid, volume }]);
+    const mirrored = [...removed].filter((volume) => this.#world.isAtPeer(name) && pool.find({ vmid, volume }));
+    const extra = isLeftBehind ? [...removed] : [...returned, ...mirrored];
+    const lists = extra.map((volume) => [...volumes, { vmid, volume }]);
     const shared = volumes.filter(({ volume }) => known?.some((each) => each.name === volume) ?? true);
     if (shared.length < volumes.length && this.#ranLastAtPeer(name)) lists.push(shared);
     if (lists.some((list) => pool.startable(list)?.name !== data?.name)) return "a part";
