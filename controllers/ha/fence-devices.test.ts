@@ -159,9 +159,11 @@ describe("a manually fenced host", () => {
     await lab.pass(40);
     assert.match((await restore()).message, /confirm-off n1/);
     await request(lab);
+    const { uid } = (await statusOf(lab)).fence.order;
     await answers(lab, "Off");
     await lab.pass(2);
     assert.equal((await restore()).reason, "Settled");
+    assert.equal((await statusOf(lab)).fence.order?.uid ?? uid, uid, "no second power-off is ordered");
   });
 
   it("is left alone after another boot, and when an earlier leader has done it", async () => {

@@ -91,7 +91,7 @@ export class FenceOrders {
       const kept = taken.has(name) ? before?.order : undefined;
       // The CRM fences nothing after an etcd restore, so a user's request must be able to prove a lost host off.
       const isLost = lost.has(name) || (isRestored && named(view.nodes, name)?.hardwareFencing === true);
-      const order = isAsked ? this.#orderFor(node, objects, view, now, !isLost) : kept;
+      const order = kept ?? (isAsked ? this.#orderFor(node, objects, view, now, !isLost) : undefined);
       if (order === undefined) this.#given.delete(name);
       events.push(...orderEvents(name, before, this.#given.get(name), objects.nodes, request));
       return isDeepStrictEqual(node.status?.fence?.order, order) ? [] : [orderWrite(node, order)];
