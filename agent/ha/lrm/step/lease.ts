@@ -15,7 +15,10 @@ export function holdLease(world: World): readonly Change[] {
     return [forgetEpoch(world), ...(resets ? expire("this boot has lost its lease while guests ran here", world) : [])];
   }
   // After an etcd restore, the Lease's holder is outdated. Treat the Lease as not held, but leave guests running.
-  if (wentBack === true) return [forgetEpoch(world)];
+  if (wentBack === true) {
+    const mustRelease = !view.quorate && holder === "self" && mayRun(world).length === 0;
+    return [forgetEpoch(world), ...(mustRelease ? giveBack(world) : [])];
+  }
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
   // A deleted Lease does not mean that the host was fenced. Guests keep running, and the agent reacquires the Lease.
@@ -87,8 +90,8 @@ function keep(world: World): readonly Change[] {
 }
 
 /**
- * Releases the Lease of a host that has left its cluster, so that its agent can report that corosync has stopped. That
- * report is a Lease renewal, and an agent without quorum may renew only a Lease that has no holder.
+ * Releases the Lease, because an agent without quorum may renew only one that has no holder. The controllers wait for
+ * such a renewal when the host has left its cluster, and after an etcd restore.
  */
 function giveBack({ view }: World): readonly Change[] {
   if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];
