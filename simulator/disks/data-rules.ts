@@ -19,12 +19,14 @@
 import { type VolumeId, volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   type AnyResource,
+  CLUSTER_NODES,
   CLUSTERS,
   DATA_LOSS_ANNOTATION,
   GUEST_MIRRORS,
   GUESTS,
   type Guest,
   HA_RESOURCES,
+  HOST_OFF_ANNOTATION,
   implicitResource,
   MIGRATIONS,
   type Migration,
@@ -373,7 +375,9 @@ export class DataRules implements DiskObserver {
     const lives = [...nodes.values()].map(({ life }) => life);
     // New timings restart the wait for a fence, and long ones make it exceed the usual deadline.
     const { recoveryBound } = this.#world;
-    const circumstances = JSON.stringify([pools, lives, this.health.erasedMirrors.has(guest.name), recoveryBound]);
+    const { annotations } = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host?.name ?? "" })?.metadata ?? {};
+    const waits = [this.health.erasedMirrors.has(guest.name), annotations?.[HOST_OFF_ANNOTATION] === undefined];
+    const circumstances = JSON.stringify([pools, lives, waits, recoveryBound]);
     const known = this.#down.get(guest) ?? { downSince: time.now, since: time.now, circumstances };
     const [cluster] = api.all(CLUSTERS);
     // A disarm waits for a failover that has begun, so that failover must still finish in time.
