@@ -102,10 +102,12 @@ export class Draft implements World {
 
   /** Recomputes which nodes accept guests, their loads, and which have armed watchdogs. Call it after state changes. */
   recount(): void {
+    // A node cannot finish leaving while no member stays, and may have the last reachable copy of a guest.
+    const hasStaying = Object.values(this.view.nodes).some(({ member, leaving }) => member && leaving !== true);
     this.placeable = [...this.nodes]
       .filter(([name, { state }]) => {
         const node = named(this.view.nodes, name);
-        return state === "Online" && node?.agentAlive && node.leaving !== true && !isLost(this, name);
+        return state === "Online" && node?.agentAlive && !(node.leaving && hasStaying) && !isLost(this, name);
       })
       .map(([name]) => name)
       .sort();

@@ -30,7 +30,7 @@ export interface World {
   readonly nodes: ReadonlyMap<string, NodeRecord>;
   readonly cluster: ClusterRecords;
   readonly left: ReadonlyMap<string, LeftBehind>;
-  /** The nodes that may receive guests, sorted: `Online`, with a live agent, and neither lost nor being removed. */
+  /** The nodes that may receive guests, sorted: `Online`, with a live agent, not lost, and if possible staying. */
   readonly placeable: readonly string[];
   /** Node -> when the CRM first saw that its removal from the cluster was requested. */
   readonly leavingSince: Readonly<Record<string, Milliseconds>>;
