@@ -1,5 +1,5 @@
 /** Decides which conflicting copies become recovery points, so that their volumes can be sent in full. Pure. */
-import { isRetainedId, type VolumeState } from "../../storage/drivers/index.ts";
+import { isRetainedId, mirrorEpochOn, type VolumeState } from "../../storage/drivers/index.ts";
 import { isAddedAfterBase } from "./added-volumes.ts";
 import { type ConflictReason, planVolume } from "./planner.ts";
 import type { ReplicationRequest } from "./request.ts";
@@ -26,14 +26,19 @@ export function conflictsToSetAside(
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
 ): (ConflictReason | undefined)[] {
-  // Detects a copy left from this site's time as a mirror's standby, as on a node that was down during the promotion.
-  const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isRetainedId(replicaOf);
   return copies.map((copy, i) => {
-    const plan = disks[i] && planVolume(disks[i], copy);
-    if (plan?.kind !== "conflict") return undefined;
+    const disk = disks[i];
+    const plan = disk && planVolume(disk, copy);
+    if (disk === undefined || plan?.kind !== "conflict") return undefined;
     const isObsolete =
-      (plan.reason === "NoCommonBase" && isOfStandby(copy) && copy.guest === disks[i]?.guest) ||
+      (plan.reason === "NoCommonBase" && request.mirror === undefined && predatesPromotion(copy, disk)) ||
       (["NoCommonBase", "NameTaken"].includes(plan.reason) && isAddedAfterBase(copy, disks, copies));
     return isObsolete || (hasConsent(request) && WITH_CONSENT.includes(plan.reason)) ? plan.reason : undefined;
   });
+}
+
+/** Whether the copy is left from this site's time as a mirror's standby, or from an earlier time as its primary. */
+function predatesPromotion(copy: VolumeState, disk: VolumeState): boolean {
+  const epoch = mirrorEpochOn([copy]);
+  return copy.guest === disk.guest && (isRetainedId(copy.replicaOf) || (epoch > 0 && epoch < mirrorEpochOn([disk])));
 }
