@@ -35,6 +35,8 @@ export class SyncRules {
   readonly #recorded = new Map<string, string | undefined>();
   /** By guest: the version of its job with `Pause`, once that has been in sync. */
   readonly #promised = new Map<string, string | undefined>();
+  /** The guests whose last write was on their synchronous job's own target, where `Pause` has no effect. */
+  readonly #wroteOnTarget = new Set<string>();
   #hasSessions = false;
 
   constructor(world: Stage, health: Health, judge: Judge) {
@@ -96,6 +98,9 @@ export class SyncRules {
 
   wrote({ name, newest }: Writer, node: string): void {
     this.#checkPause(name, newest, node);
+    const { status } = syncJobOf(name, this.#world.api.all(REPLICATION_JOBS)) ?? {};
+    if (status?.sourceNodeName === node && status.targetNodeName === node) this.#wroteOnTarget.add(name);
+    else this.#wroteOnTarget.delete(name);
     if (!this.#recorded.has(name)) return;
     const record = syncInForce(this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name }));
     if (record?.state !== "InSync" || record.id !== this.#recorded.get(name)) return;
@@ -114,6 +119,7 @@ export class SyncRules {
   }
 
   losesWithPause({ name, newest }: Writer, node: string, content: Content): void {
+    if (this.#wroteOnTarget.has(name)) return;
     const flushed = isFlushed(newest) ? newest : newest?.previous;
     const shown = { node, has: numberOf(content), newest: numberOf(newest) };
     this.#judge.check("sync.pause-loses", name, !includes(content, flushed) && shown);
