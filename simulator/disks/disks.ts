@@ -31,6 +31,8 @@ export interface Writer {
   newest: Content;
   /** The host on which the guest wrote last. */
   lastNode?: string;
+  /** The host on which a process of the guest was launched last. */
+  launchedOn?: string;
   /** The highest sequence number of the guest's writes, including writes lost in an unplanned promotion. */
   highest?: number;
   /** When the guest last had two conflicting write histories, as after running twice, in virtual milliseconds. */
@@ -218,6 +220,8 @@ export class Disks {
   open(name: string, node: string, volumes: readonly Pick<VolumeRef, "storage" | "volume">[]): void {
     const storages = new Map(volumes.map(({ volume, storage }) => [volume, storage]));
     if (this.openOn(name, node) === undefined) this.#open.set(`${name}@${node}`, { storages, mirrors: new Map() });
+    const guest = this.writers.get(name);
+    if (guest !== undefined) guest.launchedOn = node;
   }
 
   writerOf(vmid: number, node: string): Writer | undefined {
@@ -407,9 +411,9 @@ export class Disks {
     if (this.pool(node).state !== "Available" || guests.hangs(guest.name, node) || time.now < stillUntil) return;
     if (this.sync.blocks(guest.name, node)) return;
     const opened = this.opened(guest.name, node);
-    // A process at a former primary lacks the volumes that the guest first attached at the peer.
+    // An earlier process lacks the volumes that a later one has attached at the other site.
     const { storages } = this.#open.get(`${guest.name}@${node}`) ?? {};
-    const mayRunTwice = this.#diverged.has(guest) || this.observer?.isSuperseded?.(guest, node) === true;
+    const mayRunTwice = this.#diverged.has(guest) || (guest.launchedOn ?? node) !== node;
     const attached = guest.volumes.filter(({ volume }) => !mayRunTwice || storages?.has(volume) !== false);
     const volumes = attached.flatMap((id) => opened.find(id) ?? []);
     const areOwn = volumes.length === attached.length && volumes.every(({ replicaOf }) => replicaOf === undefined);
