@@ -260,7 +260,7 @@ export class DataRules implements DiskObserver {
     const shown = { node, has: numberOf(has), newest: numberOf(newest) };
     // The received disks of a live migration have the writes before they replace the copies.
     const isReceived = guest.volumes.every((id) => disks.at(node).find(id)?.incoming?.content === newest);
-    this.#judge.check("data.move-loses", guestName, has !== newest && !isReceived && shown);
+    this.#judge.check("data.move-loses", guestName, ![newest, guest.newest].includes(has) && !isReceived && shown);
   }
 
   /** Call it after an etcd restore. It changes the volumes in each spec as an edit would. */
