@@ -102,7 +102,7 @@ export class Draft implements World {
 
   /** Recomputes which nodes accept guests, their loads, and which have armed watchdogs. Call it after state changes. */
   recount(): void {
-    // A node cannot finish leaving while no member stays, and may have the last reachable copy of a guest.
+    // While no member stays, a leaving node may have the last reachable copy of a guest.
     const hasStaying = Object.values(this.view.nodes).some(({ member, leaving }) => member && leaving !== true);
     this.placeable = [...this.nodes]
       .filter(([name, { state }]) => {
