@@ -59,8 +59,8 @@ export class Corosync {
   readonly vacant = new Set<string>();
   /** By host: the last configuration version that it loaded, even if it is off. */
   readonly versions = new Map<string, number>();
-  /** The largest vote total of any configuration that a host has loaded. */
-  #mostVotes = 0;
+  /** By configuration version: its vote total. */
+  readonly #totals = new Map<number, number>();
   #rings = 0;
   #isDisturbing = false;
 
@@ -101,7 +101,7 @@ export class Corosync {
     daemon.loaded = loaded;
     if (loaded !== undefined) {
       this.versions.set(host, loaded.version);
-      this.#mostVotes = Math.max(this.#mostVotes, totalVotes(loaded));
+      this.#totals.set(loaded.version, totalVotes(loaded));
     }
     this.settle();
     if (loaded !== undefined && daemon.membership !== NONE) this.#form(host);
@@ -178,8 +178,10 @@ export class Corosync {
   /** Whether a host has missed the configuration of the majority `ring`, which is no majority of an earlier total. */
   lacksFormerMajority(ring: readonly string[]): boolean {
     const { version = 0, config } = this.loaded(ring[0] ?? "") ?? {};
-    const isMissed = config?.nodes.some(({ name }) => (this.versions.get(name) ?? version) < version) === true;
-    return isMissed && this.isMajority(ring, ring) && !this.isMajority(ring, ring, this.#mostVotes);
+    const oldest = Math.min(...(config?.nodes ?? []).map(({ name }) => this.versions.get(name) ?? version));
+    // The host may have been lost before it reported the last version that it loaded.
+    const totals = [...this.#totals].flatMap(([each, total]) => (each >= oldest - 1 ? total : []));
+    return oldest < version && this.isMajority(ring, ring) && !this.isMajority(ring, ring, Math.max(...totals));
   }
 
   #daemon(host: string): Daemon {

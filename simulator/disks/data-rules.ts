@@ -86,7 +86,10 @@ export class DataRules implements DiskObserver {
   readonly #runs: LastRuns;
   readonly #ends = new Map<Writer, End>();
   /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
-  readonly #down = new Map<Writer, { readonly downSince: number; since: number; circumstances: string }>();
+  readonly #down = new Map<
+    Writer,
+    { readonly downSince: number; since: number; circumstances: string; readonly wasConfirmed: boolean }
+  >();
   readonly #removals: Removals;
   readonly #migrated = new Set<string | undefined>();
   /** By `<guest>@<node>`: the limits on data loss at the launch. An edit during the start comes too late to apply. */
@@ -353,6 +356,9 @@ export class DataRules implements DiskObserver {
 
   #pauses(guest: Pick<Writer, "name">): boolean {
     if (this.#guestStatus(guest)?.pausesWithoutTarget) return true;
+    // Only a machine is replicated synchronously.
+    if (this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: guest.name })?.spec.machine === undefined)
+      return false;
     return syncJobOf(guest.name, this.#world.api.all(REPLICATION_JOBS))?.spec.onTargetFailure === "Pause";
   }
 
@@ -376,9 +382,11 @@ export class DataRules implements DiskObserver {
     // New timings restart the wait for a fence, and long ones make it exceed the usual deadline.
     const { recoveryBound } = this.#world;
     const { annotations } = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host?.name ?? "" })?.metadata ?? {};
-    const waits = [this.health.erasedMirrors.has(guest.name), annotations?.[HOST_OFF_ANNOTATION] === undefined];
+    // Only the first confirmation restarts the deadline, or controllers that keep withdrawing it would never be late.
+    const wasConfirmed = this.#down.get(guest)?.wasConfirmed || annotations?.[HOST_OFF_ANNOTATION] !== undefined;
+    const waits = [this.health.erasedMirrors.has(guest.name), wasConfirmed];
     const circumstances = JSON.stringify([pools, lives, waits, recoveryBound]);
-    const known = this.#down.get(guest) ?? { downSince: time.now, since: time.now, circumstances };
+    const known = { downSince: time.now, since: time.now, circumstances, ...this.#down.get(guest), wasConfirmed };
     const [cluster] = api.all(CLUSTERS);
     // A disarm waits for a failover that has begun, so that failover must still finish in time.
     const delaysDisarm = !cluster?.status?.disarm?.agreed && ["Fence", "Recovery"].includes(status?.state ?? "");

@@ -53,10 +53,13 @@ export class TrueReports {
     // this site may not know that a volume was added or removed there. An etcd restore can also put one back.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isRetainedId(replicaOf));
     const known = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.spec.volumes;
-    const mirrored = [...removed].filter((volume) => this.#world.isAtPeer(name) && pool.find({ vmid, volume }));
+    const isKnown = (volume: string) => known?.some((each) => each.name === volume) ?? true;
+    const mirrored = [...removed].filter(
+      (volume) => this.#world.isAtPeer(name) && isKnown(volume) && pool.find({ vmid, volume }),
+    );
     const extra = isLeftBehind ? [...removed] : [...returned, ...mirrored];
     const lists = extra.map((volume) => [...volumes, { vmid, volume }]);
-    const shared = volumes.filter(({ volume }) => known?.some((each) => each.name === volume) ?? true);
+    const shared = volumes.filter(({ volume }) => isKnown(volume));
     if (shared.length < volumes.length && this.#ranLastAtPeer(name)) lists.push(shared);
     if (lists.some((list) => pool.startable(list)?.name !== data?.name)) return "a part";
     const isAlike = found.every(({ replicaOf }) => (replicaOf === undefined) === (data?.name === undefined));
