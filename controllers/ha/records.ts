@@ -252,8 +252,17 @@ function lastFailover(
   const source = record.failover?.from;
   const hasLeftSource = source !== undefined && record.state !== "Fence" && record.node !== source;
   if (hasLeftSource && !(before?.sourceNodeName === source && isRecorded(before, record, notes, status)))
-    return { sourceNodeName: source, targetNodeName: record.node, ...notes };
+    return withPendingLoss({ sourceNodeName: source, targetNodeName: record.node, ...notes }, before);
   return before && withStart(before, record, status, wall);
+}
+
+/** Adds the loss of an earlier failover whose target failed before it reported the guest's start. */
+function withPendingLoss(failover: Failover, earlier: Failover | undefined): Failover {
+  if (earlier?.targetNodeName !== failover.sourceNodeName || earlier.startTime !== undefined || earlier.lossless)
+    return failover;
+  const { lossless: _, ageOfDataSeconds: age, ...lossy } = failover;
+  if (age === undefined || earlier.ageOfDataSeconds === undefined) return lossy;
+  return { ...lossy, ageOfDataSeconds: age + earlier.ageOfDataSeconds };
 }
 
 /** Whether the stored `lastFailover` describes the guest's current failover, not an earlier one from the same node. */
