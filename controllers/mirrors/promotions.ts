@@ -19,7 +19,7 @@ import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.t
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { jobWrites } from "./protection.ts";
 import { isFresh } from "./record.ts";
-import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
+import { guestOf, hasLostCopy, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
 import { newGuest, preparation } from "./take-over.ts";
 import { promoteUnplanned } from "./unplanned.ts";
@@ -168,6 +168,17 @@ const AT_PEER: Partial<Record<MirrorPhase | "Unknown", string>> = {
     "the peer has given the guest up. If this lasts, no host here has its last data: delete this Promotion, and promote it unplanned at the peer",
 };
 
+/** The reason and the advice while the node with the promoted copy is lost, or has lost that copy. */
+function waitForLostCopy(site: Site, record: GuestMirror, holder: string, type: string): [string, string] {
+  const held = heldOf(record);
+  const where = record.status?.nodes?.some((node) => node !== held && node.dataTime) ? "here" : "at the peer";
+  const older = `accept an older copy in an unplanned Promotion ${where}`;
+  if (site.isLost(holder))
+    return ["NodeLost", `${holder} has its newest data, and is lost. Bring it back, or ${older}`];
+  const remedy = type === "Planned" ? "promote the guest at the peer, which has the same data" : older;
+  return [held?.reason ?? "DataMissing", `${held?.message}. Repair its storage, or ${remedy}`];
+}
+
 function prepare({ site, promotion, record, entry: was, turn }: Case): Progress {
   const { phase, epoch, nodeNames: [holder] = [] } = record.status ?? {};
   if (phase === "Active")
@@ -180,12 +191,10 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
     return { entry: failed(was, definition.reason, `${definition.message}. Then promote again`) };
   const held = heldOf(record);
   const entry = { ...was, ...(held?.dataTime && { dataTime: held.dataTime }) };
-  if (holder !== undefined && site.isLost(holder)) {
+  if (holder !== undefined && (site.isLost(holder) || hasLostCopy(held))) {
     const createdMs = Date.parse(promotion.metadata.creationTimestamp ?? "");
-    const where = record.status?.nodes?.some((node) => node !== held && node.dataTime) ? "here" : "at the peer";
-    const waits = `${holder} has its newest data, and is lost. Bring it back, or accept an older copy in an unplanned Promotion ${where}`;
     return {
-      entry: now(entry, "Preparing", "NodeLost", waits),
+      entry: now(entry, "Preparing", ...waitForLostCopy(site, record, holder, type)),
       promotionRequest: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },
     };
   }

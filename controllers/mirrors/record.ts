@@ -21,6 +21,7 @@ import { isCaughtUp, scheduleOf } from "./schedule.ts";
 import {
   guestOf,
   hasFailedStop,
+  hasLostCopy,
   heldOf,
   isConverting,
   isDisarmed,
@@ -308,10 +309,12 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
     phase === "Promoting"
       ? promotedVolumes(site, record, guest, promotionRequest, erasedVolumes(site, record))
       : record.status?.volumes;
-  if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
+  if (phase === "Promoting" && (site.isLost(nodeNames?.[0] ?? "") || hasLostCopy(heldOf(record)))) {
     const oldest = promotionRequest.oldestData ?? Date.parse(takenTime ?? "");
     const [other] = nodes
-      .filter(({ name, dataTime = "" }) => site.alive.includes(name) && Date.parse(dataTime) >= oldest)
+      .filter(
+        (node) => site.alive.includes(node.name) && !hasLostCopy(node) && Date.parse(node.dataTime ?? "") >= oldest,
+      )
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }

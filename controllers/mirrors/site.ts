@@ -136,6 +136,11 @@ export function heldOf({ status }: GuestMirror): MirrorVolumes | undefined {
   return status?.nodes?.find(({ name }) => name === status.nodeNames?.[0]);
 }
 
+/** Whether the node reports that it cannot use its copy, because that is gone or its pool has failed. */
+export function hasLostCopy(held: MirrorVolumes | undefined): boolean {
+  return ["DataMissing", "StorageMissing", "StorageFailed"].includes(held?.reason ?? "");
+}
+
 /** A former primary's disks have no reliable data time until its agent has turned them into copies. */
 export function isConverting(held: MirrorVolumes | undefined): boolean {
   return held?.role === "Primary" && held.reason === undefined;

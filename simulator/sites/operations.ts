@@ -7,6 +7,7 @@ import {
   MIRROR_ANNOTATION,
   MIRRORS,
   PROMOTIONS,
+  type PromotedGuest,
   REPLICATION_JOBS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
@@ -129,6 +130,7 @@ function runMirror(sites: Sites, guest: string, consent: { setAside?: boolean } 
  * - retries failed ReplicationJobs and Mirrors, and lets a job set the disks of an erased promotion aside
  * - lets a Mirror start over if a site has lost the last common snapshot with a pool, or promoted a copy without it
  * - promotes each guest that has no active primary, as an unplanned Promotion only where a GuestMirror advises that
+ * - takes a guest back if the site that was promoted has lost its copy
  */
 function repair(op: Op, sites: Sites): void {
   const clusters = [...sites.clusters.values()];
@@ -171,7 +173,12 @@ function confirmLostDisks(sites: Sites, guest: string): void {
 /** @param isEarly hosts may still be booting, with disks that let an erased promotion resume by itself */
 function promoteIfAdvised(sites: Sites, guest: string, isEarly: boolean): void {
   const clusters = [...sites.clusters.values()];
-  if (clusters.flatMap(openPromotions).some(({ spec }) => spec.guestNames?.includes(guest))) return;
+  const open = clusters.flatMap(openPromotions).filter(({ spec }) => spec.guestNames?.includes(guest));
+  const isLost = ({ name, phase, reason }: PromotedGuest) =>
+    name === guest && phase === "Preparing" && reason === "DataMissing";
+  if (open.length === 1 && open[0]?.spec.type === "Planned" && open[0].status?.guests?.some(isLost))
+    promote(sites, sites.peerOf(sites.primaryOf(guest)), [guest], false);
+  if (open.length > 0) return;
   const erased = clusters.find((cluster) => isErased(sites.record(sites.peerOf(cluster), guest)?.status?.peer));
   const isActive = clusters.some((cluster) => sites.record(cluster, guest)?.status?.phase === "Active");
   const primary = sites.primaryOf(guest);
