@@ -258,8 +258,8 @@ function lastFailover(
 
 /** Adds the loss of an earlier failover whose target failed before it reported the guest's start. */
 function withPendingLoss(failover: Failover, earlier: Failover | undefined): Failover {
-  if (earlier?.targetNodeName !== failover.sourceNodeName || earlier.startTime !== undefined || earlier.lossless)
-    return failover;
+  if (earlier === undefined || earlier.startTime !== undefined || earlier.lossless) return failover;
+  if (earlier.targetNodeName !== failover.sourceNodeName) return failover;
   const { lossless: _, ageOfDataSeconds: age, ...lossy } = failover;
   if (age === undefined || earlier.ageOfDataSeconds === undefined) return lossy;
   return { ...lossy, ageOfDataSeconds: age + earlier.ageOfDataSeconds };
