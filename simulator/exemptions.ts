@@ -300,7 +300,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: ({ subject, health }) => health.erasedVmids.has(Number(/^vm-(\d+)-\S+$/.exec(subject)?.[1])),
   },
   "not-adopted": {
-    rules: new RegExp(`${PROGRESS.source}|^data\\.not-sent`),
+    rules: new RegExp(`${PROGRESS.source}|^data\\.not-sent|^status\\.snapshot-gone`),
     because: "the Cluster or this Guest was deleted, and has not been adopted",
     see: "how-to/disaster-recovery.md#apply-and-adopt",
     applies: (failure) => !isAdopted(failure.world.api) || awaitsAdoption(failure),
