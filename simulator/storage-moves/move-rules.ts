@@ -116,7 +116,7 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
 /**
  * Finds disks that a storage move left behind: partly copied disks, and disks on a volume's former storage. A disk on
  * the former storage may stay if its host has no other disk for the volume, or only an older copy that no
- * ReplicationJob updates. A complete copy may stay at the destination of a move that is still requested.
+ * ReplicationJob updates. A copy or a former host's disk may stay at the destination of a move that is still requested.
  */
 function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
@@ -128,7 +128,7 @@ function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest)
       if (!nodes.has(pool.node) || stray === undefined) return [];
       const isNewest = !updated.includes(pool.node) && numberOf(stray.content) > numberOf(valid?.content);
       const isAwaited =
-        stray.replicaOf !== undefined &&
+        (stray.replicaOf !== undefined || pool.node !== guest.status?.nodeName) &&
         volumeMoves(guest).some(
           ({ name, targetStorageName }) => name === id.volume && targetStorageName === pool.storage,
         );
