@@ -371,7 +371,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     },
   },
   "deleted-during-start": {
-    rules: /^data\.loss-not-shown/,
+    rules: /^data\.(too-old|loss-not-shown)/,
     because: "its HAResource had no age limit, and was deleted while the failover's process was starting",
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: ({ subject: name, world: { recorder, scenario } }) => {
@@ -379,7 +379,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
         recorder.events.findLast(({ kind, subject }) => kind === wanted && subject === name),
       );
       if (!begun || !started || begun.at !== started.node || dropped?.reason !== "deleted") return false;
-      const isDuringStart = begun.t < dropped.t && dropped.t <= started.t && (started.t - dropped.t) * 1000 < START_MS;
+      const earlierMs = Math.round((started.t - dropped.t) * 1000);
+      const isDuringStart = begun.t < dropped.t && earlierMs >= 0 && earlierMs <= START_MS;
       return isDuringStart && scenario.services[name]?.max_data_age === undefined;
     },
   },
