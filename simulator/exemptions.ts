@@ -231,11 +231,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.loss-not-shown/,
     because: "another failover followed, or the status was deleted, before the loss could be recorded",
     see: "reference/ha.md#which-data-a-guest-starts-from",
-    applies: (failure) => {
-      const failoverAt = Number(interruptedFailover(failure)?.t ?? failure.details.recoveredAt) * 1000;
-      const { restoredTo, restoredAt } = failure.health;
-      return failure.details.isReplaced === true || (restoredTo < failoverAt && failoverAt < restoredAt);
-    },
+    applies: ({ details: { isReplaced, recoveredAt }, health: { restoredTo, restoredAt } }) =>
+      isReplaced === true || (recoveredAt as number[]).some((t) => restoredTo < t * 1000 && t * 1000 < restoredAt),
   },
   "target-pool-failed": {
     rules: /^data\.move-loses/,

@@ -18,8 +18,8 @@ export function pendingFailover({ recorder }: Pick<Stage, "recorder">, guest: st
 
 interface Loss {
   readonly node: string;
-  /** The failover since the guest's previous run. A move may have passed its target's data on to `node`. */
-  readonly recovery: SimEvent | undefined;
+  /** The failovers since the guest's previous run. A move may have passed the last target's data on to `node`. */
+  readonly recoveries: readonly SimEvent[];
   readonly lostMs: number;
   readonly late: LateWrites;
   /** When the guest started from older data, in virtual milliseconds. */
@@ -55,9 +55,9 @@ export class ShownLosses {
     // The last of these events is this start.
     const before = recorder.events
       .filter(({ kind, subject }) => subject === guest && RUN_OR_FAILOVER.test(kind))
-      .at(-2);
-    const recovery = before?.kind === "service.recover" ? before : undefined;
-    this.#open.set(guest, { node, recovery, lostMs, late, at: time.now, ops: this.#judge.ops.length, earlier });
+      .slice(0, -1);
+    const recoveries = before.slice(before.findLastIndex(({ kind }) => kind !== "service.recover") + 1);
+    this.#open.set(guest, { node, recoveries, lostMs, late, at: time.now, ops: this.#judge.ops.length, earlier });
   }
 
   /** Compares actual data losses with those that HAResources report. Call it every simulated second. */
@@ -72,17 +72,17 @@ export class ShownLosses {
     }
   }
 
-  #close(guest: string, { node, recovery, lostMs, late }: Loss, isReplaced: boolean): void {
+  #close(guest: string, { node, recoveries, lostMs, late }: Loss, isReplaced: boolean): void {
     this.#open.delete(guest);
     const failover = this.#failover(guest);
     const shown =
-      failover?.targetNodeName === node || failover?.targetNodeName === recovery?.target
+      failover?.targetNodeName === node || failover?.targetNodeName === recoveries.at(-1)?.target
         ? failover?.ageOfDataSeconds
         : undefined;
     // The status counts whole seconds.
     const excessMs = failover && lostMs - (shown ?? 0) * 1000;
     const isHidden = excessMs === undefined || excessMs > 1000;
-    const details = { node, lostMs, shown, excessMs, ...late, isReplaced, recoveredAt: recovery?.t };
+    const details = { node, lostMs, shown, excessMs, ...late, isReplaced, recoveredAt: recoveries.map(({ t }) => t) };
     this.#judge.check("data.loss-not-shown", guest, isHidden && details);
   }
 
