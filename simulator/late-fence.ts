@@ -41,6 +41,8 @@ const UNTIMED_MS = 3 * 2_000 + 5_000;
 
 /** A cache replaces a stalled watch within this time. */
 const WATCH_MS = 30_000;
+/** A request times out after this long. */
+const REQUEST_MS = 10_000;
 
 /** Tolerance in milliseconds: the CRM's polling interval, and the maximum age of a reported corosync state. */
 const RESOLUTION = 1_000;
@@ -67,6 +69,7 @@ export interface WatchedWorld {
   readonly guests: Guests;
   readonly judge: Judge;
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
+  readonly pods: readonly ControllersPod[];
   /** The controllers' current leader. */
   readonly leader: ControllersPod | undefined;
   isMember(node: string): boolean;
@@ -107,7 +110,7 @@ export class LateFence {
   #temporaryLinkAt = Number.NEGATIVE_INFINITY;
   #rings = "";
   #ringsSince = 0;
-  /** By pod of the controllers: until when its watches may hold events back. */
+  /** By pod of the controllers: until when its watches or requests may be delayed. */
   readonly #lagsUntil = new Map<string, number>();
   #isStale = true;
   #checkedAt = Number.NEGATIVE_INFINITY;
@@ -207,13 +210,14 @@ export class LateFence {
     this.#ringsSince = time.now;
   }
 
-  /** Whether the API server withholds the agents' reports from the leader. Delayed events also block later ones. */
+  /** Whether the API server withholds the agents' reports from the leader. Delayed events and requests outlast a fault. */
   #leaderLags(): boolean {
-    const { leader, time } = this.#world;
-    if (leader === undefined) return false;
-    const lagMs = Math.min(leader.link.state.watchLagMs, WATCH_MS);
-    if (lagMs > RESOLUTION) this.#lagsUntil.set(leader.name, time.now + lagMs);
-    return time.now < (this.#lagsUntil.get(leader.name) ?? 0);
+    const { leader, pods, time } = this.#world;
+    for (const { name, link } of pods) {
+      const lagMs = Math.max(Math.min(link.state.watchLagMs, WATCH_MS), Math.min(2 * link.state.delayMs, REQUEST_MS));
+      if (lagMs > RESOLUTION) this.#lagsUntil.set(name, time.now + lagMs);
+    }
+    return time.now < (this.#lagsUntil.get(leader?.name ?? "") ?? 0);
   }
 
   /** The corosync ring whose working agents have a majority of the votes. Undefined if fencing is impossible. */
