@@ -104,7 +104,10 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
     const needsStop =
       guest.spec.machine === undefined || pausesWithoutTarget(guest, api.all(REPLICATION_JOBS), undefined);
     const waitsForStop = reason === "WaitingForStop" && needsStop && guests.runsOn(name, node);
-    if (isMoving(guest) && !waitsForStop) return [{ node, what: `storage move of ${name}: ${reason}` }];
+    // After a failover, a stopped guest's disks are copies until it starts.
+    const waitsForStart = reason === "Waiting" && disks.at(node).startable(writer.volumes)?.name !== undefined;
+    if (isMoving(guest) && !waitsForStop && !waitsForStart)
+      return [{ node, what: `storage move of ${name}: ${reason}` }];
     const isStale = volumeMoves(guest).length === 0 && (status === "False" || guest.status?.volumeMoves?.length);
     return [
       ...(isStale ? [{ node, what: `status of the storage move of ${name}` }] : []),
