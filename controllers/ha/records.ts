@@ -256,13 +256,14 @@ function lastFailover(
   return before && withStart(before, record, status, wall);
 }
 
-/** Adds the loss of an earlier failover whose target failed before it reported the guest's start. */
+/** Keeps the loss of an earlier failover whose target failed before it reported the guest's start. */
 function withPendingLoss(failover: Failover, earlier: Failover | undefined): Failover {
   if (earlier === undefined || earlier.startTime !== undefined || earlier.lossless) return failover;
   if (earlier.targetNodeName !== failover.sourceNodeName) return failover;
   const { lossless: _, ageOfDataSeconds: age, ...lossy } = failover;
   if (age === undefined || earlier.ageOfDataSeconds === undefined) return lossy;
-  return { ...lossy, ageOfDataSeconds: age + earlier.ageOfDataSeconds };
+  // The age of another node's copy already includes the earlier loss.
+  return { ...lossy, ageOfDataSeconds: Math.max(age, earlier.ageOfDataSeconds) };
 }
 
 /** Whether the stored `lastFailover` describes the guest's current failover, not an earlier one from the same node. */
