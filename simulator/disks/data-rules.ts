@@ -35,7 +35,7 @@ import {
   syncJobOf,
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
-import { NAMESPACE } from "../cluster-objects.ts";
+import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import { KNOWN_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
@@ -122,8 +122,9 @@ export class DataRules implements DiskObserver {
       if (mirror?.status?.role === "Standby" && this.#world.isAtPeer(guest.name)) this.#ends.delete(guest);
       const end = this.#ends.get(guest);
       if (end === undefined) continue;
-      // Stopped guests are replicated only once an etcd restore is settled.
-      if (this.health.reportsRestore(end.node)) this.#ends.set(guest, { ...end, at: this.#world.time.now });
+      // Stopped guests are replicated only once an etcd restore is settled, and the Cluster is adopted.
+      if (this.health.reportsRestore(end.node) || !isAdopted(this.#world.api))
+        this.#ends.set(guest, { ...end, at: this.#world.time.now });
       else if (this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
   }
