@@ -171,11 +171,13 @@ const AT_PEER: Partial<Record<MirrorPhase | "Unknown", string>> = {
 /** The reason and the advice while the node with the promoted copy is lost, or has lost that copy. */
 function waitForLostCopy(site: Site, record: GuestMirror, holder: string, type: string): [string, string] {
   const held = heldOf(record);
-  const where = record.status?.nodes?.some((node) => node !== held && node.dataTime) ? "here" : "at the peer";
+  const { nodes = [], promotedDataTime } = record.status ?? {};
+  const where = nodes.some((node) => node !== held && node.dataTime && !hasLostCopy(node)) ? "here" : "at the peer";
   const older = `accept an older copy in an unplanned Promotion ${where}`;
   if (site.isLost(holder))
     return ["NodeLost", `${holder} has its newest data, and is lost. Bring it back, or ${older}`];
-  const remedy = type === "Planned" ? "promote the guest at the peer, which has the same data" : older;
+  const isAtPeer = type === "Planned" && promotedDataTime !== undefined;
+  const remedy = isAtPeer ? "promote the guest at the peer, which has the same data" : older;
   return [held?.reason ?? "DataMissing", `${held?.message}. Repair its storage, or ${remedy}`];
 }
 

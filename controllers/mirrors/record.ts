@@ -21,6 +21,7 @@ import { isCaughtUp, scheduleOf } from "./schedule.ts";
 import {
   guestOf,
   hasFailedStop,
+  hasFailedStorage,
   hasLostCopy,
   heldOf,
   isConverting,
@@ -288,7 +289,7 @@ function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): 
 
 function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState, given: Given) {
   const { phase, handover } = standing;
-  const { vmid: had, nodeNames, nodes = [], sent, dataTime, promotedDataTime: takenTime } = record.status ?? {};
+  const { vmid: had, nodeNames, nodes = [], sent, dataTime } = record.status ?? {};
   const { promotionRequest, load } = given;
   const vmid = guest?.status?.vmid ?? given.vmid ?? had;
   if (phase === "Following" || phase === "Released") {
@@ -309,14 +310,19 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
     phase === "Promoting"
       ? promotedVolumes(site, record, guest, promotionRequest, erasedVolumes(site, record))
       : record.status?.volumes;
-  if (phase === "Promoting" && (site.isLost(nodeNames?.[0] ?? "") || hasLostCopy(heldOf(record)))) {
-    const oldest = promotionRequest.oldestData ?? Date.parse(takenTime ?? "");
+  const [holder = "", held] = [nodeNames?.[0], heldOf(record)];
+  const isGone = held?.reason === "DataMissing" || (hasLostCopy(held) && hasFailedStorage(site, holder));
+  if (phase === "Promoting" && (site.isLost(holder) || isGone)) {
+    // After an etcd restore, the stored time no longer proves that the guest has not run on that node.
+    const oldest = promotionRequest.oldestData ?? Date.parse(promotedDataTime(site, record, standing) ?? "");
     const [other] = nodes
       .filter(
         (node) => site.alive.includes(node.name) && !hasLostCopy(node) && Date.parse(node.dataTime ?? "") >= oldest,
       )
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
-    if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
+    // Only named nodes report their copies, which are needed if this one fails too.
+    const rest = nodeNames?.filter((name) => name !== other?.name) ?? [];
+    if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name, ...rest] };
   }
   // Record when the promoted copy's data was written. If the peer takes the primary role back before the guest runs
   // here, it compares this time with its own copy's, to verify that no writes are lost.

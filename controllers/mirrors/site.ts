@@ -141,6 +141,12 @@ export function hasLostCopy(held: MirrorVolumes | undefined): boolean {
   return ["DataMissing", "StorageMissing", "StorageFailed"].includes(held?.reason ?? "");
 }
 
+/** Whether the node has a failed storage. Its DiskInventory reports that after a minute, as a pool may only be late. */
+export function hasFailedStorage({ inventories }: Site, node: string): boolean {
+  const { storages = [] } = inventories.find(({ metadata }) => metadata.name === node)?.status ?? {};
+  return storages.some(({ state }) => state !== "Available");
+}
+
 /** A former primary's disks have no reliable data time until its agent has turned them into copies. */
 export function isConverting(held: MirrorVolumes | undefined): boolean {
   return held?.role === "Primary" && held.reason === undefined;
