@@ -310,19 +310,11 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
     phase === "Promoting"
       ? promotedVolumes(site, record, guest, promotionRequest, erasedVolumes(site, record))
       : record.status?.volumes;
-  const [holder = "", held] = [nodeNames?.[0], heldOf(record)];
-  const isGone = held?.reason === "DataMissing" || (hasLostCopy(held) && hasFailedStorage(site, holder));
-  if (phase === "Promoting" && (site.isLost(holder) || isGone)) {
-    // After an etcd restore, the stored time no longer proves that the guest has not run on that node.
-    const oldest = promotionRequest.oldestData ?? Date.parse(promotedDataTime(site, record, standing) ?? "");
-    const [other] = nodes
-      .filter(
-        (node) => site.alive.includes(node.name) && !hasLostCopy(node) && Date.parse(node.dataTime ?? "") >= oldest,
-      )
-      .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
+  const other = phase === "Promoting" ? otherCopy(site, record, standing, promotionRequest) : undefined;
+  if (other !== undefined) {
     // Only named nodes report their copies, which are needed if this one fails too.
-    const rest = nodeNames?.filter((name) => name !== other?.name) ?? [];
-    if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name, ...rest] };
+    const rest = nodeNames?.filter((name) => name !== other.name) ?? [];
+    return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name, ...rest] };
   }
   // Record when the promoted copy's data was written. If the peer takes the primary role back before the guest runs
   // here, it compares this time with its own copy's, to verify that no writes are lost.
@@ -338,6 +330,19 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   const { nodeName, lastNodeName = nodeName } = guest.status;
   const sentTime = sent?.dataTime !== undefined && sent.epoch === record.status?.epoch ? sent.dataTime : dataTime;
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
+}
+
+/** The newest acceptable copy on another node, if the node that is being promoted is lost or has lost its copy. */
+function otherCopy(site: Site, record: GuestMirror, standing: RoleState, { oldestData }: PromotionRequest) {
+  const { nodeNames: [holder = ""] = [], nodes = [] } = record.status ?? {};
+  const held = heldOf(record);
+  const isGone = held?.reason === "DataMissing" || (hasLostCopy(held) && hasFailedStorage(site, holder));
+  if (!site.isLost(holder) && !isGone) return undefined;
+  // After an etcd restore, the stored time does not prove that the guest has not run on that node.
+  const oldest = oldestData ?? Date.parse(promotedDataTime(site, record, standing) ?? "");
+  return nodes
+    .filter((node) => site.alive.includes(node.name) && !hasLostCopy(node) && Date.parse(node.dataTime ?? "") >= oldest)
+    .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""))[0];
 }
 
 /** Where a promotion that an etcd restore has erased left its disks. Another node's copy must not be promoted. */
