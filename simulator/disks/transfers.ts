@@ -128,13 +128,14 @@ export class Transfers {
     serverOf: () => Server | undefined,
     request: Request,
     sending?: Sending,
+    signal?: AbortSignal,
   ): Promise<Result> {
     const from = pool.node;
     await agent.sleep(REQUEST_MS);
     const server = serverOf();
     const isReachable = () => server?.agent.runs === true && this.reaches(from, node);
     if (server === undefined || !isReachable()) {
-      await agent.sleep(CONNECT_WITHIN_MS);
+      await agent.sleep(CONNECT_WITHIN_MS, signal);
       throw new QuorateError("NetworkUnreachable", `node "${node}" cannot be reached`);
     }
     const connection = { addresses: { local: "" } } as Connection;
@@ -211,13 +212,19 @@ async function silence(agent: Process, isReachable: () => boolean, over: AbortSi
 }
 
 function targetOf(
-  send: (request: Request, sending?: Sending) => Promise<Result>,
+  send: (request: Request, sending?: Sending, signal?: AbortSignal) => Promise<Result>,
   sending: (stream: VolumeStream) => Sending,
 ): ReplicationTarget {
+  let aborted: AbortSignal | undefined;
   const ask = <Op extends Request["op"]>(request: Request & { readonly op: Op }, stream?: Sending) =>
-    send(request, stream) as Promise<Result<Op>>;
+    send(request, stream, aborted) as Promise<Result<Op>>;
   return {
-    session: (work) => work(),
+    session: (work, signal) => {
+      aborted = signal;
+      return work().finally(() => {
+        aborted = undefined;
+      });
+    },
     describe: async (volumes) => {
       const states = await ask({ op: "describe", volumes });
       return volumes.flatMap((id, i) => states.slice(i, i + 1).map((state) => ({ ...state, id })));
