@@ -116,7 +116,7 @@ export class GuestOwner {
     permit: StartPermit,
     chosen: ChosenData | undefined,
   ): Promise<void> {
-    const { host, namespace, guestRecords, storages, drivers, checks } = this.#options;
+    const { host, namespace, guestRecords, storages, drivers, checks, inventory } = this.#options;
     checks.beforeRead(name);
     const guest = await permit.confirm(name, command);
     if (await runsHere(drivers, guestDefinition(guest, namespace))) return;
@@ -126,7 +126,10 @@ export class GuestOwner {
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
     const media = await this.#gather(known, data !== undefined, signal).catch(async (error: unknown) => {
       // A lost storage can fail any step. It must lead to a wait or a failover, and not use up the start attempts.
-      if (!(error instanceof StartRefused) && classify(error).reason !== "WrongData") await data?.verify();
+      // Nor does an interrupted restore matter once its disks are gone.
+      const { reason } = classify(error);
+      const isGone = reason === "Restoring" && inventory.disksOf(known).every(({ role }) => role === "Missing");
+      if (isGone || (!(error instanceof StartRefused) && reason !== "WrongData")) await data?.verify();
       throw error;
     });
     await data?.verify();
