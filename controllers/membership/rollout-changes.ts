@@ -87,10 +87,8 @@ function staysQuorate(now: CorosyncConfig, next: CorosyncConfig, { membership }:
 }
 
 function isLeaving(desired: Desired, name: string): boolean {
-  return (
-    desired.nodes.find((node) => node.name === name)?.leaving !== undefined ||
-    !desired.nodes.some((node) => node.name === name)
-  );
+  const node = desired.nodes.find((each) => each.name === name);
+  return node === undefined ? desired.keepsUndeclared !== true : node.leaving !== undefined;
 }
 
 function isNew(config: CorosyncConfig, node: DesiredNode): boolean {
