@@ -36,7 +36,7 @@ import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./sto
 import type { GuestStops } from "./stops.ts";
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
-import { dataHere, type LocalInventory } from "./wrong-data.ts";
+import { dataHere, hasLostAll, type LocalInventory } from "./wrong-data.ts";
 
 /** Backoff for labelling a recreated Guest's disks with its new uid. Short, because replication fails until then. */
 const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
@@ -126,9 +126,9 @@ export class GuestOwner {
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
     const media = await this.#gather(known, data !== undefined, signal).catch(async (error: unknown) => {
       // A lost storage can fail any step. It must lead to a wait or a failover, and not use up the start attempts.
-      // Nor does an interrupted restore matter once its disks are gone.
       const { reason } = classify(error);
-      const isGone = reason === "Restoring" && inventory.disksOf(known).every(({ role }) => role === "Missing");
+      // The journal of an interrupted restore outlives the disks, and must not hide their loss.
+      const isGone = reason === "Restoring" && hasLostAll(known, inventory);
       if (isGone || (!(error instanceof StartRefused) && reason !== "WrongData")) await data?.verify();
       throw error;
     });
