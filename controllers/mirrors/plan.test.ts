@@ -607,7 +607,7 @@ describe("a Promotion", () => {
     const there = site({ guestMirrors: [one], alive: ["n2"], isLost: (node) => node === "n1" });
     const first = (promotionRequest: object) =>
       nextStatus(there, one, { promotionRequest, leases: undefined, vmid: 101, load: new Map() }).nodeNames;
-    assert.deepEqual([first({}), first({ oldestData: Date.parse(older.dataTime) })], [["n1"], ["n2"]]);
+    assert.deepEqual([first({}), first({ oldestData: Date.parse(older.dataTime) })], [["n1"], ["n2", "n1"]]);
   });
 
   it("gives a guest back with the time of the copy that it took, not of a later snapshot", () => {
@@ -638,6 +638,7 @@ describe("a Promotion", () => {
     const there = site({ guestMirrors: [one], alive: ["n2", "n3"], isLost: (node) => node === "n1" });
     assert.deepEqual(nextStatus(there, one, { ...nothingGiven(), promotionRequest: { oldestData: 0 } }).nodeNames, [
       "n3",
+      "n1",
     ]);
   });
 
