@@ -119,8 +119,9 @@ end:
 #ifdef ERASURES
   /* A copy gives the epoch while the host with the disks is off. These disks prove the promotion later (provesPromotion). */
   :: d_step { crm && me.diskEpoch > me.epoch && !me.runs -> become(Demoting, me.diskEpoch) }
-  :: d_step { crm && me.diskEpoch == me.epoch && me.ownDisks && (me.phase == Demoting || me.phase == Following) &&
-       isPrimary(me.peer.phase) && me.peer.epoch < me.epoch ->
+  :: d_step { crm && me.diskEpoch == me.epoch && me.ownDisks &&
+       ((me.phase == Demoting || me.phase == Following) && isPrimary(me.peer.phase) && me.peer.epoch < me.epoch ||
+        me.phase == Demoting && me.peer.phase == Following && me.peer.epoch <= me.epoch) ->
        if :: me.runs -> me.phase = Active :: else -> me.phase = Promoting fi; me.request = false }
 #endif
   :: d_step { crm && mustGiveWay ->

@@ -120,8 +120,8 @@ export function awaitsUnplannedPromotion(mirror: GuestMirror, promotions: readon
 }
 
 /**
- * Whether the guest's own disks, of epoch `onDisks`, prove a promotion that the GuestMirror has lost. A standby that is
- * ahead of its primary may have taken that epoch from a copy, while the host with the disks was off.
+ * Whether the guest's own disks, of epoch `onDisks`, prove a promotion that the GuestMirror has lost. A standby may have
+ * taken that epoch from a copy that reported first. The disks then count if the peer is not the primary of that epoch.
  */
 export function provesPromotion(
   onDisks: number,
@@ -129,7 +129,9 @@ export function provesPromotion(
   peer: PeerStatement | undefined,
 ): boolean {
   const isAhead = (phase === "Demoting" || phase === "Following") && peer?.role === "Primary" && peer.epoch < epoch;
-  return onDisks > epoch || (onDisks === epoch && isAhead);
+  // Not in Following: two sites with such disks could then each clear itself on the other's earlier statement.
+  const isFollowed = phase === "Demoting" && peer?.phase === "Following" && peer.epoch <= epoch;
+  return onDisks > epoch || (onDisks === epoch && (isAhead || isFollowed));
 }
 
 /** Whether the Guest belongs to the GuestMirror, instead of only sharing its name. */
