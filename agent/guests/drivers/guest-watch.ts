@@ -73,6 +73,11 @@ export class GuestWatch extends GuestPoll {
     this.#written.clear();
   }
 
+  /** Whether this agent has written the Guest's status since its own start and the last etcd restore. */
+  hasReported(name: string): boolean {
+    return this.#written.has(name);
+  }
+
   /**
    * Before a guest starts, records this node and the guest's volumes in Guest.status. Fails if the Guest's
    * resourceVersion has changed.

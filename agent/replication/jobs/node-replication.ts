@@ -136,12 +136,12 @@ export class NodeReplication {
 
   /**
    * Whether an etcd restore may hide that a stopped guest has run elsewhere. A replication run would then date its old
-   * disks as current, and a failover would show no loss.
+   * disks as current, and a failover would show no loss. A running guest's status may lack a volume until its report.
    */
   mayBeOutdated(guest: string): boolean {
     const { caches, guests, mayBeRestored } = this.#options;
     const isUnsettled = mayBeRestored() || isSettlingRestore(caches.cluster());
-    return isUnsettled && guests.running(guest) !== true;
+    return isUnsettled && !(guests.running(guest) === true && guests.hasReported(guest));
   }
 
   /** Whether this boot has never ruled out an etcd restore. Unlike `mayBeOutdated`, false after an agent restart. */
