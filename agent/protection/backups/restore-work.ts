@@ -104,13 +104,16 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const key = { namespace, name: restore.status?.guestName ?? "" };
   const notStopped = (why: string) => new QuorateError("NotStopped", `Guest "${key.name}" ${why}`);
   const runs = () => notStopped(`is not stopped; first: kubectl quorate stop ${key.name} -n ${namespace}`);
+  const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
   const stopped = async (before?: Guest) => {
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
     if (guest === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${key.name}"`);
     requireOwnDisks(parts, guest);
     await requireNotRevived(parts, restore);
     const { spec, status } = resource ?? implicitResource(guest);
-    if ((spec.state === "Started" && status?.state !== "Error") || !(await parts.stopped.isAtRest(guest))) throw runs();
+    // A requested start waits for the repair of half-restored disks.
+    const mayStart = spec.state === "Started" && status?.state !== "Error" && !isRepair;
+    if (mayStart || !(await parts.stopped.isAtRest(guest))) throw runs();
     if (before !== undefined && !isSameRun(guest, before))
       throw notStopped("has run or was changed meanwhile, so its disks stay; restore again");
     return guest;
@@ -127,7 +130,6 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   }
   // Reject a running guest before taking its lock, or the Restore would first wait for any live migration to end.
   if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
-  const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
   using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
   // A guest start aborts the backup's download. Unlock the guest at once then, so that the start need not wait.
   download.signal.addEventListener("abort", download.release);

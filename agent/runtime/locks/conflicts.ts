@@ -150,7 +150,7 @@ export interface Holder {
   readonly target?: string | undefined;
   /**
    * Set if this restore of a snapshot or backup repairs half-restored disks. A planned promotion of the peer site waits
-   * for that repair, and so must not block it.
+   * for that repair, and so must not block it. A start also needs the repair, and so must not abort it.
    */
   readonly isRepair?: boolean | undefined;
   /** Whether the guest stays in sync until it has shut down for this relocation. */
@@ -159,6 +159,7 @@ export interface Holder {
 
 export function conflictOf(holder: Holder, request: Holder & { readonly operation: Operation }): Conflict {
   if (request.isRepair && (holder.operation === "Handover" || holder.operation === "Demotion")) return "Runs";
+  if (holder.isRepair && request.operation === "Start") return "Refused";
   // A guest that shuts down for a promotion stays in sync. If it is paused for its target, it must be able to rejoin.
   if (holder.operation === "Handover" && request.operation === "Synchronous") return "Runs";
   if (holder.operation === "Synchronous" && request.keepsSession) return "Runs";
