@@ -36,7 +36,7 @@ import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./sto
 import type { GuestStops } from "./stops.ts";
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
-import { dataHere, hasLostAll, type LocalInventory } from "./wrong-data.ts";
+import { dataHere, type LocalInventory } from "./wrong-data.ts";
 
 /** Backoff for labelling a recreated Guest's disks with its new uid. Short, because replication fails until then. */
 const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
@@ -116,7 +116,7 @@ export class GuestOwner {
     permit: StartPermit,
     chosen: ChosenData | undefined,
   ): Promise<void> {
-    const { host, namespace, guestRecords, storages, drivers, checks, inventory } = this.#options;
+    const { host, namespace, guestRecords, storages, drivers, checks } = this.#options;
     checks.beforeRead(name);
     const guest = await permit.confirm(name, command);
     if (await runsHere(drivers, guestDefinition(guest, namespace))) return;
@@ -126,10 +126,9 @@ export class GuestOwner {
     const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
     const media = await this.#gather(known, data !== undefined, signal).catch(async (error: unknown) => {
       // A lost storage can fail any step. It must lead to a wait or a failover, and not use up the start attempts.
-      const { reason } = classify(error);
       // The journal of an interrupted restore outlives the disks, and must not hide their loss.
-      const isGone = reason === "Restoring" && hasLostAll(known, inventory);
-      if (isGone || (!(error instanceof StartRefused) && reason !== "WrongData")) await data?.verify();
+      const { reason } = classify(error);
+      if (error instanceof StartRefused ? reason === "Restoring" : reason !== "WrongData") await data?.verify();
       throw error;
     });
     await data?.verify();

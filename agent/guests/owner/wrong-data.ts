@@ -5,7 +5,7 @@ import type { Storages } from "../../storage/drivers/index.ts";
 import type { Inventory } from "../../storage/inventory/index.ts";
 import { StartRefused } from "../drivers/index.ts";
 
-export type LocalInventory = Pick<Inventory, "dataOf" | "disksOf" | "flush" | "storages">;
+export type LocalInventory = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
 
 /**
  * Whether this node has the guest's newest data, older data, or no usable disks.
@@ -44,12 +44,6 @@ export async function requireChosen(
     "WrongData",
     `Guest "${guest.metadata.name}" is not started here: ${describeMissingData(data)}`,
   );
-}
-
-/** Whether each of the guest's disks was missing, or on a failed storage, when they were last listed. */
-export function hasLostAll(guest: Guest, inventory: LocalInventory): boolean {
-  const failed = inventory.storages.flatMap(({ name, failureTime }) => (failureTime === undefined ? [] : name));
-  return inventory.disksOf(guest).every(({ role, storageName }) => role === "Missing" || failed.includes(storageName));
 }
 
 function describeMissingData(data: NodeData): string {

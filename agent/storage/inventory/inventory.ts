@@ -21,6 +21,7 @@ import { classify, QuorateError } from "../../../lib/errors.ts";
 import { gauge, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { Ledger, RequestGuard } from "../../ha/ledger/index.ts";
+import { readJournal } from "../../protection/snapshots/index.ts";
 import { readHandover } from "../../replication/jobs/index.ts";
 import type { SyncCopies } from "../../replication/sync/index.ts";
 import { KeyedMutex, watchOf, writeStatus } from "../../runtime/index.ts";
@@ -286,7 +287,8 @@ export class Inventory {
     for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
       const guest = byVmid.get(vmid);
       const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
-      const reports = (guest && (await this.#options.syncCopies.shownIn(plain, guest))) ?? plain;
+      const withSync = (guest && (await this.#options.syncCopies.shownIn(plain, guest))) ?? plain;
+      const reports = (guest && (await this.#withAbandonedRestore(withSync, vmid, guest))) ?? withSync;
       const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
       // Ignore a damaged state file of an outgoing live migration here. Starting the guest reports that error.
       const handover = hasRecoveryPoint
@@ -297,6 +299,14 @@ export class Inventory {
     return [...found.map((disk) => this.#withMirror(disk)), ...missing, ...recoveryPoints].sort(
       (a, b) => a.vmid - b.vmid,
     );
+  }
+
+  /** Keeps a failover from choosing half-restored disks that the guest has left, because no start accepts them. */
+  async #withAbandonedRestore(reports: readonly DiskReport[], vmid: number, { status }: Guest) {
+    const { host, node } = this.#options;
+    if ((status?.lastNodeName ?? node) === node || !reports.some(({ role }) => role === "Own")) return reports;
+    if ((await readJournal(host, vmid).catch(() => undefined)) === undefined) return reports;
+    return reports.map((disk): DiskReport => (disk.role === "Own" ? { ...disk, role: "Incomplete" } : disk));
   }
 
   #withMirror(disk: DiskReport): DiskReport {

@@ -20,7 +20,7 @@ type Options = Pick<GuestOwnerOptions, "node" | "namespace" | "host" | "clock" |
 
 const nothing = async () => undefined;
 /** An inventory that lists no disks. */
-const EMPTY = { storages: [], disksOf: () => [], dataOf: async () => ({ is: "NoCopy" }) as never, flush: nothing };
+const EMPTY = { disksOf: () => [], dataOf: async () => ({ is: "NoCopy" }) as never, flush: nothing };
 
 /** Fake storages whose `activate` and `grow` succeed, unless the test overrides them. */
 class UsableStorages extends FakeStorages {
