@@ -6,11 +6,12 @@ import type { Stage } from "./stage.ts";
 type Ruled = Pick<Stage, "scenario" | "api" | "nodes">;
 
 function rulesOf({ scenario, api, nodes }: Ruled) {
+  const resources = api.all(HA_RESOURCES);
   const groupOf = new Map(
-    api.all(HA_RESOURCES).flatMap(({ metadata, spec }) => (spec.groupName ? [[metadata.name, spec.groupName]] : [])),
+    resources.flatMap(({ metadata, spec }) => (spec.groupName ? [[metadata.name, spec.groupName]] : [])),
   );
-  // A selector matches only guests under HA, so the others cannot make its rule conflict with another.
-  const hasHa = (guest: string) => scenario.services[guest]?.run_strategy === undefined;
+  // A selector matches only guests under HA at this site, so the others cannot make its rule conflict with another.
+  const hasHa = (guest: string) => resources.some(({ metadata }) => metadata.name === guest);
   // The priorities of the other site's nodes cannot make a rule conflict either.
   const here = (priorities: object) => Object.fromEntries(Object.entries(priorities).filter(([n]) => nodes.has(n)));
   const rules = (scenario.rules as readonly (Rule & { by_label?: boolean })[]).map((rule) => ({
