@@ -12,6 +12,7 @@ import {
   GUEST_MIRRORS,
   GUESTS,
   type GuestMirror,
+  type GuestSpec,
   HA_RESOURCES,
   RESTORES,
   type Restore,
@@ -174,16 +175,22 @@ export class MirrorRules {
     if (runsAtPeer && this.#falselyConfirmed.has(name)) sites.disks.diverged(name);
   }
 
-  /** Whether an etcd restore since the guest's last start here left the volume in the Guest of neither site. */
+  /** Whether an etcd restore since the guest's last start here left the volume in the objects of neither site. */
   #isErasedVolume(cluster: World, name: string, volume: string): boolean {
     const start = this.#sites.recorder.events.findLast(
       ({ kind, subject, node }) => kind === "data.start" && subject === name && cluster.nodes.has(String(node)),
     );
     const { health, restoredGuests } = cluster.dataRules;
-    const atPeer = this.#sites.peerOf(cluster).api.peek(GUESTS, { namespace: NAMESPACE, name });
-    if (start === undefined || health.restoredAt < start.t * 1000 || atPeer === undefined) return false;
-    const guests = [atPeer, ...restoredGuests.filter(({ metadata }) => metadata.name === name)];
-    return !guests.some(({ spec }) => spec.volumes?.some((each) => each.name === volume));
+    if (start === undefined || health.restoredAt < start.t * 1000) return false;
+    const peer = this.#sites.peerOf(cluster);
+    const atPeer = peer.api.peek(GUESTS, { namespace: NAMESPACE, name });
+    const { definition, copiedDefinition } = this.#sites.record(peer, name)?.status ?? {};
+    // A peer without the Guest can only return a definition.
+    const specs = [
+      ...(atPeer ? [atPeer] : [definition, copiedDefinition].flatMap((text) => (text ? JSON.parse(text) : []))),
+      ...restoredGuests.filter(({ metadata }) => metadata.name === name),
+    ].map(({ spec }): GuestSpec => spec);
+    return !specs.some(({ volumes }) => volumes?.some((each) => each.name === volume));
   }
 
   /** Whether a failover since the guest's last run chose `content` at the former primary, and reports its loss. */
