@@ -162,6 +162,8 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     if (!download.signal.aborted || signal.aborted) throw error;
     throw notStopped(`keeps its disks: ${classify(download.signal.reason).message}; restore again`);
   });
+  // The disks are whole again, so a start need not wait for their replication.
+  if (isRepair) download.release();
   await parts.finalSync(guest, signal);
   requirePrimary(locks, key.name);
   const kept = "see kubectl quorate recovery-points for what they held";
