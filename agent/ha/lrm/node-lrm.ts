@@ -251,6 +251,8 @@ function restoreWait(
     log,
     members,
     reread: async () => {
+      // The Guests' cache may return to the restored objects long before the other caches do.
+      guests.forgetWrites();
       await caches.relist();
       gate.forget();
       guests.forgetWrites();
