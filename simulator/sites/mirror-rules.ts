@@ -154,7 +154,7 @@ export class MirrorRules {
     const volumes = guest.volumes.filter((id) => !isUnplanned || inRun?.includes(id.volume) !== false);
     const { content } = pool.startable(volumes) ?? {};
     const dropped = droppedVolumes(cluster, before, guest, holder);
-    const areErased = dropped.every((volume) => this.#isErasedVolume(cluster, name, volume));
+    const areErased = dropped.every((volume) => this.#isErasedVolume(cluster, before, volume));
     cluster.judge.check("data.wrong-disks", name, dropped.length > 0 && { node: holder, dropped, areErased });
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
@@ -176,7 +176,7 @@ export class MirrorRules {
   }
 
   /** Whether an etcd restore since the guest's last start here left the volume in the objects of neither site. */
-  #isErasedVolume(cluster: World, name: string, volume: string): boolean {
+  #isErasedVolume(cluster: World, { metadata: { name }, status }: GuestMirror, volume: string): boolean {
     const start = this.#sites.recorder.events.findLast(
       ({ kind, subject, node }) => kind === "data.start" && subject === name && cluster.nodes.has(String(node)),
     );
@@ -185,9 +185,11 @@ export class MirrorRules {
     const peer = this.#sites.peerOf(cluster);
     const atPeer = peer.api.peek(GUESTS, { namespace: NAMESPACE, name });
     const { definition, copiedDefinition } = this.#sites.record(peer, name)?.status ?? {};
+    const parsed = (texts: (string | undefined)[]) => texts.flatMap((text) => (text ? JSON.parse(text) : []));
     // A peer without the Guest can only return a definition.
     const specs = [
-      ...(atPeer ? [atPeer] : [definition, copiedDefinition].flatMap((text) => (text ? JSON.parse(text) : []))),
+      ...(atPeer ? [atPeer] : parsed([definition, copiedDefinition])),
+      ...parsed([status?.peer?.definition, status?.copiedDefinition]),
       ...restoredGuests.filter(({ metadata }) => metadata.name === name),
     ].map(({ spec }): GuestSpec => spec);
     return !specs.some(({ volumes }) => volumes?.some((each) => each.name === volume));
