@@ -141,23 +141,23 @@ export function interruptedFailover({ subject, details, world: { recorder, nodes
   return step?.kind === "start.begin" && (failover.t - step.t) * 1000 < START_MS ? failover : undefined;
 }
 
-/** Whether the host was fenced in its current boot. */
-export function wasFenced(node: string, { nodes, recorder }: Stage): boolean {
+/** Whether the host was fenced in its current boot, and by the time `until`. */
+export function wasFenced(node: string, { nodes, recorder }: Stage, until = Infinity): boolean {
   const poweredAt = nodes.get(node)?.poweredAt ?? 0;
   return recorder.events.some(
-    ({ kind, subject, t }) => kind === "fence.acknowledged" && subject === node && t * 1000 > poweredAt,
+    ({ kind, subject, t }) =>
+      kind === "fence.acknowledged" && subject === node && t * 1000 > poweredAt && t * 1000 <= until,
   );
 }
 
 export function hasOutlivedFence(node: string, { world, ops, health }: Case): boolean {
-  const { api, nodes, clock, time } = world;
+  const { api, nodes } = world;
   const host = nodes.get(node);
   const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) });
   if (!host?.device.brokeInThisBoot) return false;
-  // An etcd restore brings back the Lease as it was before the fence.
-  const isRestored = clock.wallMs() - Date.parse(lease?.spec?.renewTime ?? "") > time.now - health.restoredAt;
   const holdsLease = lease !== undefined && leaseHolder(lease) === `${node}/${host.bootId}`;
-  if (holdsLease && !(isRestored && wasFenced(node, world))) return false;
+  // An etcd restore brings back the Lease as it was before the fence, and the host may renew it.
+  if (holdsLease && !wasFenced(node, world, health.restoredAt)) return false;
   let [isBroken, needsDevice] = [false, false];
   return ops.some((op) => {
     if (op.node === node && op.op === "watchdog.break") isBroken = true;
@@ -208,16 +208,19 @@ export function wasReportedAfterFence({ subject, world: { guests, recorder }, op
   const events = recorder.events.filter((event) => event.subject === subject);
   const last = events.findLast(({ kind }) => kind === "service.state");
   if (last?.to !== "Error") return false;
-  const host = events.find(({ kind, t }) => kind === "service.runs-elsewhere" && t === last.t)?.elsewhere;
+  const cause = (wanted: string) => events.find(({ kind, t }) => kind === wanted && t === last.t);
+  const wasCurrent = (host: unknown) => guests.lastRanAt(subject, String(host)) >= last.t * 1000 - KNOWN_MS;
+  const wasBroken = (host: unknown) => ops.some(({ op, node }) => op === "watchdog.break" && node === host);
+  // After an etcd restore, both hosts can hold their Leases. `guest.runs-twice` judges the double run itself.
+  const both = cause("service.runs-twice")?.nodes?.toString().split(", ");
+  if (both?.every(wasCurrent) && both.some(wasBroken)) return true;
+  const host = cause("service.runs-elsewhere")?.elsewhere;
   // A guest that has returned to the host since the failover is not the instance that outlived the fence.
   const lastThere = events.findLast(
     ({ kind, node, to }) =>
       node === host && (kind === "service.recover" || (kind === "service.state" && to === "Started")),
   );
-  const hasFailedOver = lastThere?.kind === "service.recover";
-  const wasCurrent = guests.lastRanAt(subject, String(host)) >= last.t * 1000 - KNOWN_MS;
-  const wasBroken = ops.some(({ op, node }) => op === "watchdog.break" && node === host);
-  return hasFailedOver && wasCurrent && wasBroken;
+  return lastThere?.kind === "service.recover" && wasCurrent(host) && wasBroken(host);
 }
 
 /** The longest time from an agent's last read of its Lease until the guest runs: two round trips, and the start. */
