@@ -248,13 +248,16 @@ export class DataRules implements DiskObserver {
     if (this.#migrated.has(metadata.uid)) return;
     this.#migrated.add(metadata.uid);
     const { guestName, targetNodeName: node } = spec;
-    const { api, disks, nodes } = this.#world;
+    const { api, clock, disks, guests, nodes, time } = this.#world;
     if (status?.sourceNodeName === node || this.#world.isAtPeer(guestName)) return;
     // The promotion decides which data are the newest, and is judged when it ends.
     const { phase } = api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guestName })?.status ?? {};
     if (phase === "Promoting") return;
     const guest = disks.writers.get(guestName);
     if (guest === undefined || !nodes.has(node)) return;
+    // The report can be late. If the guest has run on the target and left again, each of its starts was judged.
+    const ranAgoMs = time.now - guests.lastRanAt(guestName, node);
+    if (guest.lastNode !== node && ranAgoMs < clock.wallMs() - Date.parse(status?.startTime ?? "") - 1000) return;
     const contentOn = (host = "") => disks.at(host).startable(guest.volumes)?.content;
     // An etcd restore can erase the mirror of a guest that ran last at the peer. A move then sends what its source has.
     const ranAtPeer = phase === undefined && !nodes.has(guest.lastNode ?? node);
