@@ -57,7 +57,7 @@ export class TrueReports {
     const mirrored = [...removed].filter(
       (volume) => this.#world.isAtPeer(name) && isKnown(volume) && pool.find({ vmid, volume }),
     );
-    const extra = isLeftBehind ? [...removed] : [...returned, ...mirrored];
+    const extra = [...returned, ...(isLeftBehind ? removed : mirrored)];
     const lists = extra.map((volume) => [...volumes, { vmid, volume }]);
     const shared = volumes.filter(({ volume }) => isKnown(volume));
     if (shared.length < volumes.length && this.#ranLastAtPeer(name)) lists.push(shared);
