@@ -83,14 +83,14 @@ export function awaitsReset({ subject, details, world: { api, disks, nodes, cloc
   const hasFailed = (node: string) =>
     nodes.get(node)?.device.brokeInThisBoot === true && health.reportsFailedReset(node, 0);
   if (status?.state === "Recovery" && Object.keys(details.has ?? {}).every(hasFailed)) return true;
-  const isBroken = hasFailed(name);
+  if (!hasFailed(name)) return false;
   const orderedMsAgo = clock.wallMs() - Date.parse(status?.lastTransitionTime ?? "");
   const { volumes = [], newest } = disks.writers.get(subject) ?? {};
   const data = disks.at(name).startable(volumes);
   const hasLastRun = newest !== undefined && data?.name === undefined && data?.content === newest;
   // HA should not choose such a host to forward an older copy. Any other move has no choice of its source.
-  const mustSend = isBroken && status?.state === "Relocate" && (hasLastRun || status.command?.data === undefined);
-  return mustSend || (isBroken && !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS));
+  const mustSend = status?.state === "Relocate" && (hasLastRun || status.command?.data === undefined);
+  return mustSend || !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS);
 }
 
 export function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {
