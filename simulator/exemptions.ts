@@ -434,6 +434,16 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       return guests.failing.has(name) || (isSpent && tried.some((node) => guests.hasPanicked(name, node)));
     },
   },
+  "keeper-awaited": {
+    rules: /^data\.unused/,
+    because: "its start has failed on a host whose keeper does not answer, after a wait of 45 s for that keeper",
+    see: "reference/reasons.md#fencing-and-the-watchdog",
+    applies: ({ subject: name, details, world: { api, nodes } }) => {
+      const tried = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status?.attempts?.triedNodeNames ?? [];
+      const hosts = tried.flatMap((node) => nodes.get(node) ?? []);
+      return Number(details.lateMs) < 45_000 && hosts.some(({ power, keeper }) => power && !keeper.isWell);
+    },
+  },
   "manual-start-failed": {
     rules: /^progress\.not-running/,
     because: "its last requested start has failed, and the run strategy Manual has no retries",
