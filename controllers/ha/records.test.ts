@@ -124,3 +124,20 @@ it("shows the loss of a failover at the node to which a failed start moves the g
   const shown = guestStatus(resource, record, "2026-01-01T00:01:22Z", undefined, { runsOn: [], heard: true });
   assert.deepEqual(shown.lastFailover, { ...lastFailover, targetNodeName: "n3" });
 });
+
+it("includes the loss of an earlier failover whose target never started the guest", () => {
+  const ageAfter = (earlier, notes) => {
+    const lastFailover = { sourceNodeName: "n2", targetNodeName: "n1", ...earlier };
+    const status = { ...RUNNING, state: "Recovery", lastFailover };
+    const resource = { metadata: { name: "web" }, spec: { state: "Started" }, status };
+    const failover = { from: "n1", fencedAt: 0 };
+    const record = { ...guestRecordOf(resource, undefined, 0), state: "Started", node: "n3", failover };
+    const shown = guestStatus(resource, record, "2026-01-01T00:01:22Z", notes, { runsOn: [], heard: true });
+    assert.equal(shown.lastFailover.lossless, undefined);
+    return shown.lastFailover.ageOfDataSeconds;
+  };
+  const lossless = { lossless: true, ageOfDataSeconds: 0 };
+  assert.equal(ageAfter({ ageOfDataSeconds: 58 }, lossless), 58);
+  assert.equal(ageAfter({}, lossless), undefined);
+  assert.equal(ageAfter({}, { ageOfDataSeconds: 52 }), 52, "the age of a copy is known without the earlier one");
+});

@@ -260,10 +260,10 @@ function lastFailover(
 function withPendingLoss(failover: Failover, earlier: Failover | undefined): Failover {
   if (earlier === undefined || earlier.startTime !== undefined || earlier.lossless) return failover;
   if (earlier.targetNodeName !== failover.sourceNodeName) return failover;
-  const { lossless: _, ageOfDataSeconds: age, ...lossy } = failover;
-  if (age === undefined || earlier.ageOfDataSeconds === undefined) return lossy;
+  const { lossless, ageOfDataSeconds: age, ...lossy } = failover;
+  if (age === undefined || (lossless && earlier.ageOfDataSeconds === undefined)) return lossy;
   // The age of another node's copy already includes the earlier loss.
-  return { ...lossy, ageOfDataSeconds: Math.max(age, earlier.ageOfDataSeconds) };
+  return { ...lossy, ageOfDataSeconds: Math.max(age, earlier.ageOfDataSeconds ?? 0) };
 }
 
 /** Whether the stored `lastFailover` describes the guest's current failover, not an earlier one from the same node. */
