@@ -411,6 +411,7 @@ export class KeeperSupervisor {
     const orders = this.#orders;
     const status = await this.#client.status().catch(() => undefined);
     if (status !== undefined) this.#unreachableSince = undefined;
+    else if (this.#program !== undefined) this.#unreachableSince ??= this.#options.clock.elapsedMs();
     if (this.#orders === orders) this.#status = status;
     if (`${this.#status?.armed} ${this.#status?.expiring}` !== before) this.#options.onChange();
     if (this.#status !== undefined) await this.#forbidSleep(this.#status.armed);
