@@ -37,7 +37,7 @@ export const KNOWN_MS = 15_000;
 /** How long a guest waits for an earlier one in the start order, or for its synchronous target. */
 export const GRACE_MS = 120_000;
 /** Statuses count whole seconds. */
-const ROUNDED_MS = 1000;
+export const ROUNDED_MS = 1000;
 
 export function erasesStatus(op: Op, guest: string): boolean {
   const isOfGuest = deletes(op, "HAResource", guest) || deletes(op, "Guest", guest);
@@ -141,12 +141,20 @@ export function interruptedFailover({ subject, details, world: { recorder, nodes
   return step?.kind === "start.begin" && (failover.t - step.t) * 1000 < START_MS ? failover : undefined;
 }
 
-/** Whether the host was fenced in its current boot, and by the time `until`. */
+/** Whether the host was fenced in its current boot, at or before `until`. */
 export function wasFenced(node: string, { nodes, recorder }: Stage, until = Infinity): boolean {
   const poweredAt = nodes.get(node)?.poweredAt ?? 0;
   return recorder.events.some(
     ({ kind, subject, t }) =>
       kind === "fence.acknowledged" && subject === node && t * 1000 > poweredAt && t * 1000 <= until,
+  );
+}
+
+export function hasStartedSinceFence(node: string, { subject: guest, world: { recorder } }: Case): boolean {
+  const fence = recorder.events.findLast(({ kind, subject }) => kind === "fence.acknowledged" && subject === node);
+  return recorder.events.some(
+    ({ kind, subject, at, t }) =>
+      kind === "start.begin" && subject === guest && at === node && t > (fence?.t ?? Infinity),
   );
 }
 
@@ -210,17 +218,20 @@ export function wasReportedAfterFence({ subject, world: { guests, recorder }, op
   if (last?.to !== "Error") return false;
   const cause = (wanted: string) => events.find(({ kind, t }) => kind === wanted && t === last.t);
   const wasCurrent = (host: unknown) => guests.lastRanAt(subject, String(host)) >= last.t * 1000 - KNOWN_MS;
-  const wasBroken = (host: unknown) => ops.some(({ op, node }) => op === "watchdog.break" && node === host);
+  const outlivedFence = (host: unknown) => {
+    // A guest that has returned to the host since the failover is not the instance that outlived the fence.
+    const lastThere = events.findLast(
+      ({ kind, node, to }) =>
+        node === host && (kind === "service.recover" || (kind === "service.state" && to === "Started")),
+    );
+    return (
+      lastThere?.kind === "service.recover" && ops.some(({ op, node }) => op === "watchdog.break" && node === host)
+    );
+  };
   // After an etcd restore, both hosts can hold their Leases. `guest.runs-twice` judges the double run itself.
   const both = cause("service.runs-twice")?.nodes?.toString().split(", ");
-  if (both?.every(wasCurrent) && both.some(wasBroken)) return true;
-  const host = cause("service.runs-elsewhere")?.elsewhere;
-  // A guest that has returned to the host since the failover is not the instance that outlived the fence.
-  const lastThere = events.findLast(
-    ({ kind, node, to }) =>
-      node === host && (kind === "service.recover" || (kind === "service.state" && to === "Started")),
-  );
-  return lastThere?.kind === "service.recover" && wasCurrent(host) && wasBroken(host);
+  const hosts = both ?? [cause("service.runs-elsewhere")?.elsewhere];
+  return hosts.every(wasCurrent) && hosts.some(outlivedFence);
 }
 
 /** The longest time from an agent's last read of its Lease until the guest runs: two round trips, and the start. */

@@ -36,6 +36,20 @@ test("a broken watchdog excuses a double run only on its own host", async () => 
   assert.equal(await reason("n3"), undefined);
 });
 
+test("an etcd restore does not hide that a broken watchdog caused a double run", async () => {
+  const network = { op: "node.network", node: "n1" };
+  const steps = {
+    20: [{ op: "store.backup" }],
+    25: [
+      { op: "watchdog.break", node: "n1" },
+      { ...network, up: false },
+    ],
+    80: [{ op: "store.restore" }, { ...network, up: true }],
+  };
+  const violations = (await play({}, steps, 100)).filter((event) => event.class === "violation");
+  assert.deepEqual([...new Set(violations.map(({ because }) => because))], [EXEMPTIONS["broken-watchdog"].because]);
+});
+
 test("an edit of the votes does not excuse a late fence", async () => {
   const steps = {
     15: [{ op: "votes.set", node: "n3", votes: 1 }],

@@ -16,6 +16,7 @@ import {
   GRACE_MS,
   hasOtherProof,
   hasOutlivedFence,
+  hasStartedSinceFence,
   interruptedFailover,
   isAmbiguous,
   isSlowerTarget,
@@ -152,7 +153,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     isHarmful: true,
     applies: (failure) => {
       const { subject, details, world } = failure;
-      return [...world.guests.nodesOf(subject), String(details.node)].some((node) => hasOutlivedFence(node, failure));
+      const hosts = [...world.guests.nodesOf(subject), String(details.node)];
+      return hosts.some((node) => hasOutlivedFence(node, failure) && !hasStartedSinceFence(node, failure));
     },
   },
   "error-after-failed-reset": {
@@ -437,12 +439,15 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "keeper-awaited": {
     rules: /^data\.unused/,
     because: "its start has failed on a host whose keeper does not answer, after a wait of 45 s for that keeper",
-    see: "reference/reasons.md#fencing-and-the-watchdog",
-    applies: ({ subject: name, details, world: { api, nodes } }) => {
-      const tried = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status?.attempts?.triedNodeNames ?? [];
-      const hosts = tried.flatMap((node) => nodes.get(node) ?? []);
-      return Number(details.lateMs) < 45_000 && hosts.some(({ power, keeper }) => power && !keeper.isWell);
-    },
+    see: "troubleshooting.md#the-watchdog-is-not-armed",
+    applies: ({ subject: name, details: { lateMs, since }, world: { nodes, recorder } }) =>
+      Number(lateMs) < 45_000 &&
+      recorder.events.some(({ kind, subject, at, t }) => {
+        const host = nodes.get(String(at));
+        return (
+          kind === "start.fail" && subject === name && t * 1000 > Number(since) && host?.power && !host.keeper.isWell
+        );
+      }),
   },
   "manual-start-failed": {
     rules: /^progress\.not-running/,

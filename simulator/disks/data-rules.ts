@@ -36,7 +36,7 @@ import {
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
-import { KNOWN_MS } from "../exemption-causes.ts";
+import { KNOWN_MS, ROUNDED_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 import { UsableCopies } from "../storage-moves/move-rules.ts";
@@ -257,7 +257,7 @@ export class DataRules implements DiskObserver {
     if (guest === undefined || !nodes.has(node)) return;
     // The report can be late. If the guest has run on the target and left again, each of its starts was judged.
     const ranAgoMs = time.now - guests.lastRanAt(guestName, node);
-    if (guest.lastNode !== node && ranAgoMs < clock.wallMs() - Date.parse(status?.startTime ?? "") - 1000) return;
+    if (guest.lastNode !== node && ranAgoMs < clock.wallMs() - Date.parse(status?.startTime ?? "") - ROUNDED_MS) return;
     const contentOn = (host = "") => disks.at(host).startable(guest.volumes)?.content;
     // An etcd restore can erase the mirror of a guest that ran last at the peer. A move then sends what its source has.
     const ranAtPeer = phase === undefined && !nodes.has(guest.lastNode ?? node);
@@ -403,7 +403,14 @@ export class DataRules implements DiskObserver {
     const limit = deadline + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
     const unfenced = host?.power === false && status?.state !== "Recovery" ? host.name : undefined;
-    const shown = { state: status?.state, has, newest: numberOf(guest.newest), isDisarmed, unfenced };
+    const shown = {
+      state: status?.state,
+      has,
+      newest: numberOf(guest.newest),
+      isDisarmed,
+      unfenced,
+      since: known.since,
+    };
     const lateMs = time.now - known.since - limit;
     const hadFault = !isDisarmed && lateMs <= 0;
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });

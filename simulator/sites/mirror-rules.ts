@@ -189,7 +189,7 @@ export class MirrorRules {
     // A peer without the Guest can only return a definition.
     const specs = [
       ...(atPeer ? [atPeer] : parsed([definition, copiedDefinition])),
-      ...parsed([status?.peer?.definition, status?.copiedDefinition]),
+      ...parsed([status?.peer?.definition, status?.copiedDefinition, status?.laggingDefinition]),
       ...restoredGuests.filter(({ metadata }) => metadata.name === name),
     ].map(({ spec }): GuestSpec => spec);
     return !specs.some(({ volumes }) => volumes?.some((each) => each.name === volume));
