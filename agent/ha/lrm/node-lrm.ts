@@ -251,7 +251,7 @@ function restoreWait(
     log,
     members,
     reread: async () => {
-      // The Guests' cache may return to the restored objects long before the other caches do.
+      // Forget twice: the Guests' cache can show restored objects before the relist ends, and writes can be in flight.
       guests.forgetWrites();
       await caches.relist();
       gate.forget();

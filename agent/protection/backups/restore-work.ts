@@ -162,7 +162,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     if (!download.signal.aborted || signal.aborted) throw error;
     throw notStopped(`keeps its disks: ${classify(download.signal.reason).message}; restore again`);
   });
-  // The disks are whole again, so a start need not wait for their replication.
+  // A start cannot abort a repair's lock, and need not wait for the replication of whole disks.
   if (isRepair) download.release();
   await parts.finalSync(guest, signal);
   requirePrimary(locks, key.name);
