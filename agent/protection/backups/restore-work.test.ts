@@ -11,6 +11,7 @@ test("a restore whose agent was killed after it replaced the disks is sent to th
       node: "n1",
       clock: { wallMs: () => 0 },
       client: { get: async () => guest },
+      caches: { guest: () => guest },
       host: { readFile: async (path) => (path.endsWith("/restored/u") ? Buffer.from("100") : undefined) },
       storages: { of: () => ({ shared }) },
       locks: { isHeld: () => false },
