@@ -71,7 +71,7 @@ export function operate(op: Op, sites: Sites): void {
   const cluster = clusterFor(op, sites);
   const operation = Object.hasOwn(OPERATIONS, op.op) ? OPERATIONS[op.op] : undefined;
   if (takesMirroredVmid(op, cluster, sites)) return;
-  if (op.only_starts === true) for (const guest of mirroredGuests(sites)) startIfNeeded(sites, guest);
+  if (op.only_starts === true) for (const guest of mirroredGuests(sites)) finishPromotion(sites, guest);
   else if (op.op === "repair") repair(op, sites);
   else if (op.op === "pool.mend") mendPool(op, cluster, sites);
   // A promotion may have come between the lock and its removal.
@@ -186,6 +186,12 @@ function promoteIfAdvised(sites: Sites, guest: string, isEarly: boolean): void {
   const isAdvised = reason === "NoPrimary" || (reason === "WaitsForPeer" && erased && !hasOwnDisks(erased, guest));
   if (erased && isAdvised && !isEarly) promote(sites, erased, [guest], true);
   if (!erased && !isActive) promote(sites, primary, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
+}
+
+/** What a user does after the last repair's promotion. Only then can the mirror find that it lacks a base. */
+function finishPromotion(sites: Sites, guest: string): void {
+  if (hasLostBase(sites, guest)) runMirror(sites, guest, { setAside: true });
+  startIfNeeded(sites, guest);
 }
 
 function startIfNeeded(sites: Sites, guest: string): void {
