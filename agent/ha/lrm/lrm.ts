@@ -116,6 +116,7 @@ export class Lrm {
         storeReadable: inputs.storeReadable && this.#observationIsFresh(now),
         lease: {
           holder: observation.holder,
+          namesHost: lease.namesHost,
           epoch: observation.epoch,
           taken: observation.verdict === "taken",
           ...(observation.lost === undefined ? {} : { lost: true }),

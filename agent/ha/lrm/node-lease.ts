@@ -127,6 +127,11 @@ export class NodeLease {
     return holder === "self" && verdict === "known" && lost === undefined && wentBackSince === undefined;
   }
 
+  /** Whether the Lease's holder is this host, in this boot or an earlier one. */
+  get namesHost(): boolean {
+    return this.#lease !== undefined && this.#isThisHost(leaseHolder(this.#lease));
+  }
+
   /** Whether the Lease may still have the `vacated` annotation, which lists guests that cannot start here. */
   get mayBeVacated(): boolean {
     return this.#readAt === undefined || parseVacated(this.#lease?.metadata.annotations) !== undefined;
@@ -153,7 +158,7 @@ export class NodeLease {
       }
       const name = leaseHolder(lease);
       if (name === CRM_HOLDER || (beat.onlyIfFree === true && name !== "")) return lease;
-      if (name !== "" && name !== this.#holder && !this.#isEarlierBoot(name)) {
+      if (name !== "" && !this.#isThisHost(name)) {
         throw new QuorateError(
           "LeaseHeldByStranger",
           `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
@@ -181,7 +186,7 @@ export class NodeLease {
       const name = leaseHolder(lease);
       if (name === this.#holder)
         return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat) }, call);
-      if (name !== "" && !this.#isEarlierBoot(name)) return lease;
+      if (name !== "" && !this.#isThisHost(name)) return lease;
       return takeLease(this.#options.client, lease, this.#claim(beat, this.#nextEpoch), call);
     }, signal);
     return this.isHeld;
@@ -201,7 +206,7 @@ export class NodeLease {
       const { [STORE_WENT_BACK_ANNOTATION]: _since, ...annotations } = claim.annotations;
       if (lease === undefined) return createLease(this.#options.client, this.#key, { ...claim, annotations }, call);
       const name = leaseHolder(lease);
-      if (name !== "" && name !== this.#holder && !this.#isEarlierBoot(name)) return lease;
+      if (name !== "" && !this.#isThisHost(name)) return lease;
       const { [STORE_WENT_BACK_ANNOTATION]: _noted, ...kept } = lease.metadata.annotations ?? {};
       const cleared = { ...lease, metadata: { ...lease.metadata, annotations: kept } };
       return takeLease(this.#options.client, cleared, { ...claim, annotations }, call);
@@ -224,10 +229,10 @@ export class NodeLease {
     });
   }
 
-  /** Clears the Lease's holder, if that is this host. The free Lease still serves as a heartbeat. */
+  /** Clears the Lease's holder, if that is this host in any boot. The free Lease still serves as a heartbeat. */
   release(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {
-      if (lease === undefined || leaseHolder(lease) !== this.#holder) return lease;
+      if (lease === undefined || !this.#isThisHost(leaseHolder(lease))) return lease;
       // Clear the holder and update the annotations in one write. A second write would conflict with the CRM, which
       // takes a free Lease at once.
       return releaseLease(this.#options.client, lease, call, this.#annotationsFor(beat));
@@ -271,8 +276,7 @@ export class NodeLease {
   #facts(lease: Lease | undefined): LeaseSeen | undefined {
     if (lease === undefined) return undefined;
     const name = leaseHolder(lease);
-    const isEarlier = this.#isEarlierBoot(name);
-    const other = name === "" ? "none" : isEarlier ? "earlier" : "other";
+    const other = name === "" ? "none" : this.#isThisHost(name) ? "earlier" : "other";
     const holder = name === this.#holder ? "self" : name === CRM_HOLDER ? "crm" : other;
     const beat = parseBeat(lease.metadata.annotations?.[BEAT_ANNOTATION]);
     const own = beat?.bootId === this.#options.bootId ? { beat: beat.milliseconds } : {};
@@ -340,8 +344,8 @@ export class NodeLease {
     return { namespace: this.#options.namespace, name: nodeLeaseName(this.#options.node) };
   }
 
-  #isEarlierBoot(holder: string): boolean {
-    return holder.startsWith(`${this.#options.node}/`) && holder !== this.#holder;
+  #isThisHost(holder: string): boolean {
+    return holder.startsWith(`${this.#options.node}/`);
   }
 
   async #write(

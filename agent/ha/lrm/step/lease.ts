@@ -16,11 +16,13 @@ export function holdLease(world: World): readonly Change[] {
   }
   // After an etcd restore, the Lease's holder is outdated. Treat the Lease as not held, but leave guests running.
   if (wentBack === true) {
-    const mustRelease = !view.quorate && holder === "self" && mayRun(world).length === 0;
+    const mustRelease = !view.quorate && view.lease.namesHost === true && mayRun(world).length === 0;
     return [forgetEpoch(world), ...(mustRelease ? giveBack(world) : [])];
   }
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
+  // Do not rely on the loss of quorum here: the last observation of corosync can be older than its removal.
+  if (view.hasLeft === true && mayRun(world).length === 0) return giveBack(world);
   // A deleted Lease does not mean that the host was fenced. Guests keep running, and the agent reacquires the Lease.
   const isNew = holder === "missing" || (state.epoch !== undefined && epoch > state.epoch);
   if (isNew && view.storeReadable) return [forgetEpoch(world), ...acquire(world)];
@@ -81,7 +83,6 @@ function acquire(world: World): readonly Change[] {
 
 function keep(world: World): readonly Change[] {
   const { view, state } = world;
-  if (view.hasLeft === true && mayRun(world).length === 0) return giveBack(world);
   if (!view.quorate) return [lost(world)];
   if (!view.storeReadable) return [];
   if (holdsLease(world)) return [{ effects: [{ type: "renewLease" }] }, ...activate(world)];
@@ -94,7 +95,7 @@ function keep(world: World): readonly Change[] {
  * such a renewal when the host has left its cluster, and after an etcd restore.
  */
 function giveBack({ view }: World): readonly Change[] {
-  if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];
+  if (view.lease.namesHost !== true) return [{ state: { epoch: undefined }, mode: "Idle" }];
   return [{ effects: [{ type: "releaseLease", cause: "leave" }] }];
 }
 

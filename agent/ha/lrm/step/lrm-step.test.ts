@@ -118,10 +118,18 @@ test("a host that has left its cluster releases its Lease, so that its agent can
     ["Lost"],
     "without quorum the Lease stays as it is: others may have to prove that the host is gone",
   );
-  assert.deepEqual(told({ hasLeft: true }).slice(1), ["releaseLease"]);
+  assert.deepEqual(told({ hasLeft: true, lease: { holder: "self", namesHost: true, epoch: 1 } }).slice(1), [
+    "releaseLease",
+  ]);
   assert.deepEqual(told({ hasLeft: true, guests: { web: guest({ running: true }) } }), ["Lost"]);
   const free = { holder: "none", epoch: 1 } as const;
   assert.deepEqual(told({ hasLeft: true, lease: free }), ["Idle"]);
+  const stale = step({ ...active, epoch: undefined }, view({ hasLeft: true, quorate: true, lease: free }));
+  assert.deepEqual(
+    stale.effects,
+    [{ type: "setMode", mode: "Idle" }],
+    "an outdated quorum does not make it acquire the Lease again",
+  );
 });
 
 test("a result reports whether the watchdog was armed, and for a stopped guest waits briefly for arming", () => {

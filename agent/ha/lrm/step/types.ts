@@ -114,6 +114,8 @@ export interface LrmView {
      * last boot. `missing`: the Lease does not exist.
      */
     readonly holder: "self" | "crm" | "other" | "none" | "missing";
+    /** The Lease names this host as its holder, perhaps from an earlier boot or acquisition. */
+    readonly namesHost?: boolean;
     /** The Lease's `leaseTransitions` as last read, which rises with each acquisition. */
     readonly epoch: number;
     /**
