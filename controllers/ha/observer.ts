@@ -240,6 +240,7 @@ export class LeaseObserver {
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
           agentAlive: alive.has(name),
           ...(this.#reportedReturns.has(name) && { reportsRestore: true }),
+          ...(this.#observations[name]?.renewsReleased && { renewsReleased: true }),
           fence,
           ...(abandoned && { abandoned }),
           ...(fenceTime === undefined ? {} : { fenceTime }),

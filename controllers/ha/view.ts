@@ -58,6 +58,7 @@ export interface NodeObservation {
   readonly guestsWait?: boolean;
   readonly memberInDoubt?: boolean;
   readonly reportsRestore?: boolean;
+  readonly renewsReleased?: boolean;
   readonly abandoned?: readonly string[];
 }
 
@@ -128,6 +129,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     member: observed?.member ?? false,
     ...(observed?.memberInDoubt && { memberInDoubt: true }),
     ...(observed?.reportsRestore && { reportsRestore: true }),
+    ...(observed?.renewsReleased && { renewsReleased: true }),
     agentAlive: observed?.agentAlive ?? false,
     agentMode: MODES.has(mode) ? (mode as AgentMode) : "Idle",
     maintenance: wantsMaintenance(node),

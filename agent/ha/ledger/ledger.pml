@@ -137,7 +137,8 @@ end:
   :: d_step { acts && (runs & me) -> renew(); fact() }
   /* A move. */
   :: d_step { acts && bound == me -> runs = runs & ~me; renew(); bound = 1 << (_pid + 1) % N }
-  /* A fence needs reports. The failover to this host needs only its record, which a restore can bring back. */
+  /* A fence needs reports. An unguarded guest must have stopped, as a person confirms or a released Lease reports.
+     The failover to this host needs only its record, which a restore can bring back. */
   :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !flagged && !(unguarded && (runs & bound)) ->
        listed = listed & ~bound; fenced = true }
   :: d_step { acts && fenced && !(flagged & up) -> fenced = false; bound = me }

@@ -63,6 +63,8 @@ interface Observation {
   readonly renewed: boolean;
   /** Whether the CRM saw the agent update the Lease, even without holding it. */
   readonly spoke: boolean;
+  /** The Lease has no holder, and the agent made its last change. The CRM also writes such a Lease, to end a fence. */
+  readonly renewsReleased?: boolean;
   readonly report?: MembershipReport;
   /** The membership from an agent that waits for a restore to be handled, with a free Lease. No evidence for a fence. */
   readonly waiting?: MembershipReport;
@@ -153,6 +155,7 @@ function observe(
   return {
     ...read,
     ...(waiting && { waiting }),
+    ...(sample.holder === "none" && hasBeaten && { renewsReleased: true }),
     changedAt: now,
     begunAt: old.begunAt,
     saidAfter,

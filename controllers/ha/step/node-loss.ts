@@ -31,10 +31,14 @@ function isGuarded(guest: Case, world: World): boolean {
   return (answer !== undefined && guards(answer)) || isKnownGone(guest, world);
 }
 
-/** Whether the guest has provably stopped without the watchdog: its host is confirmed off, or has rebooted. */
+/**
+ * Whether the guest has provably stopped without the watchdog: its host is confirmed off, has rebooted, or its
+ * agent reports that in a released Lease.
+ */
 function isKnownGone({ id, record }: Case, world: World): boolean {
   const view = named(world.view.nodes, record.node);
-  return view?.fence.confirmedOff === true || view?.abandoned?.includes(id) === true;
+  const isUnlisted = view?.renewsReleased === true && view.guests?.has(id) === false;
+  return view?.fence.confirmedOff === true || view?.abandoned?.includes(id) === true || isUnlisted;
 }
 
 /** Skips the guest's remaining state machine rules while its node is offline. */
