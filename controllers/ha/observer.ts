@@ -240,7 +240,7 @@ export class LeaseObserver {
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
           agentAlive: alive.has(name),
           ...(this.#reportedReturns.has(name) && { reportsRestore: true }),
-          ...(this.#observations[name]?.renewsReleased && { renewsReleased: true }),
+          ...(this.#staysReleased(name) && { staysReleased: true }),
           fence,
           ...(abandoned && { abandoned }),
           ...(fenceTime === undefined ? {} : { fenceTime }),
@@ -260,6 +260,12 @@ export class LeaseObserver {
 
   #parametersOf(node: string): GateParameters | undefined {
     return this.#own.has(node) ? this.#own.get(node) : this.#parameters;
+  }
+
+  /** Whether the node's agent has renewed a released Lease for a fence delay. A booting host has joined by then. */
+  #staysReleased(node: string): boolean {
+    const { renewsReleasedSince = Infinity, changedAt = 0 } = this.#observations[node] ?? {};
+    return changedAt - renewsReleasedSince >= (this.#parametersOf(node)?.fenceDelay ?? Infinity);
   }
 
   /** Whether the node's Lease has been unchanged for three renewal intervals (`reportFreshness`). */

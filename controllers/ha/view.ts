@@ -58,7 +58,7 @@ export interface NodeObservation {
   readonly guestsWait?: boolean;
   readonly memberInDoubt?: boolean;
   readonly reportsRestore?: boolean;
-  readonly renewsReleased?: boolean;
+  readonly staysReleased?: boolean;
   readonly abandoned?: readonly string[];
 }
 
@@ -129,7 +129,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     member: observed?.member ?? false,
     ...(observed?.memberInDoubt && { memberInDoubt: true }),
     ...(observed?.reportsRestore && { reportsRestore: true }),
-    ...(observed?.renewsReleased && { renewsReleased: true }),
+    ...(observed?.staysReleased && { staysReleased: true }),
     agentAlive: observed?.agentAlive ?? false,
     agentMode: MODES.has(mode) ? (mode as AgentMode) : "Idle",
     maintenance: wantsMaintenance(node),

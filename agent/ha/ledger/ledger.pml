@@ -12,6 +12,8 @@
  * - A host that renews nothing from a backup, through a start, to the restore has a gap longer than L.
  * - The file is written in the background, so storing is a step of its own. A restarted agent keeps its beat in /run.
  * - The controllers settle a restore in the step in which the agents resume. Only the simulator restores repeatedly.
+ * - That no guest runs on an absent host is read from `runs`. In the code, a person confirms it, or the host reports it
+ *   in a released Lease. That report stays true, because a host without quorum starts nothing.
  * - The hosts and their votes are fixed, no ledger is lost, and the Guest is not recreated.
  *
  * Each of these leaves out one rule, and must fail:
@@ -137,8 +139,7 @@ end:
   :: d_step { acts && (runs & me) -> renew(); fact() }
   /* A move. */
   :: d_step { acts && bound == me -> runs = runs & ~me; renew(); bound = 1 << (_pid + 1) % N }
-  /* A fence needs reports. An unguarded guest must have stopped, as a person confirms or a released Lease reports.
-     The failover to this host needs only its record, which a restore can bring back. */
+  /* A fence needs reports. The failover to this host needs only its record, which a restore can bring back. */
   :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !flagged && !(unguarded && (runs & bound)) ->
        listed = listed & ~bound; fenced = true }
   :: d_step { acts && fenced && !(flagged & up) -> fenced = false; bound = me }

@@ -123,6 +123,7 @@ export class Lrm {
           ...(observation.wentBackSince === undefined ? {} : { wentBack: true }),
         },
         ...(this.#isListed && !inputs.storeWentBack ? {} : { unlisted: true }),
+        storeWentBack: inputs.storeWentBack === true,
         watchdog: inputs.watchdog,
         guests: inputs.guests,
         ...(inputs.bound === undefined ? {} : { bound: inputs.bound }),

@@ -48,7 +48,7 @@ export class KeeperSupervisor {
   #problem: string | undefined;
   #program: string | undefined;
   #armingProblem: string | undefined;
-  /** When arming first failed because the keeper did not answer. Its next status clears this. */
+  /** Since when the keeper has not answered. Its next status clears this. */
   #unreachableSince: number | undefined;
   #noDevice: { at: number; error: QuorateError } | undefined;
   #installing: Promise<unknown> = Promise.resolve();

@@ -97,14 +97,16 @@ test("an unguarded guest is recovered only by a fence device, not by timeouts", 
 
 test("an unguarded guest is recovered if its agent itself omits it from a released Lease", () => {
   const { state } = step(initialCrmState({}, {}, 0), view());
-  const after = (n1: Partial<NodeView>) => {
+  const after = (n1: Partial<NodeView>, before = state) => {
     const nodes = { n1: node({ ...gone, fence: proven, lease: "none", ...n1 }), n2: node(), n3: node() };
-    return step(state, view({ nodes }), 60_000).state.guests.web?.state;
+    return step(before, view({ nodes }), 60_000).state.guests.web?.state;
   };
-  assert.equal(after({ renewsReleased: true, guests: new Set() }), "Fence");
-  assert.equal(after({ renewsReleased: true, guests: new Set(["web"]) }), "Started");
-  assert.equal(after({ renewsReleased: true, guests: undefined }), "Started", "the agent has gone silent");
+  assert.equal(after({ staysReleased: true, guests: new Set() }), "Fence");
+  assert.equal(after({ staysReleased: true, guests: new Set(["web"]) }), "Started");
+  assert.equal(after({ staysReleased: true, guests: undefined }), "Started", "the agent has gone silent");
   assert.equal(after({ guests: new Set() }), "Started", "the CRM wrote the list");
+  const frozen = { ...state, guests: { web: { ...state.guests.web, state: "Freeze" } } };
+  assert.equal(after({ staysReleased: true, guests: new Set() }, frozen), "Freeze", "its host reboots");
 });
 
 test("a lost host is switched off for guests that may run there, and not for one that is stopped or frozen", () => {

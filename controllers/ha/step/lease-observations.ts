@@ -63,8 +63,8 @@ interface Observation {
   readonly renewed: boolean;
   /** Whether the CRM saw the agent update the Lease, even without holding it. */
   readonly spoke: boolean;
-  /** The Lease has no holder, and the agent made its last change. The CRM also writes such a Lease, to end a fence. */
-  readonly renewsReleased?: boolean;
+  /** Since when the agent has renewed the Lease without a holder and without a gap. A write of the CRM ends that. */
+  readonly renewsReleasedSince?: Milliseconds;
   readonly report?: MembershipReport;
   /** The membership from an agent that waits for a restore to be handled, with a free Lease. No evidence for a fence. */
   readonly waiting?: MembershipReport;
@@ -151,11 +151,12 @@ function observe(
   const [renewed, spoke] = [sample.holder === "agent", sample.holder !== "crm"];
   // Only the agent changes the beat.
   const hasBeaten = old.written !== undefined && old.written.beat.milliseconds !== sample.beat?.milliseconds;
-  const waiting = sample.holder === "none" && sample.reportsRestore && hasBeaten && sample.report;
+  const isRenewedFree = sample.holder === "none" && hasBeaten;
+  const waiting = isRenewedFree && sample.reportsRestore && sample.report;
   return {
     ...read,
     ...(waiting && { waiting }),
-    ...(sample.holder === "none" && hasBeaten && { renewsReleased: true }),
+    ...(isRenewedFree && { renewsReleasedSince: (gap ? undefined : old.renewsReleasedSince) ?? now }),
     changedAt: now,
     begunAt: old.begunAt,
     saidAfter,

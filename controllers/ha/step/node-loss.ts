@@ -28,17 +28,19 @@ function isGuarded(guest: Case, world: World): boolean {
   const { record, view } = guest;
   if (!world.policy.guardedGuestsOnly || record.guarded === true || world.armed.has(record.node)) return true;
   const answer = answerOf(record, view.result);
-  return (answer !== undefined && guards(answer)) || isKnownGone(guest, world);
+  return (answer !== undefined && guards(answer)) || isKnownGone(guest, world) || isUnlisted(guest, world);
 }
 
-/**
- * Whether the guest has provably stopped without the watchdog: its host is confirmed off, has rebooted, or its
- * agent reports that in a released Lease.
- */
+/** Whether the agent omits the guest from a released Lease. A reboot does that too, so frozen guests must ignore it. */
+function isUnlisted({ id, record }: Case, world: World): boolean {
+  const view = named(world.view.nodes, record.node);
+  return view?.staysReleased === true && view.guests?.has(id) === false;
+}
+
+/** Whether the guest has provably stopped without the watchdog: its host is confirmed off, or has rebooted. */
 function isKnownGone({ id, record }: Case, world: World): boolean {
   const view = named(world.view.nodes, record.node);
-  const isUnlisted = view?.renewsReleased === true && view.guests?.has(id) === false;
-  return view?.fence.confirmedOff === true || view?.abandoned?.includes(id) === true || isUnlisted;
+  return view?.fence.confirmedOff === true || view?.abandoned?.includes(id) === true;
 }
 
 /** Skips the guest's remaining state machine rules while its node is offline. */

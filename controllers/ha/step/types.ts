@@ -230,8 +230,8 @@ export interface NodeView {
   readonly memberInDoubt?: boolean;
   /** The node's live agent reports an etcd restore. */
   readonly reportsRestore?: boolean;
-  /** The node's agent wrote `guests` itself, in a Lease without a holder. It starts no HA guest until it holds that. */
-  readonly renewsReleased?: boolean;
+  /** The node's agent has long reported `guests` in a released Lease. It starts no HA guest until it acquires that. */
+  readonly staysReleased?: boolean;
   /** The node's agent renews its Lease, or released it cleanly. A dead agent alone causes no failover. */
   readonly agentAlive: boolean;
   readonly agentMode: AgentMode;

@@ -14,14 +14,14 @@ export function holdLease(world: World): readonly Change[] {
     const resets = mayRun(world).length > 0;
     return [forgetEpoch(world), ...(resets ? expire("this boot has lost its lease while guests ran here", world) : [])];
   }
+  const mayRelease = !view.quorate && view.lease.namesHost === true && mayRun(world).length === 0;
   // After an etcd restore, the Lease's holder is outdated. Treat the Lease as not held, but leave guests running.
-  if (wentBack === true) {
-    const mustRelease = !view.quorate && view.lease.namesHost === true && mayRun(world).length === 0;
-    return [forgetEpoch(world), ...(mustRelease ? giveBack(world) : [])];
-  }
+  if (wentBack === true) return [forgetEpoch(world), ...(mayRelease ? giveBack(world) : [])];
+  // A rebooted host misses the restore of a backup from just before its loss.
+  if (view.storeWentBack === true && holder === "none" && mayRelease) return giveBack(world);
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
-  // Do not rely on the loss of quorum here: the last observation of corosync can be older than its removal.
+  // Ignore quorum here: corosync's last answer may predate this host's departure.
   if (view.hasLeft === true && mayRun(world).length === 0) return giveBack(world);
   // A deleted Lease does not mean that the host was fenced. Guests keep running, and the agent reacquires the Lease.
   const isNew = holder === "missing" || (state.epoch !== undefined && epoch > state.epoch);

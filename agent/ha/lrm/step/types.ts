@@ -138,6 +138,8 @@ export interface LrmView {
     /** Why the last attempt to arm the watchdog failed, such as a missing or busy device. */
     readonly problem?: string;
   };
+  /** The controllers are handling an etcd restore. */
+  readonly storeWentBack?: boolean;
   /** Whether the watch caches still need a relist after acquiring the Lease. Guest operations wait for it. */
   readonly unlisted?: boolean;
   /** The guests that belong to this node or are moving to it, by name. */
