@@ -262,7 +262,7 @@ export class LeaseObserver {
     return this.#own.has(node) ? this.#own.get(node) : this.#parameters;
   }
 
-  /** Whether the node's agent has renewed a released Lease for a fence delay. A booting host has joined by then. */
+  /** Whether the node's agent has renewed a released Lease for a fence delay. That gives a booting host time to join. */
   #staysReleased(node: string): boolean {
     const { renewsReleasedSince = Infinity, changedAt = 0 } = this.#observations[node] ?? {};
     return changedAt - renewsReleasedSince >= (this.#parametersOf(node)?.fenceDelay ?? Infinity);

@@ -114,7 +114,7 @@ const EVENTS: {
     reason: "NotGuarded",
     level: "err",
     message: (s, d) =>
-      `guest ${s} stays on the lost node ${d.node}: it may run there without an armed watchdog. Only a fence device or the return of the node can free it`,
+      `guest ${s} stays on the lost node ${d.node}: it may run there without an armed watchdog. It waits for the node, a fence device, or kubectl quorate confirm-off ${d.node}`,
   },
   "guest.away": {
     reason: "GuestNotFound",

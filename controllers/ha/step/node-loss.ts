@@ -31,7 +31,7 @@ function isGuarded(guest: Case, world: World): boolean {
   return (answer !== undefined && guards(answer)) || isKnownGone(guest, world) || isUnlisted(guest, world);
 }
 
-/** Whether the agent omits the guest from a released Lease. A reboot does that too, so frozen guests must ignore it. */
+/** Whether the agent omits the guest from a released Lease. Not for frozen guests: an orderly reboot looks the same. */
 function isUnlisted({ id, record }: Case, world: World): boolean {
   const view = named(world.view.nodes, record.node);
   return view?.staysReleased === true && view.guests?.has(id) === false;

@@ -80,7 +80,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   if (node.member || node.agentAlive || node.spokeAt !== undefined) {
     if (node.spokeAt === undefined || node.spokeAt <= since)
       return `the agent of node ${name} has not renewed its Lease since; if this lasts for minutes, restart the agent, or power the host off`;
-    if (!node.member && !node.agentAlive && !node.staysReleased)
+    if (!node.member && !node.agentAlive && world.now - since < (node.fenceTime ?? 0))
       return `node ${name} has no quorum, and may yet rejoin`;
     return node.guests === undefined
       ? `the agent of node ${name} does not report which guests run there; update it, or power the host off`

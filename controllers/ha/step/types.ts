@@ -230,7 +230,7 @@ export interface NodeView {
   readonly memberInDoubt?: boolean;
   /** The node's live agent reports an etcd restore. */
   readonly reportsRestore?: boolean;
-  /** The node's agent has long reported `guests` in a released Lease. It starts no HA guest until it acquires that. */
+  /** The agent has renewed a released Lease for a fence delay. It starts no HA guest without acquiring the Lease. */
   readonly staysReleased?: boolean;
   /** The node's agent renews its Lease, or released it cleanly. A dead agent alone causes no failover. */
   readonly agentAlive: boolean;

@@ -17,7 +17,7 @@ export function holdLease(world: World): readonly Change[] {
   const mayRelease = !view.quorate && view.lease.namesHost === true && mayRun(world).length === 0;
   // After an etcd restore, the Lease's holder is outdated. Treat the Lease as not held, but leave guests running.
   if (wentBack === true) return [forgetEpoch(world), ...(mayRelease ? giveBack(world) : [])];
-  // A rebooted host misses the restore of a backup from just before its loss.
+  // A rebooted host cannot detect the restore of a very recent backup, so follow the Cluster's condition.
   if (view.storeWentBack === true && holder === "none" && mayRelease) return giveBack(world);
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
