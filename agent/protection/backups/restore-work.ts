@@ -165,6 +165,8 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   // A start cannot abort a repair's lock, and need not wait for the replication of whole disks.
   if (isRepair) download.release();
   await parts.finalSync(guest, signal);
+  // An agent that exits has not replicated the disks. The next one does that, and completes the Restore.
+  signal.throwIfAborted();
   requirePrimary(locks, key.name);
   const kept = "see kubectl quorate recovery-points for what they held";
   return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`);
@@ -191,6 +193,7 @@ async function finishEarlier(
     throw new QuorateError("WrongNode", message);
   }
   if (isHere && (await parts.stopped.isAtRest(bound))) await parts.finalSync(bound, signal);
+  signal.throwIfAborted();
   requirePrimary(parts.locks, name);
 }
 

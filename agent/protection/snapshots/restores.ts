@@ -113,6 +113,7 @@ async function confirm(
 ): Promise<SnapshotRestore> {
   const { nodeName: restoredOn = node } = restore;
   if (restoredOn === node) await finalSync(guest, signal);
+  signal.throwIfAborted();
   const now = await client.get(GUESTS, guest.metadata);
   if (restoredOn !== node || now?.status?.nodeName !== node || locks.isHeld(guest.metadata.name, "Standby")) {
     const message = `the guest has left ${restoredOn}, perhaps before its copies had the restored data; check its data, and restore again if needed`;
