@@ -119,7 +119,7 @@ export class LeaseObserver {
       const { name } = node.metadata;
       if (!quorate || (members.has(name) && !abandoned.includes(name))) return "";
       const { proven, confirmedOff, confirmedBy } = this.#fence(node, input, this.#gate, now, members.has(name));
-      return [proven, confirmedOff, confirmedBy, this.#isSilent(name, now)];
+      return [proven, confirmedOff, confirmedBy, this.#isSilent(name, now), this.#staysReleased(name)];
     });
     const seen = [members, confirmed, alive, spokeAt.keys()].map((names) => [...names]);
     this.#verdict = [quorate, quorumOverride, ...seen, this.returns, abandoned, proofs].join("|");
