@@ -391,7 +391,7 @@ function sleepWatch({ context, lrm: { renewedAt } }: Wiring, drivers: Guests): S
 function snapshotParts(
   { context, options: { release }, host: { requests, shutdown } }: Wiring,
   { drivers }: DriverParts,
-  { guests }: ObserverParts,
+  { guests, inventory }: ObserverParts,
   { finalSync, replication, stopped }: TransferParts,
 ) {
   const { host, storages } = context;
@@ -410,6 +410,7 @@ function snapshotParts(
     drivers,
     finalSync,
     guests,
+    inventory,
     mayBeOutdated,
     requests,
     sets,

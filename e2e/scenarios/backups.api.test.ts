@@ -131,6 +131,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
       log,
       caches,
       finalSync: async () => {},
+      inventory: { disksOf: () => [], subscribe: () => {} },
       mayBeOutdated: () => false,
       locks,
       storages: new Storages({ host, node, cluster: () => cluster }),

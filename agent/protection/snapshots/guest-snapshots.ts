@@ -75,7 +75,10 @@ export class GuestSnapshots {
       {
         name: "snapshots",
         prepare: () => this.#records.load().then(() => this.#watched.start()),
-        subscribe: (onChange) => this.#watched.subscribe(onChange),
+        subscribe: (onChange) => {
+          this.#watched.subscribe(onChange);
+          this.#parts.inventory.subscribe(onChange);
+        },
         fingerprints: () => this.#fingerprints(),
         reconcile: (name, stopping) => this.#reconcile(name, stopping),
       },
@@ -90,7 +93,7 @@ export class GuestSnapshots {
   }
 
   #fingerprints(): Map<string, string> {
-    const { caches } = this.#parts;
+    const { caches, inventory } = this.#parts;
     const objects = Map.groupBy(this.#watched.list(), ({ spec }) => spec.guestName);
     const jobsOf = (name: string) => jobsByGuest(caches.jobs()).get(name) ?? [];
     const fingerprintOf = ({ metadata: { name, uid }, status }: Guest) => {
@@ -124,7 +127,9 @@ export class GuestSnapshots {
       caches.guests().map((guest) => {
         const { name } = guest.metadata;
         const inputs = objects.has(name) ? [...(objects.get(name) ?? []), ...jobsOf(name)] : [];
-        return [name, this.#known.get(guest, inputs, () => fingerprintOf(guest))];
+        // Snapshots disappear with their disks, and no object changes when a pool is recreated empty.
+        const disks = objects.has(name) ? inventory.disksOf(guest).map(({ role }) => role) : [];
+        return [name, `${disks} ${this.#known.get(guest, inputs, () => fingerprintOf(guest))}`];
       }),
     );
   }

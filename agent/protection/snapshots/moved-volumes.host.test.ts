@@ -81,6 +81,7 @@ describe("a moved volume", { skip: btrfsMissing() }, () => {
     const parts = {
       ...site.parts,
       caches: { ...site.parts.caches, subscribe, self, readable: true },
+      inventory: { disksOf: () => [], subscribe: () => {} },
       mayBeOutdated: () => false,
       stopped: { isAtRest: async () => true, whileStopped: (_guest, _holder, work) => work() },
     };

@@ -1,4 +1,4 @@
-import type { Guest, ReplicationJob } from "../../../crds/index.ts";
+import type { DiskReport, Guest, ReplicationJob } from "../../../crds/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Guests } from "../../guests/drivers/index.ts";
 import type { RequestGuard } from "../../ha/ledger/index.ts";
@@ -18,6 +18,7 @@ export interface SnapshotParts
     subscribe(onChange: () => void): () => void;
   };
   readonly storages: Pick<Storages, "of" | "localVolumes">;
+  readonly inventory: { disksOf(guest: Guest): readonly DiskReport[]; subscribe(onChange: () => void): void };
   readonly requests: RequestGuard;
   /** See `NodeReplication.mayBeOutdated`. */
   readonly mayBeOutdated: (guest: string) => boolean;

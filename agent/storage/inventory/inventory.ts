@@ -68,6 +68,7 @@ export class Inventory {
   /** Vmids whose snapshots have changed since the DiskInventory was last written. */
   readonly #advanced = new Set<number>();
   readonly #fulfilled = new WeakSet<DiskRemoval>();
+  readonly #listeners: (() => void)[] = [];
   #isUrgent = true;
   #reportedAt = -Infinity;
   #removeAt = -Infinity;
@@ -115,6 +116,11 @@ export class Inventory {
   /** The guest's disks and copies on this node, as last listed for the DiskInventory. Does not read the storages. */
   disksOf({ status }: Guest): DiskReport[] {
     return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
+  }
+
+  /** Calls `listener` when a disk has appeared, disappeared or changed its role. */
+  subscribe(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 
   /** Whether this node has the disks, not just copies, of a guest that was promoted from this mirror. */
@@ -257,6 +263,7 @@ export class Inventory {
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
         if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
         this.#disks = Object.freeze([...disks]);
+        if (!isSame) for (const listener of this.#listeners) listener();
         await this.#write(disks);
         this.#reportedAt = clock.elapsedMs();
       } catch (error) {
