@@ -118,15 +118,19 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
       throw notStopped("has run or was changed meanwhile, so its disks stay; restore again");
     return guest;
   };
-  const completed = (message: string) => phaseOf(parts, restore, "Completed", { reason: "Completed", message });
+  const completed = (message: string, warning: string | undefined) =>
+    phaseOf(parts, restore, "Completed", {
+      reason: "Completed",
+      message: warning ? `${message}; ${warning}` : message,
+    });
   const { uid = "", name } = restore.metadata;
   const done = await host.readFile(`${RESTORED}/${uid}`);
   const bound = await client.get(GUESTS, key);
   // Fail the Restore if the guest is bound to another node. Otherwise it would retry the guest's lock forever.
   if (done === undefined && bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   if (done !== undefined) {
-    await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
-    return completed(`${key.name} was restored before`);
+    const warning = await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
+    return completed(`${key.name} was restored before`, warning);
   }
   // Reject a running guest before taking its lock, or the Restore would first wait for any live migration to end.
   if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
@@ -164,12 +168,12 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   });
   // A start cannot abort a repair's lock, and need not wait for the replication of whole disks.
   if (isRepair) download.release();
-  await parts.finalSync(guest, signal);
-  // An agent that exits has not replicated the disks. The next one does that, and completes the Restore.
+  const warning = await parts.finalSync(guest, signal);
+  // `finalSync` returns early on abort. Leave the Restore running, so that the next agent repeats the sync.
   signal.throwIfAborted();
   requirePrimary(locks, key.name);
   const kept = "see kubectl quorate recovery-points for what they held";
-  return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`);
+  return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`, warning);
 }
 
 /** Refuses a Restore from before an etcd restore: it may have been cancelled, and the guest may have run since. */
@@ -178,12 +182,12 @@ async function requireNotRevived(parts: BackupParts, { metadata }: Restore): Pro
     throw new QuorateError("NotRestored", "etcd was restored, so this Restore may be outdated; create a new one");
 }
 
-/** Completes an in-place Restore that was interrupted after it had replaced all disks. */
+/** Completes an in-place Restore that was interrupted after it had replaced all disks. @returns any warning */
 async function finishEarlier(
   parts: BackupParts,
   { uid, vmid, name, bound }: { uid: string; vmid: number; name: string; bound: Guest | undefined },
   signal: AbortSignal,
-): Promise<void> {
+): Promise<string | undefined> {
   const { host } = parts;
   const left = await readJournal(host, vmid);
   if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
@@ -192,9 +196,10 @@ async function finishEarlier(
     const message = `Guest "${name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;
     throw new QuorateError("WrongNode", message);
   }
-  if (isHere && (await parts.stopped.isAtRest(bound))) await parts.finalSync(bound, signal);
+  const warning = isHere && (await parts.stopped.isAtRest(bound)) ? await parts.finalSync(bound, signal) : undefined;
   signal.throwIfAborted();
   requirePrimary(parts.locks, name);
+  return warning;
 }
 
 /** Throws if the peer site was promoted meanwhile, because its next mirror run will replace the restored data. */

@@ -24,8 +24,8 @@ export interface SnapshotParts
   readonly mayBeOutdated: (guest: string) => boolean;
   readonly sets: ConsistentSets;
   readonly drivers: Pick<Guests, "quiesce">;
-  /** Replicates a stopped guest's disks, which would otherwise wait for the next scheduled run. Never throws. */
-  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
+  /** See `NodeReplication.finalSync`. A stopped guest's disks would otherwise wait for the next scheduled run. */
+  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<string | undefined>;
   /** Checks that a guest is stopped, and keeps it stopped while a restore changes its disks. */
   readonly stopped: {
     isAtRest(guest: Guest): Promise<boolean>;

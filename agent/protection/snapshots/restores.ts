@@ -112,7 +112,8 @@ async function confirm(
   signal: AbortSignal,
 ): Promise<SnapshotRestore> {
   const { nodeName: restoredOn = node } = restore;
-  if (restoredOn === node) await finalSync(guest, signal);
+  const warning = restoredOn === node ? await finalSync(guest, signal) : undefined;
+  // `finalSync` returns early on abort. Leave the restore unconfirmed, so that the next agent repeats the sync.
   signal.throwIfAborted();
   const now = await client.get(GUESTS, guest.metadata);
   if (restoredOn !== node || now?.status?.nodeName !== node || locks.isHeld(guest.metadata.name, "Standby")) {
@@ -120,7 +121,8 @@ async function confirm(
     return { ...restore, state: "Failed", message };
   }
   const names = volumes.map(({ name }) => name).join(", ");
-  return { ...restore, message: `restored: ${names}; their earlier content is kept as RecoveryPoints` };
+  const message = `restored: ${names}; their earlier content is kept as RecoveryPoints`;
+  return { ...restore, message: warning ? `${message}; ${warning}` : message };
 }
 
 /**

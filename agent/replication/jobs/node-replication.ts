@@ -363,21 +363,27 @@ export class NodeReplication {
   /**
    * Replicates the last writes of a guest that has just stopped here, to all targets in parallel. Skips targets that do
    * not answer promptly or have no copy yet. Never throws.
+   * @returns a warning for the user, if the guest has targets and none has received the writes
    */
-  async finalSync(guest: Guest, signal: AbortSignal): Promise<void> {
+  async finalSync(guest: Guest, signal: AbortSignal): Promise<string | undefined> {
     const { node, caches, clock, locks } = this.#options;
-    if (locks.isHeld(guest.metadata.name, "Standby", "Activation")) return;
+    if (locks.isHeld(guest.metadata.name, "Standby", "Activation")) return undefined;
     // A standby cannot compare run numbers, so it would accept outdated disks as the newest.
     const mirrors = (await this.isNewBoot()) ? undefined : this.#receiver.mirrored;
     const mirrored = mirrors?.finalSync(guest.metadata.name, signal);
-    const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
+    const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && targetOf(job) !== node);
     const over = new AbortController();
     const limit = AbortSignal.any([signal, over.signal]);
     const beganAt = clock.elapsedMs();
     const first = Promise.withResolvers<void>();
+    let isSent = jobs.length === 0;
+    const onSent = () => {
+      isSent = true;
+      first.resolve();
+    };
     const send = async (job: ReplicationJob) => {
-      if (targetOf(job) !== node && (await this.#hasCopy(targetOf(job), guest)))
-        await this.#jobs.runFinalSync(job, limit, first.resolve);
+      if (!job.spec.suspend && (await this.#hasCopy(targetOf(job), guest)))
+        await this.#jobs.runFinalSync(job, limit, onSent);
     };
     const wait = (ms: number) => clock.sleep(ms, limit).catch(() => undefined);
     // Once one target has the guest's last writes, the guest can restart there. So limit the wait for slower targets.
@@ -385,6 +391,7 @@ export class NodeReplication {
     await Promise.race([Promise.all(jobs.map(send)), enough, wait(LAST_WITHIN_MS)]);
     over.abort();
     await mirrored;
+    return isSent ? undefined : "no copy has these data yet, so a failover before the next replication would lose them";
   }
 
   #jobTo(target: string, { metadata }: Pick<Guest, "metadata">): ReplicationJob | undefined {

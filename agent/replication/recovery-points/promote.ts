@@ -9,7 +9,7 @@ export interface PromoteParts extends Pick<NodeContext, "node" | "namespace" | "
   readonly storages: Pick<Storages, "of">;
   readonly stopped: Pick<StoppedGuests, "whileStopped">;
   /** Replicates the stopped guest's current disks to its copies and its peer site. Never throws. */
-  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
+  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<string | undefined>;
 }
 
 /**
@@ -17,13 +17,14 @@ export interface PromoteParts extends Pick<NodeContext, "node" | "namespace" | "
  * recovery point. Replication sees an ordinary write, so no copy diverges.
  * @param confirm throws if the request was withdrawn
  * @throws QuorateError NotPromoted, with the remedy
+ * @returns a warning if no copy has received the new content
  */
 export async function promote(
   { storage: keeper, stored, object, guest: known }: Point,
   parts: PromoteParts,
   confirm: () => Promise<void>,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<string | undefined> {
   const { node, namespace, client, clock, stopped, storages } = parts;
   const refused = (why: string) => new QuorateError("NotPromoted", why);
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
@@ -63,5 +64,5 @@ export async function promote(
     await check();
   };
   await stopped.whileStopped(name, { name: `of recovery point ${stored.name}`, confirm: admit }, replace, signal);
-  await parts.finalSync(known, signal);
+  return parts.finalSync(known, signal);
 }

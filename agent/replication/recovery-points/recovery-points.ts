@@ -281,8 +281,8 @@ export class RecoveryPoints {
       end,
     );
     this.#again.forget();
-    await promote(point, this.#options, () => this.#requireUnchanged(point), signal);
-    const message = `volume "${point.stored.volume.volume}" of ${point.guest?.metadata.name} has its content now; what the volume had before is a new RecoveryPoint`;
+    const warning = await promote(point, this.#options, () => this.#requireUnchanged(point), signal);
+    const message = `volume "${point.stored.volume.volume}" of ${point.guest?.metadata.name} has its content now; what the volume had before is a new RecoveryPoint${warning ? `; ${warning}` : ""}`;
     this.#recordEvent(point, "Normal", "RecoveryPointPromoted", message);
     return { ready: { status: "True", reason: "Promoted", message } };
   }

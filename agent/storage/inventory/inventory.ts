@@ -118,7 +118,7 @@ export class Inventory {
     return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
   }
 
-  /** Calls `listener` when a disk has appeared, disappeared or changed its role. */
+  /** Calls `listener` when the disks or their roles may have changed. */
   subscribe(listener: () => void): void {
     this.#listeners.push(listener);
   }

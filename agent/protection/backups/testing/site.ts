@@ -228,7 +228,7 @@ async function partsOf(site: Site): Promise<BackupParts> {
     drivers: { quiesce: async () => async () => {} },
     requests: NEVER_RESTORED,
     stopped: { isAtRest: async () => false, whileStopped: () => assert.fail("the guest runs") },
-    finalSync: async () => {},
+    finalSync: async () => undefined,
     mayBeOutdated: () => false,
   };
 }
