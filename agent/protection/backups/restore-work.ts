@@ -118,34 +118,22 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
       throw notStopped("has run or was changed meanwhile, so its disks stay; restore again");
     return guest;
   };
-  const completed = (message: string, warning: string | undefined) =>
-    phaseOf(parts, restore, "Completed", {
-      reason: "Completed",
-      message: warning ? `${message}; ${warning}` : message,
-    });
   const { uid = "", name } = restore.metadata;
   const done = await host.readFile(`${RESTORED}/${uid}`);
   const bound = await client.get(GUESTS, key);
-  // Fail the Restore if the guest is bound to another node. Otherwise it would retry the guest's lock forever.
-  if (done === undefined && bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   if (done !== undefined) {
     const warning = await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
-    return completed(`${key.name} was restored before`, warning);
+    return completed(parts, restore, `${key.name} was restored before`, warning);
   }
+  // Fail the Restore if the guest is bound to another node. Otherwise it would retry the guest's lock forever.
+  if (bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   // Reject a running guest before taking its lock, or the Restore would first wait for any live migration to end.
   if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
   using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
   // A guest start aborts the backup's download. Unlock the guest at once then, so that the start need not wait.
   download.signal.addEventListener("abort", download.release);
   const guest = await stopped();
-  const { volumes } = guestDefinition(guest, namespace);
-  // Disks are restored one by one, and only this host records the progress. With shared storage, another node could
-  // start a half-restored guest after a crash, so allow only a single disk there.
-  if (volumes.length > 1 && volumes.some(({ storage }) => parts.storages.of(storage)?.shared))
-    throw new QuorateError(
-      "NotSupported",
-      `Guest "${key.name}" has several volumes, and one on a shared storage; restore it as a new guest`,
-    );
+  requireLocalOrSingle(parts, guest);
   const source = await sourceOf(parts, restore);
   const { filled } = await withDisks(parts, { guest, source, restore, signal: download.signal }, async (disks) => {
     await stopped(guest);
@@ -172,8 +160,25 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   // `finalSync` returns early on abort. Leave the Restore running, so that the next agent repeats the sync.
   signal.throwIfAborted();
   requirePrimary(locks, key.name);
-  const kept = "see kubectl quorate recovery-points for what they held";
-  return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`, warning);
+  const restored = `${key.name} has these volumes from the backup: ${filled.join(", ")}`;
+  return completed(parts, restore, restored, "see kubectl quorate recovery-points for what they held", warning);
+}
+
+/**
+ * Disks are restored one by one, and only this host records the progress. With shared storage, another node could start
+ * a half-restored guest after a crash, so only a single disk is allowed there.
+ */
+function requireLocalOrSingle({ namespace, storages }: BackupParts, guest: Guest): void {
+  const { volumes } = guestDefinition(guest, namespace);
+  if (volumes.length > 1 && volumes.some(({ storage }) => storages.of(storage)?.shared))
+    throw new QuorateError(
+      "NotSupported",
+      `Guest "${guest.metadata.name}" has several volumes, and one on a shared storage; restore it as a new guest`,
+    );
+}
+
+function completed(parts: BackupParts, restore: Restore, ...notes: (string | undefined)[]): object {
+  return phaseOf(parts, restore, "Completed", { reason: "Completed", message: notes.filter(Boolean).join("; ") });
 }
 
 /** Refuses a Restore from before an etcd restore: it may have been cancelled, and the guest may have run since. */
