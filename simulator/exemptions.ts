@@ -490,10 +490,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
-    because: "its rules leave it no node as the others are placed, or only its own, which has no agent",
+    because: "its rules and maintenance leave it no node as the others are placed, or only its own, which has no agent",
     see: "how-to/ha.md#rules",
     isHarmful: true,
     applies: ({ subject, details, world }) =>
-      eligibleNodes(subject, world).every(({ name, agentRuns }) => name === details.node && !agentRuns),
+      eligibleNodes(subject, world)
+        .filter((host) => details.state !== "Recovery" || !host.isInMaintenance(world.api))
+        .every(({ name, agentRuns }) => name === details.node && !agentRuns),
   },
 };
