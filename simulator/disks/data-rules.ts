@@ -36,6 +36,7 @@ import {
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
+import { nodesByAffinity } from "../eligible-nodes.ts";
 import { KNOWN_MS, ROUNDED_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
@@ -388,7 +389,8 @@ export class DataRules implements DiskObserver {
     const { annotations } = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host?.name ?? "" })?.metadata ?? {};
     // Only the first confirmation restarts the deadline, or controllers that keep withdrawing it would never be late.
     const wasConfirmed = this.#down.get(guest)?.wasConfirmed || annotations?.[HOST_OFF_ANNOTATION] !== undefined;
-    const waits = [this.health.erasedMirrors.has(guest.name), wasConfirmed];
+    const hasNode = nodesByAffinity(guest.name, this.#world).some((each) => !each.isInMaintenance(api));
+    const waits = [this.health.erasedMirrors.has(guest.name), wasConfirmed, hasNode];
     const circumstances = JSON.stringify([pools, lives, waits, recoveryBound]);
     const known = { downSince: time.now, since: time.now, circumstances, ...this.#down.get(guest), wasConfirmed };
     const [cluster] = api.all(CLUSTERS);
