@@ -106,7 +106,11 @@ function awaitsHolder({ id, record, view }: Case, target: string, world: World):
   if (forcedTo !== undefined || requested !== "Started" || hasNewest(id, target, world)) return false;
   if (world.now - (record.awaitsHolderSince ?? world.now) >= HOLDER_GRACE) return false;
   return Object.entries(data).some(([node, copy]) => {
-    if (node === ranOn || !isOnline(world, node)) return false;
+    if (!isOnline(world, node)) return false;
+    // After an etcd restore, an agent resumes a moment later than the CRM.
+    const isResuming = named(world.view.nodes, node)?.reportsRestore === true;
+    if (isResuming && rankOn(id, node, world) > rankOn(id, target, world)) return true;
+    if (node === ranOn) return false;
     const isUnread = copy.is === "NoCopy" && !copy.isIncomplete;
     if (node === syncTarget && (isUnread || !named(world.view.nodes, node)?.agentAlive)) return true;
     if (copy.is !== "Older") return copy.is === "Newest";
