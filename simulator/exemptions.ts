@@ -490,7 +490,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
-    because: "its rules and maintenance leave it no node as the others are placed, or only its own, which has no agent",
+    because: "its rules, or node maintenance in a failover, leave it no node, or only its own, which has no agent",
     see: "how-to/ha.md#rules",
     isHarmful: true,
     applies: ({ subject, details, world }) =>

@@ -192,6 +192,18 @@ for (const [name, history] of Object.entries(HISTORIES)) {
   });
 }
 
+test("a restore warns if no copy has received its data", async () => {
+  const warns = async (more) => {
+    const steps = { 8: op("backup.take"), 16: want("stopped"), ...more, 24: op("backup.restore") };
+    const ends = ofKind(await simulate(scenarioOf({ steps, end: 45 })), "operation.end");
+    const { outcome, message } = ends.find(({ operation }) => operation === "backup-restore");
+    assert.equal(outcome, "Completed");
+    return message.includes("no copy is known to have this data");
+  };
+  assert.equal(await warns({}), false);
+  assert.equal(await warns({ 22: power("node2", false) }), true);
+});
+
 test("each planted defect has a history", () => {
   const shown = Object.values(HISTORIES).flatMap(({ defect }) => defect ?? []);
   assert.deepEqual(shown.sort(), Object.keys(STATUS_DEFECTS).sort());

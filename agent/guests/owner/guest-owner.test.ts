@@ -38,7 +38,7 @@ function owner(
     twinsOf,
     abortReceives: async () => undefined,
     sendVolumes: async () => assert.fail("old data must not be sent"),
-    finalSync: async () => [],
+    finalSync: async () => undefined,
     permit: () => permitFor(() => guest),
   });
 }
@@ -257,7 +257,7 @@ class Node {
       guest: () => this.object,
       abortReceives: async () => undefined,
       sendVolumes: async () => assert.fail("old data must not be sent"),
-      finalSync: async () => [],
+      finalSync: async () => undefined,
       permit: () => permitFor(() => this.object),
     });
     this.owner.storages.played = () => ({
@@ -515,7 +515,7 @@ class Announced {
       permit: () => this.permit(node),
       abortReceives: async () => undefined,
       sendVolumes: async () => undefined,
-      finalSync: async () => [],
+      finalSync: async () => undefined,
     });
   }
 }

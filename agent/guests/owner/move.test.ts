@@ -54,7 +54,7 @@ async function move(object: Guest, waited = () => {}): Promise<void> {
     } as unknown as Guests,
     guest: () => ({ ...object, status: { ...object.status, nodeName: bound } }),
     abortReceives: async () => undefined,
-    finalSync: async () => [],
+    finalSync: async () => undefined,
     sendVolumes: async (_, target) => {
       const isFinal = owner.locks.isHeld("web1", "MigrationCutover");
       assert.equal(owner.locks.whyBusy("web1", { operation: "Mirror" }) !== undefined, isFinal);

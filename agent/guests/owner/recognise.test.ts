@@ -31,7 +31,7 @@ function owner(host: FakeHost, given: string[], clock = systemClock): OwnerWithF
     guest: () => undefined,
     abortReceives: async () => undefined,
     sendVolumes: async () => undefined,
-    finalSync: async () => [],
+    finalSync: async () => undefined,
     permit: () => assert.fail("nothing is started"),
   });
   const changeOwner = async (_id: unknown, from: readonly string[], to: string) => given.push(`${from} -> ${to}`) > 0;

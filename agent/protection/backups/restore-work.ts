@@ -187,7 +187,10 @@ async function requireNotRevived(parts: BackupParts, { metadata }: Restore): Pro
     throw new QuorateError("NotRestored", "etcd was restored, so this Restore may be outdated; create a new one");
 }
 
-/** Completes an in-place Restore that was interrupted after it had replaced all disks. @returns any warning */
+/**
+ * Completes an in-place Restore that was interrupted after it had replaced all disks.
+ * @returns a warning if no copy has received them
+ */
 async function finishEarlier(
   parts: BackupParts,
   { uid, vmid, name, bound }: { uid: string; vmid: number; name: string; bound: Guest | undefined },

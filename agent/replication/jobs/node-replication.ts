@@ -391,7 +391,8 @@ export class NodeReplication {
     await Promise.race([Promise.all(jobs.map(send)), enough, wait(LAST_WITHIN_MS)]);
     over.abort();
     await mirrored;
-    return isSent ? undefined : "no copy has these data yet, so a failover before the next replication would lose them";
+    if (isSent || this.#options.storages.replicatedVolumes(guest).length === 0) return undefined;
+    return "no copy is known to have this data, so a failover before the next replication may lose it";
   }
 
   #jobTo(target: string, { metadata }: Pick<Guest, "metadata">): ReplicationJob | undefined {

@@ -8,7 +8,7 @@ import { type Point, storageOfVolume } from "./point.ts";
 export interface PromoteParts extends Pick<NodeContext, "node" | "namespace" | "client" | "clock"> {
   readonly storages: Pick<Storages, "of">;
   readonly stopped: Pick<StoppedGuests, "whileStopped">;
-  /** Replicates the stopped guest's current disks to its copies and its peer site. Never throws. */
+  /** See `NodeReplication.finalSync`. */
   readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<string | undefined>;
 }
 
