@@ -238,7 +238,8 @@ export class LeaseObserver {
         const observed = {
           member: isMember,
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
-          agentAlive: alive.has(name),
+          // An agent that reports an etcd restore reacquires its released Lease only after the CRM has settled that.
+          agentAlive: alive.has(name) || (isMember && this.#reportedReturns.has(name)),
           ...(this.#reportedReturns.has(name) && { reportsRestore: true }),
           ...(this.#staysReleased(name) && { staysReleased: true }),
           fence,

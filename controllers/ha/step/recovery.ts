@@ -107,12 +107,12 @@ function awaitsHolder({ id, record, view }: Case, target: string, world: World):
   if (world.now - (record.awaitsHolderSince ?? world.now) >= HOLDER_GRACE) return false;
   return Object.entries(data).some(([node, copy]) => {
     if (!isOnline(world, node)) return false;
-    // After an etcd restore, an agent resumes a moment later than the CRM.
-    const isResuming = named(world.view.nodes, node)?.reportsRestore === true;
-    if (isResuming && rankOn(id, node, world) > rankOn(id, target, world)) return true;
+    // A host that has just joined renews its Lease for a moment before it acquires it.
+    const { agentAlive, spokeAt } = named(world.view.nodes, node) ?? {};
+    if (!agentAlive && spokeAt !== undefined && rankOn(id, node, world) > rankOn(id, target, world)) return true;
     if (node === ranOn) return false;
     const isUnread = copy.is === "NoCopy" && !copy.isIncomplete;
-    if (node === syncTarget && (isUnread || !named(world.view.nodes, node)?.agentAlive)) return true;
+    if (node === syncTarget && (isUnread || !agentAlive)) return true;
     if (copy.is !== "Older") return copy.is === "Newest";
     return copy.rank > rankOn(id, target, world) && (syncTarget ?? copy.includedSessionIds) !== undefined;
   });
