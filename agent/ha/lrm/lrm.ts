@@ -122,7 +122,7 @@ export class Lrm {
           ...(observation.lost === undefined ? {} : { lost: true }),
           ...(observation.wentBackSince === undefined ? {} : { wentBack: true }),
         },
-        ...(this.#isListed && !inputs.storeWentBack ? {} : { unlisted: true }),
+        ...(this.#isListed ? {} : { unlisted: true }),
         storeWentBack: inputs.storeWentBack === true,
         watchdog: inputs.watchdog,
         guests: inputs.guests,

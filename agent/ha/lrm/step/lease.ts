@@ -14,15 +14,11 @@ export function holdLease(world: World): readonly Change[] {
     const resets = mayRun(world).length > 0;
     return [forgetEpoch(world), ...(resets ? expire("this boot has lost its lease while guests ran here", world) : [])];
   }
-  const mayRelease = !view.quorate && view.lease.namesHost === true && mayRun(world).length === 0;
   // After an etcd restore, the Lease's holder is outdated. Treat the Lease as not held, but leave guests running.
-  if (wentBack === true) return [forgetEpoch(world), ...(mayRelease ? giveBack(world) : [])];
-  // A rebooted host cannot detect the restore of a very recent backup, so follow the Cluster's condition.
-  if (view.storeWentBack === true && holder === "none" && mayRelease) return giveBack(world);
+  if (wentBack === true) return [forgetEpoch(world), ...(mustGiveBack(world) ? giveBack(world) : [])];
+  if (mustGiveBack(world)) return giveBack(world);
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
-  // Ignore quorum here: corosync's last answer may predate this host's departure.
-  if (view.hasLeft === true && mayRun(world).length === 0) return giveBack(world);
   // A deleted Lease does not mean that the host was fenced. Guests keep running, and the agent reacquires the Lease.
   const isNew = holder === "missing" || (state.epoch !== undefined && epoch > state.epoch);
   if (isNew && view.storeReadable) return [forgetEpoch(world), ...acquire(world)];
@@ -91,9 +87,18 @@ function keep(world: World): readonly Change[] {
 }
 
 /**
- * Releases the Lease, because an agent without quorum may renew only one that has no holder. The controllers wait for
- * such a renewal when the host has left its cluster, and after an etcd restore.
+ * An agent without quorum may renew only a Lease that has no holder. The controllers wait for such a renewal when the
+ * host has left its cluster, and after an etcd restore, so the agent releases its Lease unless HA guests may run here.
  */
+function mustGiveBack(world: World): boolean {
+  const { hasLeft, lease, quorate, storeWentBack } = world.view;
+  // A rebooted host cannot detect the restore of a very recent backup, so follow the Cluster's condition too.
+  const isRestored = lease.wentBack === true || (storeWentBack === true && lease.holder === "none");
+  // For a host that has left, corosync's last answer may predate its departure.
+  const isAwaited = hasLeft === true || (isRestored && !quorate && lease.namesHost === true);
+  return isAwaited && mayRun(world).length === 0;
+}
+
 function giveBack({ view }: World): readonly Change[] {
   if (view.lease.namesHost !== true) return [{ state: { epoch: undefined }, mode: "Idle" }];
   return [{ effects: [{ type: "releaseLease", cause: "leave" }] }];

@@ -23,8 +23,9 @@ export function holdsLease({ view, state }: World): boolean {
 
 /** Whether operations may start: the host has quorum, holds its Lease, and has current objects. */
 export function mayAct(world: World): boolean {
-  const { quorate, storeReadable, unlisted, watchdog } = world.view;
-  return holdsLease(world) && quorate && storeReadable && unlisted !== true && !watchdog.expiring;
+  const { quorate, storeReadable, storeWentBack, unlisted, watchdog } = world.view;
+  const isCurrent = storeReadable && storeWentBack !== true && unlisted !== true;
+  return holdsLease(world) && quorate && isCurrent && !watchdog.expiring;
 }
 
 /** How many more operations may begin under the limit `maxWorkers`. */
