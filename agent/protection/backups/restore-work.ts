@@ -25,7 +25,14 @@ import {
   requireOwners,
   type StorageDriver,
 } from "../../storage/drivers/index.ts";
-import { type BackupChoice, journalFile, readJournal, type VolumeOrder, writeJournal } from "../snapshots/index.ts";
+import {
+  type BackupChoice,
+  journalFile,
+  readJournal,
+  replicateRestored,
+  type VolumeOrder,
+  writeJournal,
+} from "../snapshots/index.ts";
 import { hasOwnDisks, isSameRun, requireOwnDisks } from "./backup-work.ts";
 import { isForeign } from "./catalog.ts";
 import { loadedFolder } from "./files.ts";
@@ -122,8 +129,8 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const done = await host.readFile(`${RESTORED}/${uid}`);
   const bound = await client.get(GUESTS, key);
   if (done !== undefined) {
-    const warning = await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
-    return completed(parts, restore, `${key.name} was restored before`, warning);
+    const message = await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
+    return phaseOf(parts, restore, "Completed", { reason: "Completed", message });
   }
   // Fail the Restore if the guest is bound to another node. Otherwise it would retry the guest's lock forever.
   if (bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
@@ -156,12 +163,10 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   });
   // A start cannot abort a repair's lock, and need not wait for the replication of whole disks.
   if (isRepair) download.release();
-  const warning = await parts.finalSync(guest, signal);
-  // `finalSync` returns early on abort. Leave the Restore running, so that the next agent repeats the sync.
-  signal.throwIfAborted();
+  const restored = `${key.name} has these volumes from the backup: ${filled.join(", ")}; see kubectl quorate recovery-points for what they held`;
+  const message = await replicateRestored(parts, guest, restored, signal);
   requirePrimary(locks, key.name);
-  const restored = `${key.name} has these volumes from the backup: ${filled.join(", ")}`;
-  return completed(parts, restore, restored, "see kubectl quorate recovery-points for what they held", warning);
+  return phaseOf(parts, restore, "Completed", { reason: "Completed", message });
 }
 
 /**
@@ -177,10 +182,6 @@ function requireLocalOrSingle({ namespace, storages }: BackupParts, guest: Guest
     );
 }
 
-function completed(parts: BackupParts, restore: Restore, ...notes: (string | undefined)[]): object {
-  return phaseOf(parts, restore, "Completed", { reason: "Completed", message: notes.filter(Boolean).join("; ") });
-}
-
 /** Refuses a Restore from before an etcd restore: it may have been cancelled, and the guest may have run since. */
 async function requireNotRevived(parts: BackupParts, { metadata }: Restore): Promise<void> {
   if (predatesRestore(await currentCluster(parts), metadata.creationTimestamp))
@@ -189,13 +190,13 @@ async function requireNotRevived(parts: BackupParts, { metadata }: Restore): Pro
 
 /**
  * Completes an in-place Restore that was interrupted after it had replaced all disks.
- * @returns a warning if no copy has received them
+ * @returns the Restore's message
  */
 async function finishEarlier(
   parts: BackupParts,
   { uid, vmid, name, bound }: { uid: string; vmid: number; name: string; bound: Guest | undefined },
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<string> {
   const { host } = parts;
   const left = await readJournal(host, vmid);
   if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
@@ -204,10 +205,11 @@ async function finishEarlier(
     const message = `Guest "${name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;
     throw new QuorateError("WrongNode", message);
   }
-  const warning = isHere && (await parts.stopped.isAtRest(bound)) ? await parts.finalSync(bound, signal) : undefined;
-  signal.throwIfAborted();
+  const restored = `${name} was restored before`;
+  const isAtRest = isHere && (await parts.stopped.isAtRest(bound));
+  const message = isAtRest ? await replicateRestored(parts, bound, restored, signal) : restored;
   requirePrimary(parts.locks, name);
-  return warning;
+  return message;
 }
 
 /** Throws if the peer site was promoted meanwhile, because its next mirror run will replace the restored data. */

@@ -6,6 +6,7 @@ export { takeSet } from "./consistent-set.ts";
 export { nodeSnapshots } from "./node-snapshots.ts";
 export type { SnapshotParts } from "./parts.ts";
 export { deletedSets, forgetDeletedSets } from "./records.ts";
+export { replicateRestored } from "./replicate-restored.ts";
 export { journalFile, readJournal, requireNoRestore, writeJournal } from "./restore-journal.ts";
 export { ConsistentSets } from "./sets.ts";
 export type { BackupChoice } from "./sources.ts";

@@ -13,6 +13,7 @@ import { vmidOf } from "../../guests/drivers/index.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import type { SnapshotRecords } from "./records.ts";
+import { replicateRestored } from "./replicate-restored.ts";
 import { type AnyJournal, journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
 import { updateStatus } from "./snapshot-status.ts";
 
@@ -100,29 +101,24 @@ async function requireOpen({ client }: SnapshotParts, { metadata, spec }: GuestS
     throw refused("etcd was restored, so this request may be outdated; request it again");
 }
 
-/**
- * Replicates the disks after a snapshot restore, so that a failover to an older copy cannot undo it.
- * @returns the GuestSnapshot's final `status.restore`
- */
+/** @returns the GuestSnapshot's final `status.restore`, once the restored disks are replicated */
 async function confirm(
-  { client, node, locks, finalSync }: SnapshotParts,
+  parts: SnapshotParts,
   guest: Guest,
   restore: SnapshotRestore,
   volumes: readonly { readonly name: string }[],
   signal: AbortSignal,
 ): Promise<SnapshotRestore> {
+  const { client, node, locks } = parts;
   const { nodeName: restoredOn = node } = restore;
-  const warning = restoredOn === node ? await finalSync(guest, signal) : undefined;
-  // `finalSync` returns early on abort. Leave the restore unconfirmed, so that the next agent repeats the sync.
-  signal.throwIfAborted();
+  const restored = `restored: ${volumes.map(({ name }) => name).join(", ")}; their earlier content is kept as RecoveryPoints`;
+  const message = restoredOn === node ? await replicateRestored(parts, guest, restored, signal) : restored;
   const now = await client.get(GUESTS, guest.metadata);
   if (restoredOn !== node || now?.status?.nodeName !== node || locks.isHeld(guest.metadata.name, "Standby")) {
-    const message = `the guest has left ${restoredOn}, perhaps before its copies had the restored data; check its data, and restore again if needed`;
-    return { ...restore, state: "Failed", message };
+    const left = `the guest has left ${restoredOn}, perhaps before its copies had the restored data; check its data, and restore again if needed`;
+    return { ...restore, state: "Failed", message: left };
   }
-  const names = volumes.map(({ name }) => name).join(", ");
-  const message = `restored: ${names}; their earlier content is kept as RecoveryPoints`;
-  return { ...restore, message: warning ? `${message}; ${warning}` : message };
+  return { ...restore, message };
 }
 
 /**
