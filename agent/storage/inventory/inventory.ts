@@ -76,6 +76,7 @@ export class Inventory {
   #written: DiskInventory | undefined;
   #restoredAt: string | undefined;
   #disks: readonly DiskReport[] = [];
+  #byVmid = new Map<number | undefined, readonly DiskReport[]>();
   #leftovers: readonly LeftoverDisk[] = [];
 
   constructor(context: ContextOf<InventoryOptions>, collaborators: Collaborators<InventoryOptions>) {
@@ -114,8 +115,8 @@ export class Inventory {
   }
 
   /** The guest's disks and copies on this node, as last listed for the DiskInventory. Does not read the storages. */
-  disksOf({ status }: Guest): DiskReport[] {
-    return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
+  disksOf({ status }: Guest): readonly DiskReport[] {
+    return this.#byVmid.get(status?.vmid) ?? [];
   }
 
   /** Calls `listener` when the disks or their roles may have changed. */
@@ -202,7 +203,7 @@ export class Inventory {
     }
     this.#advanced.add(vmid);
     const { stamp } = snapshots;
-    const shown = this.#disks.find((disk) => disk.vmid === vmid && disk.role !== "Branch");
+    const shown = this.#byVmid.get(vmid)?.[0];
     if (stamp === undefined) this.#isUrgent ||= shown?.run === undefined;
     else if (shown?.role !== "Copy" || shown.run !== stamp.run || shown.final !== stamp.final) this.#isUrgent = true;
     else this.#isUrgent ||= Date.parse(stamp.dataTime) - Date.parse(shown.dataTime ?? "") >= this.#periodOf(vmid);
@@ -263,6 +264,10 @@ export class Inventory {
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
         if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
         this.#disks = Object.freeze([...disks]);
+        this.#byVmid = Map.groupBy(
+          disks.filter(({ role }) => role !== "Branch"),
+          ({ vmid }) => vmid,
+        );
         if (!isSame) for (const listener of this.#listeners) listener();
         await this.#write(disks);
         this.#reportedAt = clock.elapsedMs();
