@@ -48,6 +48,8 @@ class Watched {
   now = 0;
   quorumOverride = false;
   mayRunOverride: string[] = [];
+  /** The nodes whose agent has released its Lease and reports an etcd restore. */
+  restored: string[] = [];
 
   constructor() {
     this.observer.setTimings({ fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_000 });
@@ -82,9 +84,10 @@ class Watched {
               ageMilliseconds: 0,
               ...said,
             }),
+            ...(this.restored.includes(node) && { [STORE_WENT_BACK_ANNOTATION]: "2026-12-01T03:44:55Z" }),
           },
         },
-        spec: { holderIdentity: `${node}/boot`, renewTime: `${count}` },
+        spec: { holderIdentity: this.restored.includes(node) ? "" : `${node}/boot`, renewTime: `${count}` },
       }),
     );
     const cluster = { spec: this.spec, status: this.status } as Cluster;
@@ -106,6 +109,13 @@ class Watched {
 }
 
 const both = { n1: { members: [1, 2], qdeviceVotes: 1 }, n2: { members: [1, 2], qdeviceVotes: 1 } };
+
+test("an agent that waits for an etcd restore to settle is alive while it renews its released Lease", () => {
+  const watched = new Watched();
+  watched.restored = ["n1"];
+  assert.equal(watched.pass(3, both).observed.agentAlive, true);
+  assert.equal(watched.pass(10, { n2: both.n2 }).observed.agentAlive, false);
+});
 
 test("a member is in doubt until a renewed report names it", () => {
   const watched = new Watched().pass(1, both);

@@ -21,7 +21,12 @@ const dataAt = (time) => {
 
 function after(
   { dataTimes, ...change }: Partial<GuestView> & { dataTimes? },
-  { nodes, record, requests = [] }: { nodes?: Record<string, NodeView>; record?: Partial<GuestRecord>; requests? } = {},
+  {
+    nodes,
+    record,
+    requests = [],
+    fenced,
+  }: { nodes?: Record<string, NodeView>; record?: Partial<GuestRecord>; requests?; fenced? } = {},
 ) {
   const data =
     dataTimes && Object.fromEntries(["n1", "n2", "n3"].map((name) => [name, dataAt(dataTimes[name] ?? "NoStorage")]));
@@ -31,7 +36,7 @@ function after(
     requests,
     guests: { web: guest("n1", { ...change, data }) },
   });
-  const { state, events, refused } = step({ web: "n1" }, given, record);
+  const { state, events, refused } = step({ web: "n1" }, given, record, fenced);
   return { ...state.guests.web, refused, events: events.map(({ kind }) => kind) };
 }
 
@@ -69,6 +74,19 @@ describe("a guest whose node is lost", () => {
     assert.equal(stateOf(Infinity, -60_000), "Recovery");
     assert.equal(stateOf(Infinity, -130_000), "Started");
     assert.equal(stateOf(hour, -5_000), "Started");
+  });
+
+  it("waits for a better copy on a host that is returning", () => {
+    const next = (n2, copy, fenced = []) => {
+      const record = { state: "Recovery", since: -5_000 };
+      const result = after({ dataTimes: { n1: Infinity, n2: copy, n3: minute } }, { nodes: { n2 }, record, fenced });
+      return `${result.state} ${result.node}`;
+    };
+    const joined = node({ agentAlive: false, lease: "none", spokeAt: 1_000 });
+    assert.equal(next(joined, hour), "Recovery n1");
+    assert.equal(next(joined, minute), "Started n3");
+    assert.equal(next(node(), hour, ["n2"]), "Started n2");
+    assert.equal(next(lost, hour, ["n2"]), "Started n3");
   });
 
   it("waits two minutes for a synchronous target that shows no copy, but not for its failed storage", () => {

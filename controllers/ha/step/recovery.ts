@@ -106,16 +106,20 @@ function awaitsHolder({ id, record, view }: Case, target: string, world: World):
   if (forcedTo !== undefined || requested !== "Started" || hasNewest(id, target, world)) return false;
   if (world.now - (record.awaitsHolderSince ?? world.now) >= HOLDER_GRACE) return false;
   return Object.entries(data).some(([node, copy]) => {
-    if (!isOnline(world, node)) return false;
-    // A host that has just joined renews its Lease for a moment before it acquires it.
-    const { agentAlive, spokeAt } = named(world.view.nodes, node) ?? {};
-    if (!agentAlive && spokeAt !== undefined && rankOn(id, node, world) > rankOn(id, target, world)) return true;
-    if (node === ranOn) return false;
+    if (isReturning(node, world) && rankOn(id, node, world) > rankOn(id, target, world)) return true;
+    if (node === ranOn || !isOnline(world, node)) return false;
+    const { agentAlive } = named(world.view.nodes, node) ?? {};
     const isUnread = copy.is === "NoCopy" && !copy.isIncomplete;
     if (node === syncTarget && (isUnread || !agentAlive)) return true;
     if (copy.is !== "Older") return copy.is === "Newest";
     return copy.rank > rankOn(id, target, world) && (syncTarget ?? copy.includedSessionIds) !== undefined;
   });
+}
+
+/** Whether the host has rejoined, but its fence has not ended yet or its agent has not acquired the Lease yet. */
+function isReturning(node: string, world: World): boolean {
+  const { member, agentAlive, spokeAt, abandoned } = named(world.view.nodes, node) ?? {};
+  return isOnline(world, node) ? !agentAlive && spokeAt !== undefined : member === true && !abandoned;
 }
 
 /**

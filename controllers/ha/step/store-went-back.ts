@@ -108,8 +108,10 @@ function settle(world: World): readonly AnyChange[] {
 
 /** The node for a stopped guest after an etcd restore: one with its newest data, or else its bound node. */
 function nodeOfStopped(guest: string, { owner, ranOn = owner }: GuestView, world: World): string {
-  if (hasNewest(guest, owner, world)) return owner;
-  return hasNewest(guest, ranOn, world) ? ranOn : (holderOfNewest(guest, world) ?? owner);
+  // The state of a node dates from the backup, so any member counts.
+  const members = Object.keys(world.view.nodes).filter((node) => named(world.view.nodes, node)?.member);
+  const nodes = [owner, ranOn, holderOfNewest(guest, world), ...members.sort()];
+  return nodes.find((node) => node !== undefined && hasNewest(guest, node, world)) ?? owner;
 }
 
 /** States that a guest keeps when its node is corrected after an etcd restore. */

@@ -41,11 +41,12 @@ export const view = (change: Partial<CrmView> = {}): CrmView => ({
 });
 /** The CRM has taken the Lease of this node. */
 export const lost = node({ member: false, agentAlive: false, lease: "crm" });
-/** Runs one step from a state in which all nodes are online and the guests are started. `on` maps guest to node. */
+/** Runs one step from a state with started guests, and nodes that are online unless `fenced`. `on` maps guest to node. */
 export function step(
   on: Readonly<Record<string, string>>,
   given: CrmView,
   change: Partial<GuestRecord> = {},
+  fenced: readonly string[] = [],
 ): CrmStepResult {
   const record = (where: string): GuestRecord => ({
     state: "Started",
@@ -58,6 +59,8 @@ export function step(
     ...change,
   });
   const records = Object.fromEntries(Object.entries(on).map(([id, where]) => [id, record(where)]));
-  const nodes = Object.fromEntries(Object.keys(given.nodes).map((name) => [name, "Online"] as const));
+  const nodes = Object.fromEntries(
+    Object.keys(given.nodes).map((name) => [name, fenced.includes(name) ? "Fence" : "Online"] as const),
+  );
   return crmStep(initialCrmState(records, nodes, 0), given, 1_000, DEFAULT_CRM_PARAMETERS);
 }
