@@ -265,6 +265,9 @@ it("a former primary does not receive on a node whose copy predates the mirror",
     const runs = structuredClone(inventories);
     for (const i of [0, 1]) Object.assign(runs[i].status.disks[0], { mirrorEpoch: 2, run: i + 1, dataTime: times[i] });
     assert.equal(holders({ ...withoutLast, inventories: runs }, mirror, [], false, new Map())[0], first);
+    runs[1].status.disks[0].run = 1;
+    const inOneRun = holders({ ...withoutLast, inventories: runs }, mirror, [], false, new Map());
+    assert.equal(inOneRun[0], first, "a former receiver whose entry a restore has erased");
   }
 });
 

@@ -123,22 +123,35 @@ export function holders(
       a.localeCompare(b),
   );
   const isFixed = isUrgent || last !== undefined || isConverting(entryOf(ranked[0] ?? ""));
-  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks)).slice(0, copies);
+  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks, (node) => entryOf(node) !== undefined)).slice(
+    0,
+    copies,
+  );
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];
 }
 
 /**
  * Replaces the first node if its copy predates the mirror, or a later run that another node has received. The peer
- * cannot send to a copy with which it shares no snapshot. @param disks newest first
+ * cannot send to a copy with which it shares no snapshot.
+ * @param disks newest first
+ * @param reports whether a node reports to the GuestMirror. An etcd restore can erase the entry of a former receiver.
  */
-function withBaseFirst(nodes: readonly string[], disks: readonly MirroredDisk[]): readonly string[] {
+function withBaseFirst(
+  nodes: readonly string[],
+  disks: readonly MirroredDisk[],
+  reports: (node: string) => boolean,
+): readonly string[] {
   const usable = disks.filter(({ role, nodeName }) => role !== "Branch" && nodes.includes(nodeName));
   const ofFirst = usable.filter(({ nodeName }) => nodeName === nodes[0]);
   const mirrored = usable.filter(({ mirrorEpoch }) => mirrorEpoch !== undefined);
-  // Each host numbers the runs that it receives, and clocks can jump, so both must agree.
+  // Each host numbers the runs that it receives, and clocks can jump, so both must agree. Within a run, the nodes
+  // that report are compared by their reports, because inventories lag.
   const isOutdated = ({ run = Infinity, dataTime = "" }: MirroredDisk) =>
-    mirrored.some((other) => other.role === "Copy" && (other.run ?? 0) > run && (other.dataTime ?? "") > dataTime);
+    mirrored.some(
+      ({ role, nodeName, run: other = 0, dataTime: time = "" }) =>
+        role === "Copy" && time > dataTime && (other > run || (other === run && !reports(nodeName))),
+    );
   const isBase = (disk: MirroredDisk) => mirrored.includes(disk) && !isOutdated(disk);
   const lacksBase = ofFirst.some(({ role }) => role === "Copy") && !ofFirst.some(isBase);
   const base = lacksBase ? usable.find(isBase) : undefined;
