@@ -18,10 +18,10 @@ describe("an etcd restore, model-checked", () => {
       assert.match(await search(model, "-DN=2", "-DDISKLESS"), /errors: 0\n/));
 
   if (LONG)
-    it("runs a guest once whose watchdog was closed, unless a timeout settles the restore", async () => {
+    it("runs a guest once whose watchdog was closed, unless a timeout or an old report settles the restore", async () => {
       const disarm = (...flags) => search(model, "-DN=3", "-DDISKLESS", "-DDISARM", ...flags);
       assert.match(await disarm(), /errors: 0\n/);
-      assert.match(await disarm("-DTRUSTS_TIME"), /assertion violated/);
+      for (const defect of ["-DTRUSTS_TIME", "-DOLD_REPORTS"]) assert.match(await disarm(defect), /assertion violated/);
     });
 
   for (const [defect, hosts] of LONG ? Object.entries(HOSTS_BY_DEFECT) : [])

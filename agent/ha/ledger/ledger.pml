@@ -12,8 +12,8 @@
  * - A host that renews nothing from a backup, through a start, to the restore has a gap longer than L.
  * - The file is written in the background, so storing is a step of its own. A restarted agent keeps its beat in /run.
  * - The controllers settle a restore in the step in which the agents resume. Only the simulator restores repeatedly.
- * - That no guest runs on an absent host is read from `runs`. In the code, a person confirms it, or the host reports it
- *   in a released Lease. That report stays true, because a host without quorum starts nothing.
+ * - A confirmation that a host is off and a report in a released Lease are one set, `vacant`, which only DISARM
+ *   needs. To limit the state space, a backup stores it for one host.
  * - The hosts and their votes are fixed, no ledger is lost, and the Guest is not recreated.
  *
  * Each of these leaves out one rule, and must fail:
@@ -23,6 +23,7 @@
  *   STAYS_SURE    a detected restore does not renew the wait for other agents (with two hosts)
  *   IGNORES_GAP   a gap in renewals does not renew that wait (with three hosts)
  *   TRUSTS_TIME   a restore is settled without a confirmation that the absent hosts are off (with DISARM)
+ *   OLD_REPORTS   a detected restore keeps the restored confirmations and reports (with DISARM)
  *   NO_WITNESSES  the assumption: half of the hosts have stored the last fact before the restore.
  *                 Of two hosts, one that stays up or outlives the other remembers a renewal since the backup
  */
@@ -52,6 +53,7 @@ bool lacks;                     /* the backup lacks a fact, and then the restore
 bool confirmed;
 bool closed;                    /* the watchdogs are closed */
 bool unguarded, savedUnguarded; /* in etcd: no timeout proves the guest stopped */
+byte vacant, savedVacant;       /* was absent and ran nothing, and has not acquired its Lease since */
 
 inline fact() { if :: phase == Saved -> lacks = true; knows = 0 :: else fi }
 
@@ -67,6 +69,9 @@ inline renew() {
   :: phase == Saved -> counted = counted | me
   :: phase == Restored && (counted & me) ->
      flagged = flagged | me; counted = counted & ~me; stored = stored & ~me; heard[_pid] = 0;
+#ifndef OLD_REPORTS
+     vacant = 0;
+#endif
 #ifndef STAYS_SURE
      sure = sure & ~me; absent[_pid] = 0; met = met & ~me
 #endif
@@ -75,6 +80,7 @@ inline renew() {
   if :: phase == Restored -> claims = claims | (knows & me) :: else fi;
   listed = listed & ~me | runs & me;
   began = began | me;
+  vacant = vacant & ~me;
   fenced = fenced && bound != me;
   if :: N == 2 -> met = met | up & ~sure & ~me :: else fi;
   for (k : 0 .. N - 1) { if :: (began & (~sure | flagged)) >> k & 1 -> heard[k] = heard[k] | me :: else fi };
@@ -102,10 +108,10 @@ inline settle() {
 #endif
 /* A person confirms only hosts that are off. */
 #define areOff (!(runs & ~up))
-#ifdef TRUSTS_TIME
+#if defined(TRUSTS_TIME) || !defined(DISARM)
 #define accounted true
 #else
-#define accounted areOff
+#define accounted (!(ALL & ~up & ~vacant))
 #endif
 /* An agent that has not renewed since the restore reports nothing to the controllers. */
 #define reporters (phase == Restored -> up & ~counted & ~flagged : up)
@@ -125,6 +131,7 @@ end:
 #ifdef DISARM
   :: d_step { acts && !closed -> closed = true; unguarded = true; renew(); fact() }
   :: d_step { runs & ~up & me -> runs = runs & ~me }
+  :: d_step { ~runs & ~up & me -> vacant = vacant | me }
 #endif
   :: d_step { acts && !(sure & me) && verified -> sure = sure | me; heard[_pid] = 0;
        /* An agent stores a member long before that member has seen it renew. */
@@ -140,7 +147,7 @@ end:
   /* A move. */
   :: d_step { acts && bound == me -> runs = runs & ~me; renew(); bound = 1 << (_pid + 1) % N }
   /* A fence needs reports. The failover to this host needs only its record, which a restore can bring back. */
-  :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !flagged && !(unguarded && (runs & bound)) ->
+  :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !flagged && !(unguarded && !(vacant & bound)) ->
        listed = listed & ~bound; fenced = true }
   :: d_step { acts && fenced && !(flagged & up) -> fenced = false; bound = me }
   /* The restore is settled once all members have reported. The binding follows the process. */
@@ -154,7 +161,7 @@ end:
 active proctype etcd() {
   byte k;
   d_step { phase = Saved; savedBound = bound; savedListed = listed; savedMet = met; savedFenced = fenced;
-    savedUnguarded = unguarded };
+    savedUnguarded = unguarded; savedVacant = vacant & 1 };
 end:
   d_step {
 #ifndef NO_WITNESSES
@@ -162,6 +169,7 @@ end:
 #endif
     phase = Restored; bound = savedBound; listed = savedListed; met = savedMet; fenced = savedFenced; savedFenced = false;
     unguarded = savedUnguarded; savedUnguarded = false;
+    vacant = savedVacant; savedVacant = 0;
 #ifndef IGNORES_GAP
     /* A gap ends the verification, and renewals that were seen before it do not count. */
     for (k : 0 .. N - 1) {
