@@ -239,6 +239,25 @@ it("a node that receives without quorum stays the target, also after a volume wa
   assert.deepEqual(holders(here, mirror, [{ name: "a" }, { name: "added" }], false, new Map()), ["n1"]);
 });
 
+it("an unplanned promotion skips a copy whose pool has failed", () => {
+  const alive = ["n1", "n2"];
+  const nodes = [
+    { name: "n1", role: "Standby", dataTime: NOW },
+    { name: "n2", role: "Standby", dataTime: NOW },
+  ];
+  const mirror = record(
+    "web",
+    {},
+    { vmid: 100, nodeNames: alive, nodes, volumes: [{ name: "a", storageName: "tank" }] },
+  );
+  const first = (state) => {
+    const inventories = [{ metadata: { name: "n1" }, status: { storages: [{ name: "tank", state }] } }];
+    const here = site({ alive, inventories, nodes: alive.map((name) => ({ metadata: { name }, spec: {} })) });
+    return holders(here, mirror, [], true, new Map())[0];
+  };
+  assert.deepEqual(["Available", "Full", "Missing", "Suspended"].map(first), ["n1", "n1", "n2", "n2"]);
+});
+
 it("a former primary does not receive on a node whose copy predates the mirror", () => {
   const alive = ["n1", "n2", "n3"];
   const inventories = [{ role: "Copy" }, { role: "Copy", mirrorEpoch: 1 }, { role: "Own", mirrorEpoch: 1 }].map(

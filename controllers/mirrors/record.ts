@@ -21,10 +21,10 @@ import { isCaughtUp, scheduleOf } from "./schedule.ts";
 import {
   guestOf,
   hasFailedStop,
-  hasFailedStorage,
   hasLostCopy,
   heldOf,
   isConverting,
+  isCopyGone,
   isDisarmed,
   isRestored,
   isStoppedEverywhere,
@@ -335,13 +335,12 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
 /** The newest acceptable copy on another node, if the node that is being promoted is lost or has lost its copy. */
 function otherCopy(site: Site, record: GuestMirror, standing: RoleState, { oldestData }: PromotionRequest) {
   const { nodeNames: [holder = ""] = [], nodes = [] } = record.status ?? {};
-  const held = heldOf(record);
-  const isGone = held?.reason === "DataMissing" || (hasLostCopy(held) && hasFailedStorage(site, holder));
-  if (!site.isLost(holder) && !isGone) return undefined;
+  if (!site.isLost(holder) && !isCopyGone(site, record, holder)) return undefined;
   // After an etcd restore, the stored time does not prove that the guest has not run on that node.
   const oldest = oldestData ?? Date.parse(promotedDataTime(site, record, standing) ?? "");
   return nodes
-    .filter((node) => site.alive.includes(node.name) && !hasLostCopy(node) && Date.parse(node.dataTime ?? "") >= oldest)
+    .filter((node) => site.alive.includes(node.name) && !hasLostCopy(node) && !isCopyGone(site, record, node.name))
+    .filter((node) => Date.parse(node.dataTime ?? "") >= oldest)
     .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""))[0];
 }
 

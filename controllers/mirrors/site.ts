@@ -141,10 +141,13 @@ export function hasLostCopy(held: MirrorVolumes | undefined): boolean {
   return ["DataMissing", "StorageMissing", "StorageFailed"].includes(held?.reason ?? "");
 }
 
-/** Whether the node has a failed storage. Its DiskInventory reports that after a minute, as a pool may only be late. */
-export function hasFailedStorage({ inventories }: Site, node: string): boolean {
+/** Whether the node's copy is unusable. A pool may only be late, so its DiskInventory reports a failure after a minute. */
+export function isCopyGone({ inventories }: Site, { status }: GuestMirror, node: string): boolean {
+  const held = status?.nodes?.find(({ name }) => name === node);
   const { storages = [] } = inventories.find(({ metadata }) => metadata.name === node)?.status ?? {};
-  return storages.some(({ state }) => state !== "Available");
+  const used = storages.filter(({ name }) => status?.volumes?.some(({ storageName }) => storageName === name));
+  const hasFailed = used.some(({ state }) => (state === "Full" ? hasLostCopy(held) : state !== "Available"));
+  return hasFailed || held?.reason === "DataMissing";
 }
 
 /** A former primary's disks have no reliable data time until its agent has turned them into copies. */

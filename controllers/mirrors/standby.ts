@@ -13,7 +13,7 @@ import { acceptedVolumes } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
 import { erasedVolumes } from "./promoted-definition.ts";
 import { distinct } from "./promoted-volumes.ts";
-import { isConverting, peerOf, type Site } from "./site.ts";
+import { isConverting, isCopyGone, peerOf, type Site } from "./site.ts";
 
 export type Acceptance = { readonly volumes: MirroredVolume[] } | { readonly refusal: string };
 
@@ -78,7 +78,8 @@ export function holders(
     (name) => site.alive.includes(name) || (had.includes(name) && !isUrgent && !site.isLost(name)),
   );
   const entryOf = (node: string) => held.find(({ name }) => name === node);
-  const dataMs = (node: string) => Date.parse(entryOf(node)?.dataTime ?? "") || 0;
+  const dataMs = (node: string) =>
+    isUrgent && isCopyGone(site, record, node) ? 0 : Date.parse(entryOf(node)?.dataTime ?? "") || 0;
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
   const hasNewest = (node: string) => dataMs(node) > 0 && fitting.every((other) => dataMs(other) <= dataMs(node));
   const isCopy = (node: string) => entryOf(node)?.role === "Standby";

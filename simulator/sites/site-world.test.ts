@@ -93,6 +93,21 @@ if (LONG)
   });
 
 if (LONG)
+  test("an unplanned promotion starts from the second standby copy if the first one's pool has failed", async () => {
+    const nodes = ["a1", "b1", "b2", "b3"].map((name) => [name, { power: true, network: true, site: name[0] }]);
+    const s100 = { node: "a1", volumes: 1, mirror: { interval: 10 } };
+    const setup = { nodes: Object.fromEntries(nodes), services: { s100 } };
+    const steps = [
+      [{ op: "site.power", site: "a", on: false }],
+      [{ op: "pool.lose", node: "b1" }],
+      [{ op: "promote", site: "b", all: true, unplanned: true }],
+    ];
+    const times = { step_times: [25, 26, 110], end_time: 150 };
+    const events = await untilViolation(parseScenario({ cluster: { standby_copies: 2 }, setup, steps, ...times }));
+    assert.equal(events.findLast(({ kind }) => kind === "data.start").node, "b2");
+  });
+
+if (LONG)
   test("only the ledger holds a promoted guest whose copy and backup of etcd predate its mirror", async () => {
     const scenario = readScenario(join(FOLDER, "etcd-from-before-mirror.json"));
     assert.ok((await violations({ ...scenario, defect: "mirror-forgotten" })).includes("guest.runs-twice"));
