@@ -7,6 +7,7 @@ import {
   decidedOf,
   findCondition,
   GUESTS,
+  HA_RESOURCES,
   HOST_OFF_ANNOTATION,
   STORE_WENT_BACK,
 } from "../crds/index.ts";
@@ -29,6 +30,18 @@ export function accountForAbsentNodes(world: Stage, health: Health, confirmOff: 
   if (name === undefined || !health.isOff(name, PATIENCE_MS)) return;
   const { annotations = {} } = world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name })?.metadata ?? {};
   if (!(HOST_OFF_ANNOTATION in annotations)) confirmOff(name);
+}
+
+/** Removes a volume again that an etcd restore has brought back, if it keeps its guest from starting. */
+export function removeRevivedVolumes(world: Stage, health: Health): void {
+  if (health.restoredAt === -Infinity) return;
+  for (const resource of world.api.all(HA_RESOURCES)) {
+    const { reason, message = "" } = findCondition(resource, "Fresh") ?? {};
+    const [, name] = (reason === "ConsentNeeded" && /^volume "(.*?)" was added again/.exec(message)) || [];
+    const { volumes = [] } = (name && world.api.peek(GUESTS, resource.metadata)?.spec) || {};
+    const others = volumes.filter((volume) => volume.name !== name);
+    if (others.length < volumes.length) change(world, GUESTS, resource.metadata.name, { spec: { volumes: others } });
+  }
 }
 
 /** Follows the advice that can wait until the faults are repaired. */

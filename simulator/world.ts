@@ -10,7 +10,7 @@ import type { KubeApi } from "../lib/kube/index.ts";
 import { skippedWork } from "../lib/memo.ts";
 import { administer } from "./administration.ts";
 import { admit } from "./admission.ts";
-import { accountForAbsentNodes } from "./advice.ts";
+import { accountForAbsentNodes, removeRevivedVolumes } from "./advice.ts";
 import { MemoryApi, type StoreWrite } from "./api/memory-api.ts";
 import { AUTHKEY, beginCluster, CLUSTER, NAMESPACE, RELEASE } from "./cluster-objects.ts";
 import { ControllersPod } from "./controllers-pod.ts";
@@ -347,6 +347,7 @@ export class World implements Stage {
     this.#truth?.results.check();
     this.#truth?.standing.check();
     accountForAbsentNodes(this, this.#health, (node) => this.inject({ op: "node.confirm-off", node }));
+    removeRevivedVolumes(this, this.#health);
     this.time.after(WRITE_MS, () => this.#write());
   }
 

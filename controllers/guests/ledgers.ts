@@ -3,8 +3,10 @@ import {
   type Guest,
   type GuestVolumeStatus,
   hadDisks,
+  isNewVolume,
   LEDGER_ANNOTATION,
   type LedgerEntry,
+  type LedgerRun,
   MANAGERS,
   MIRROR_ANNOTATION,
   missingMirror,
@@ -70,7 +72,7 @@ function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly 
     // A guest that has run has disks. Record that first, or its next start could create empty ones on another node.
     if (!hadDisks(guest) && volumesOf(guest).length > 0) return markProvisioned(guest);
     const startTime = guest.status?.startTime ?? null;
-    const volumes = run.moved && guest.status?.volumes?.map((volume) => withMove(volume, run.moved));
+    const volumes = listedVolumes(guest, run)?.map((volume) => withMove(withNode(volume, run), run));
     const status = { lastNodeName: run.nodeName, run: { number: run.number, startTime }, ...(volumes && { volumes }) };
     return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.guests, "status");
   }
@@ -80,7 +82,23 @@ function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly 
   return patch(GUESTS, guest.metadata, { metadata }, MANAGERS.mirrors);
 }
 
-function withMove(volume: GuestVolumeStatus, moved: readonly GuestVolumeStatus[] = []): object {
+/** A Guest that was backed up before its first start lists no volumes, although the ledger may place some. */
+function listedVolumes(guest: Guest, { moved = [], left = [] }: LedgerRun): readonly GuestVolumeStatus[] | undefined {
+  if (guest.status?.volumes?.length || moved.length + left.length === 0) return guest.status?.volumes;
+  return volumesOf(guest).flatMap(({ name, storageName, size }) =>
+    isNewVolume(guest, name) ? [] : { name, storageName, size },
+  );
+}
+
+/** A restored spec can list a volume that the guest has left on another node, or lack one that it has used since. */
+function withNode(volume: GuestVolumeStatus, { left }: LedgerRun): GuestVolumeStatus {
+  if (left === undefined) return volume;
+  const { lastNodeName: _, detached: __, ...following } = volume;
+  const { lastNodeName, detached } = left.find(({ name }) => name === volume.name) ?? {};
+  return { ...following, ...(lastNodeName && { lastNodeName }), ...(detached && { detached }) };
+}
+
+function withMove(volume: GuestVolumeStatus, { moved = [] }: LedgerRun): object {
   const { storageName, moveCount = 0, movedInRun } = moved.find(({ name }) => name === volume.name) ?? {};
   return moveCount > (volume.moveCount ?? 0) ? { ...volume, storageName, moveCount, movedInRun } : volume;
 }

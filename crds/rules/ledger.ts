@@ -20,12 +20,23 @@ export const RENEWALS_ANNOTATION = "quorate.dev/renewals";
 export const LEDGER_ANNOTATION = "quorate.dev/ledger";
 
 type MovedVolume = Required<Pick<GuestVolumeStatus, "name" | "storageName" | "moveCount" | "movedInRun">>;
+type LeftVolume = Pick<GuestVolumeStatus, "name" | "detached"> & { readonly lastNodeName: string };
+
+export interface LedgerRun {
+  readonly number: number;
+  /** The node with the guest's disks. */
+  readonly nodeName: string;
+  /** The volumes that were moved to another storage. */
+  readonly moved?: readonly MovedVolume[];
+  /** The removed volumes whose disks stayed on another node. Unset if the guest has no volumes. */
+  readonly left?: readonly LeftVolume[];
+}
 
 /** A host's local record of one Guest, which survives an etcd restore. */
 export interface LedgerEntry {
   readonly uid: string;
-  /** The guest's latest run: its number, the node with its disks, and the volumes moved to another storage. */
-  readonly run?: { readonly number: number; readonly nodeName: string; readonly moved?: readonly MovedVolume[] };
+  /** The guest's latest run. */
+  readonly run?: LedgerRun;
   /** The Guests that took over this one's disks, and relabelled them. `run` includes their runs. */
   readonly successors?: readonly { readonly uid: string; readonly name: string }[];
   /**
@@ -144,10 +155,12 @@ function isEntry(value: unknown): value is LedgerEntry {
 }
 
 function isRun(run: LedgerEntry["run"]): boolean {
-  const { number, nodeName, moved = [] } = run ?? {};
+  const { number, nodeName, moved = [], left = [] } = run ?? {};
   const isMove = (one?: MovedVolume) =>
     isText(one?.storageName, 40) && [one?.moveCount, one?.movedInRun].every(isCount);
-  return isCount(number) && isText(nodeName, 63) && Array.isArray(moved) && moved.every(isMove);
+  const isLeft = (one?: LeftVolume) => isText(one?.lastNodeName, 63) && (one?.detached ?? true) === true;
+  const hasValidVolumes = Array.isArray(moved) && moved.every(isMove) && Array.isArray(left) && left.every(isLeft);
+  return isCount(number) && isText(nodeName, 63) && hasValidVolumes;
 }
 
 const isText = (value: unknown, longest: number) => typeof value === "string" && value.length <= longest;

@@ -317,6 +317,35 @@ describe("a guest on a host that joined after the backup of etcd and is cut off"
     });
 });
 
+if (LONG)
+  describe("a volume that was removed", () => {
+    const remove = { op: "volume.remove", service };
+    const move = (target) => ({ op: "service.move", service, target, mode: "restart" });
+    const outage = (at) => ({ [at]: power(false, ...THREE), [at + 2]: restore, [at + 4]: power(true, ...THREE) });
+    const placeOf = ({ volumes }) => volumes.find(({ name }) => name === "disk2").lastNodeName;
+
+    for (const hot_plug of [false, true])
+      it(`since the backup keeps its node (hot-plug: ${hot_plug})`, async () => {
+        const steps = { 15: MOVED[20], 17: remove, 25: move("node2"), ...outage(45) };
+        const { starts, status } = await play({ guest: { ...DAILY, volumes: 2, hot_plug }, steps, until: 110 });
+        assert.deepEqual([starts.length, starts.at(-1), placeOf(status)], [2, ["node2", 0], "node1"]);
+      });
+
+    it("since the backup is not attached to the running guest from a copy", async () => {
+      const steps = { 15: MOVED[20], 17: remove, 25: move("node2"), 45: restore };
+      const { status, starts } = await play({ guest: { ...DAILY, volumes: 2, hot_plug: true }, steps, until: 90 });
+      assert.deepEqual([starts.length, placeOf(status)], [1, "node1"]);
+    });
+
+    it("before the backup, and used again since, has the node of its last use", async () => {
+      const add = { op: "volume.add", service, name: "disk2" };
+      const steps = { 15: remove, 20: move("node2"), 32: MOVED[20], 34: move("node1"), 46: add, 60: move("node2") };
+      const guest = { ...DAILY, volumes: 2, hot_plug: true };
+      const { status } = await play({ guest, steps: { ...steps, ...outage(80) }, until: 140 });
+      assert.equal(placeOf(status), "node2");
+    });
+  });
+
 it("a running guest's disk returns to the storage that the restored spec names", async () => {
   const steps = { 15: MOVED[20], 17: { op: "volume.move", service, storage: "fast" }, 35: restore };
   const { starts, status } = await play({ guest: { jobs: {} }, steps, until: 70 });

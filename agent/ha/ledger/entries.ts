@@ -22,7 +22,11 @@ export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
   const moved = volumes.flatMap(({ name, storageName, moveCount, movedInRun = 0 }) =>
     storageName && moveCount ? { name, storageName, moveCount, movedInRun } : [],
   );
-  return { ...entry, run: { number: run.number, nodeName, ...(moved.length > 0 && { moved }) } };
+  const left = volumes.flatMap(({ name, lastNodeName = nodeName, detached }) =>
+    lastNodeName === nodeName ? [] : { name, lastNodeName, ...(detached && { detached }) },
+  );
+  const places = { ...(moved.length > 0 && { moved }), ...(volumes.length > 0 && { left }) };
+  return { ...entry, run: { number: run.number, nodeName, ...places } };
 }
 
 export function withSuccessor(entry: LedgerEntry, { metadata: { uid = "", name } }: Guest): LedgerEntry {
