@@ -33,14 +33,15 @@ export function accountForAbsentNodes(world: Stage, health: Health, confirmOff: 
 }
 
 /** Removes a volume again that an etcd restore has brought back, if it keeps its guest from starting. */
-export function removeRevivedVolumes(world: Stage, health: Health): void {
-  if (health.restoredAt === -Infinity) return;
-  for (const resource of world.api.all(HA_RESOURCES)) {
-    const { reason, message = "" } = findCondition(resource, "Fresh") ?? {};
-    const [, name] = (reason === "ConsentNeeded" && /^volume "(.*?)" was added again/.exec(message)) || [];
-    const { volumes = [] } = (name && world.api.peek(GUESTS, resource.metadata)?.spec) || {};
-    const others = volumes.filter((volume) => volume.name !== name);
-    if (others.length < volumes.length) change(world, GUESTS, resource.metadata.name, { spec: { volumes: others } });
+export function removeRevivedVolumes(world: Stage): void {
+  for (const [name, { returned }] of world.disks.writers) {
+    if (returned.size === 0) continue;
+    const key = { namespace: NAMESPACE, name };
+    const { reason, message = "" } = findCondition(world.api.peek(HA_RESOURCES, key), "Fresh") ?? {};
+    const [, volume = ""] = /^volume "(.*?)" was added again/.exec(message) ?? [];
+    if (reason !== "ConsentNeeded" || !returned.has(volume)) continue;
+    const volumes = world.api.peek(GUESTS, key)?.spec.volumes?.filter((each) => each.name !== volume);
+    change(world, GUESTS, name, { spec: { volumes } });
   }
 }
 

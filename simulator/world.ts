@@ -347,7 +347,7 @@ export class World implements Stage {
     this.#truth?.results.check();
     this.#truth?.standing.check();
     accountForAbsentNodes(this, this.#health, (node) => this.inject({ op: "node.confirm-off", node }));
-    removeRevivedVolumes(this, this.#health);
+    removeRevivedVolumes(this);
     this.time.after(WRITE_MS, () => this.#write());
   }
 

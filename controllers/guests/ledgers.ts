@@ -83,18 +83,18 @@ function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly 
 }
 
 /** A Guest that was backed up before its first start lists no volumes, although the ledger may place some. */
-function listedVolumes(guest: Guest, { moved = [], left = [] }: LedgerRun): readonly GuestVolumeStatus[] | undefined {
-  if (guest.status?.volumes?.length || moved.length + left.length === 0) return guest.status?.volumes;
+function listedVolumes(guest: Guest, { moved, volumes }: LedgerRun): readonly GuestVolumeStatus[] | undefined {
+  const isPlaced = moved !== undefined || volumes?.some(({ lastNodeName }) => lastNodeName !== undefined);
+  if (guest.status?.volumes?.length || !isPlaced) return guest.status?.volumes;
   return volumesOf(guest).flatMap(({ name, storageName, size }) =>
     isNewVolume(guest, name) ? [] : { name, storageName, size },
   );
 }
 
 /** A restored spec can list a volume that the guest has left on another node, or lack one that it has used since. */
-function withNode(volume: GuestVolumeStatus, { left }: LedgerRun): GuestVolumeStatus {
-  if (left === undefined) return volume;
+function withNode(volume: GuestVolumeStatus, { volumes = [] }: LedgerRun): GuestVolumeStatus {
   const { lastNodeName: _, detached: __, ...following } = volume;
-  const { lastNodeName, detached } = left.find(({ name }) => name === volume.name) ?? {};
+  const { lastNodeName, detached } = volumes.find(({ name }) => name === volume.name) ?? volume;
   return { ...following, ...(lastNodeName && { lastNodeName }), ...(detached && { detached }) };
 }
 

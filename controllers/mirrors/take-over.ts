@@ -123,7 +123,6 @@ function withDisks(
   const keepsPlace = status.lastNodeName !== undefined && hasRunSince(record, status.run?.number ?? 0, disks);
   return {
     ...(!keepsPlace && { lastNodeName: node, ...(!isBound && { nodeName: node }) }),
-    // Do not set `volumes[].lastNodeName`: this controller would be its field manager, so agents could not remove it.
     vmid,
     volumes: [...here, ...others],
     ...(adoptedFrom.length > 0 && { adoptedFrom }),

@@ -20,7 +20,7 @@ export const RENEWALS_ANNOTATION = "quorate.dev/renewals";
 export const LEDGER_ANNOTATION = "quorate.dev/ledger";
 
 type MovedVolume = Required<Pick<GuestVolumeStatus, "name" | "storageName" | "moveCount" | "movedInRun">>;
-type LeftVolume = Pick<GuestVolumeStatus, "name" | "detached"> & { readonly lastNodeName: string };
+type PlacedVolume = Pick<GuestVolumeStatus, "name" | "lastNodeName" | "detached">;
 
 export interface LedgerRun {
   readonly number: number;
@@ -28,8 +28,8 @@ export interface LedgerRun {
   readonly nodeName: string;
   /** The volumes that were moved to another storage. */
   readonly moved?: readonly MovedVolume[];
-  /** The removed volumes whose disks stayed on another node. Unset if the guest has no volumes. */
-  readonly left?: readonly LeftVolume[];
+  /** The volumes in the Guest's status. A removed one names the node where its disk stayed. */
+  readonly volumes?: readonly PlacedVolume[];
 }
 
 /** A host's local record of one Guest, which survives an etcd restore. */
@@ -155,11 +155,13 @@ function isEntry(value: unknown): value is LedgerEntry {
 }
 
 function isRun(run: LedgerEntry["run"]): boolean {
-  const { number, nodeName, moved = [], left = [] } = run ?? {};
+  const { number, nodeName, moved = [], volumes = [] } = run ?? {};
   const isMove = (one?: MovedVolume) =>
     isText(one?.storageName, 40) && [one?.moveCount, one?.movedInRun].every(isCount);
-  const isLeft = (one?: LeftVolume) => isText(one?.lastNodeName, 63) && (one?.detached ?? true) === true;
-  const hasValidVolumes = Array.isArray(moved) && moved.every(isMove) && Array.isArray(left) && left.every(isLeft);
+  const isPlaced = (one?: PlacedVolume) =>
+    isText(one?.name, 63) && isText(one?.lastNodeName ?? "", 63) && (one?.detached ?? true) === true;
+  const hasValidVolumes =
+    Array.isArray(moved) && moved.every(isMove) && Array.isArray(volumes) && volumes.every(isPlaced);
   return isCount(number) && isText(nodeName, 63) && hasValidVolumes;
 }
 

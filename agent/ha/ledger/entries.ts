@@ -22,10 +22,12 @@ export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
   const moved = volumes.flatMap(({ name, storageName, moveCount, movedInRun = 0 }) =>
     storageName && moveCount ? { name, storageName, moveCount, movedInRun } : [],
   );
-  const left = volumes.flatMap(({ name, lastNodeName = nodeName, detached }) =>
-    lastNodeName === nodeName ? [] : { name, lastNodeName, ...(detached && { detached }) },
-  );
-  const places = { ...(moved.length > 0 && { moved }), ...(volumes.length > 0 && { left }) };
+  const placed = volumes.map(({ name, lastNodeName, detached }) => ({
+    name,
+    ...(lastNodeName && { lastNodeName }),
+    ...(detached && { detached }),
+  }));
+  const places = { ...(moved.length > 0 && { moved }), ...(placed.length > 0 && { volumes: placed }) };
   return { ...entry, run: { number: run.number, nodeName, ...places } };
 }
 

@@ -18,10 +18,12 @@ export interface StoredLedger {
 
 const ON_DAMAGE = { remedy: "It is rebuilt from the objects" };
 const MOVED = record({ name: text, storageName: text, moveCount: count, movedInRun: count });
-const LEFT = record({ name: text, lastNodeName: text, detached: optional(boolean) });
+const PLACED = record({ name: text, lastNodeName: optional(text), detached: optional(boolean) });
 const ENTRY = record({
   uid: text,
-  run: optional(record({ number: count, nodeName: text, moved: optional(list(MOVED)), left: optional(list(LEFT)) })),
+  run: optional(
+    record({ number: count, nodeName: text, moved: optional(list(MOVED)), volumes: optional(list(PLACED)) }),
+  ),
   successors: optional(list(record({ uid: text, name: text }))),
   mirrorId: optional(text),
   primaryEpoch: optional(count),
