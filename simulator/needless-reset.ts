@@ -71,11 +71,18 @@ export class NeedlessReset {
   }
 
   #noteRestore(host: SimulatedNode): void {
-    const { api, corosync, time } = this.#world;
+    const { api, time } = this.#world;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return;
-    if (this.#isFromBackup(host, lease) && this.#health.isRestoreUnsettled && !corosync.membership(host.name).quorate)
+    if (this.#isFromBackup(host, lease) && this.#health.isRestoreUnsettled && !this.#hasQuorum(host))
       this.#restoredAt.set(host.name, time.now);
+  }
+
+  /** With a long token, corosync still reports quorum when the watchdog of a host that has lost its majority fires. */
+  #hasQuorum({ name }: SimulatedNode): boolean {
+    const { corosync } = this.#world;
+    const { members = [] } = corosync.rings().find((ring) => ring.members.includes(name)) ?? {};
+    return corosync.membership(name).quorate && corosync.isMajority(members, members);
   }
 
   #isFromBackup({ name, bootId }: SimulatedNode, { metadata: { annotations } }: Lease): boolean {
