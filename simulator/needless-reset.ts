@@ -53,7 +53,7 @@ export class NeedlessReset {
     const { leaseAge, watchdog } = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.status?.timings ?? {};
     const limit = (leaseAge?.milliseconds ?? Infinity) + (watchdog?.milliseconds ?? Infinity) + SETTLES;
     const isNeedless = time.now - since > limit && this.#isWell(host);
-    this.#noteRestore(host);
+    this.#noteRestore(host, this.#isInMinority(host));
     const hadRestoredLease = time.now - (this.#restoredAt.get(host.name) ?? -Infinity) <= limit + RESOLUTION;
     judge.check("reset.needless", host.name, isNeedless && { well_since: since / 1000, hadRestoredLease });
   }
@@ -70,19 +70,21 @@ export class NeedlessReset {
     return state === undefined || (JSON.parse(state.toString()) as StoredState).expiring !== true;
   }
 
-  #noteRestore(host: SimulatedNode): void {
-    const { api, time } = this.#world;
+  #noteRestore(host: SimulatedNode, isInMinority = false): void {
+    const { api, corosync, time } = this.#world;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return;
-    if (this.#isFromBackup(host, lease) && this.#health.isRestoreUnsettled && !this.#hasQuorum(host))
+    const lacksQuorum = isInMinority || !corosync.membership(host.name).quorate;
+    if (this.#isFromBackup(host, lease) && this.#health.isRestoreUnsettled && lacksQuorum)
       this.#restoredAt.set(host.name, time.now);
   }
 
   /** With a long token, corosync still reports quorum when the watchdog of a host that has lost its majority fires. */
-  #hasQuorum({ name }: SimulatedNode): boolean {
+  #isInMinority({ name }: SimulatedNode): boolean {
     const { corosync } = this.#world;
-    const { members = [] } = corosync.rings().find((ring) => ring.members.includes(name)) ?? {};
-    return corosync.membership(name).quorate && corosync.isMajority(members, members);
+    const { members } = corosync.rings().find((ring) => ring.members.includes(name)) ?? {};
+    const isOverridden = corosync.loaded(name)?.config.expectedVotes !== undefined;
+    return members !== undefined && !isOverridden && !corosync.isMajority(members, members);
   }
 
   #isFromBackup({ name, bootId }: SimulatedNode, { metadata: { annotations } }: Lease): boolean {
