@@ -4,14 +4,25 @@ import { LEDGER_ANNOTATION, nodeLeaseName } from "../../crds/index.ts";
 import { ledgersController } from "./ledgers.ts";
 
 test("a restored Guest gets the nodes of the volumes that a ledger knows, and keeps those of the others", () => {
+  const repaired = (restored, known) => {
+    const run = { number: 5, nodeName: "n2", volumes: known ? [{ name: "a", ...known }] : [] };
+    const annotations = { [LEDGER_ANNOTATION]: JSON.stringify([{ uid: "g1", run }]) };
+    const leases = [{ metadata: { name: nodeLeaseName("n2"), annotations } }];
+    const status = { run: { number: 1 }, volumes: [{ name: "a", ...restored }] };
+    const guests = [{ metadata: { name: "web1", uid: "g1" }, spec: {}, status }];
+    const { work } = ledgersController().plan({ guests, leases });
+    const { name: _, ...place } = JSON.parse(/"volumes":\[(.*?)\]/.exec(JSON.stringify(work))[1]);
+    return place;
+  };
   const left = { lastNodeName: "n1", detached: true };
-  const run = { number: 5, nodeName: "n2", volumes: [{ name: "used" }, { name: "removed", ...left }] };
-  const annotations = { [LEDGER_ANNOTATION]: JSON.stringify([{ uid: "g1", run }]) };
-  const leases = [{ metadata: { name: nodeLeaseName("n2"), annotations } }];
-  const volumes = [{ name: "used", ...left }, { name: "removed" }, { name: "unknown", ...left }];
-  const guests = [{ metadata: { name: "web1", uid: "g1" }, spec: {}, status: { run: { number: 1 }, volumes } }];
-  const { work } = ledgersController().plan({ guests, leases });
-  assert.ok(JSON.stringify(work).includes(JSON.stringify([...run.volumes, volumes[2]])));
+  assert.deepEqual(repaired({}, left), left);
+  assert.deepEqual(repaired(left, {}), {});
+  assert.deepEqual(repaired(left, undefined), left);
+  assert.deepEqual(repaired(left, { lastNodeName: "n1" }), left);
+  assert.deepEqual(repaired(left, { lastNodeName: "n2" }), { lastNodeName: "n2" });
+  assert.deepEqual(repaired({ unused: true }, {}), {});
+  assert.deepEqual(repaired({ unused: true }, { unused: true }), { unused: true });
+  assert.deepEqual(repaired({}, { unused: true }), {});
 });
 
 test("a restored Guest gets the uid of its successor, but never that of another Guest", () => {

@@ -93,9 +93,17 @@ function listedVolumes(guest: Guest, { moved, volumes }: LedgerRun): readonly Gu
 
 /** A restored spec can list a volume that the guest has left on another node, or lack one that it has used since. */
 function withNode(volume: GuestVolumeStatus, { volumes = [] }: LedgerRun): GuestVolumeStatus {
-  const { lastNodeName: _, detached: __, ...following } = volume;
-  const { lastNodeName, detached } = volumes.find(({ name }) => name === volume.name) ?? volume;
-  return { ...following, ...(lastNodeName && { lastNodeName }), ...(detached && { detached }) };
+  const placed = volumes.find(({ name }) => name === volume.name);
+  if (placed === undefined) return volume;
+  const { lastNodeName: restoredNode, detached, unused, ...following } = volume;
+  const { lastNodeName } = placed;
+  const isDetached = placed.detached || (detached && lastNodeName === restoredNode);
+  return {
+    ...following,
+    ...(lastNodeName && { lastNodeName }),
+    ...(isDetached && { detached: true }),
+    ...(unused && placed.unused && { unused }),
+  };
 }
 
 function withMove(volume: GuestVolumeStatus, { moved = [] }: LedgerRun): object {

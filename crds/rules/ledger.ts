@@ -20,7 +20,7 @@ export const RENEWALS_ANNOTATION = "quorate.dev/renewals";
 export const LEDGER_ANNOTATION = "quorate.dev/ledger";
 
 type MovedVolume = Required<Pick<GuestVolumeStatus, "name" | "storageName" | "moveCount" | "movedInRun">>;
-type PlacedVolume = Pick<GuestVolumeStatus, "name" | "lastNodeName" | "detached">;
+type PlacedVolume = Pick<GuestVolumeStatus, "name" | "lastNodeName" | "detached" | "unused">;
 
 export interface LedgerRun {
   readonly number: number;

@@ -22,10 +22,12 @@ export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
   const moved = volumes.flatMap(({ name, storageName, moveCount, movedInRun = 0 }) =>
     storageName && moveCount ? { name, storageName, moveCount, movedInRun } : [],
   );
-  const placed = volumes.map(({ name, lastNodeName, detached }) => ({
+  const placed = volumes.map(({ name, lastNodeName, detached, unused }) => ({
     name,
     ...(lastNodeName && { lastNodeName }),
-    ...(detached && { detached }),
+    // On this node the volume can be attached again within the run, which a host that is off would miss.
+    ...(detached && lastNodeName !== nodeName && { detached }),
+    ...(unused && { unused }),
   }));
   const places = { ...(moved.length > 0 && { moved }), ...(placed.length > 0 && { volumes: placed }) };
   return { ...entry, run: { number: run.number, nodeName, ...places } };

@@ -18,7 +18,12 @@ export interface StoredLedger {
 
 const ON_DAMAGE = { remedy: "It is rebuilt from the objects" };
 const MOVED = record({ name: text, storageName: text, moveCount: count, movedInRun: count });
-const PLACED = record({ name: text, lastNodeName: optional(text), detached: optional(boolean) });
+const PLACED = record({
+  name: text,
+  lastNodeName: optional(text),
+  detached: optional(boolean),
+  unused: optional(boolean),
+});
 const ENTRY = record({
   uid: text,
   run: optional(
