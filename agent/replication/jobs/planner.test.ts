@@ -658,3 +658,14 @@ test("a copy without a common snapshot is obsolete only if it is younger than th
   assert.equal(isObsolete(replica("1", "2"), undefined, side("3")), true, "the failover had no copy, and recreated it");
   assert.equal(isObsolete(replica("2"), replica("2")), false, "no volume has a base");
 });
+
+test("the sealed data of a failover that never started are kept as a recovery point, also where they were sent on", () => {
+  const sealed = { run: 1, sequence: 9, dataTime: "", sessionId: "s", includedSessionIds: ["s"] };
+  const plan = (lastStamp) => {
+    const copy = side(`1:${others(1)}`, "2", `3:${others(3)}`);
+    const versions = copy.versions.map((snapshot, i) => ({ ...snapshot, stamp: [undefined, sealed, lastStamp][i] }));
+    const { beyond, reason } = planVolume(side(`1:${others(1)}`, "4"), { ...copy, versions, replicaOf: "100-1" });
+    return beyond ?? reason;
+  };
+  assert.deepEqual([plan(sealed), plan({ run: 2, sequence: 1, dataTime: "" })], ["Keep", "Diverged"]);
+});

@@ -232,8 +232,9 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
 
 /** Whether a failover made the target's data from a synchronous copy, but the guest never ran with them. */
 function isAbandonedFailover({ id, replicaOf, stamp }: VolumeState, newer: readonly Snapshot[]): boolean {
-  const last = newer.at(-1);
-  return replicaOf === undefined ? isSealed(stamp) : last?.job === `${id.vmid}-0` && isSealed(last.stamp);
+  if (replicaOf === undefined) return isSealed(stamp);
+  // The node of that failover may have replicated the same data onward.
+  return newer.some(({ job }) => job === `${id.vmid}-0`) && isSealed(newer.at(-1)?.stamp);
 }
 
 /**
