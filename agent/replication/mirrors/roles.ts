@@ -141,7 +141,8 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
       log.warn({ volume: volume.volume, kept }, `rolled back to ${set.name}; newer data are kept as a recovery point`);
       ofNode.onRecoveryPoint();
     }
-    await driver.replication.stamp(volume, snapshot?.stamp);
+    // Until the new snapshot exists, only this stamp shows that the disk is not the primary's of the previous epoch.
+    await driver.replication.stamp(volume, snapshot?.stamp && { ...snapshot.stamp, epoch });
     await driver.activate(volume, state.guest);
   }
   const now = await heldOf(

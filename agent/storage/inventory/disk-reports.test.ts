@@ -60,3 +60,13 @@ test("a first copy that has only GuestSnapshots is incomplete, even without thei
   assert.deepEqual([role("100-user"), role(undefined, "100-user", "100-backup")], ["Incomplete", "Incomplete"]);
   assert.deepEqual([role("100-2"), role("100-user", "100-2"), role("100-2", "100-user")], ["Copy", "Copy", "Copy"]);
 });
+
+test("a disk whose promotion failed before its snapshot reports the epoch of that promotion", () => {
+  const received = { ...snapshot(1), job: "100-mirror", stamp: { ...snapshot(1).stamp, epoch: 2 } };
+  const epochOf = (change) => {
+    const state = { id: { vmid: 100, volume: "root" }, exists: true, stamp: { ...received.stamp, epoch: 3 } };
+    return diskReports([{ storageName: "tank", state: { ...state, versions: [received], ...change } }], guest)[0]
+      .mirrorEpoch;
+  };
+  assert.deepEqual([{}, { replicaOf: "100-mirror" }, { versions: [] }].map(epochOf), [3, 2, undefined]);
+});

@@ -20,7 +20,7 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
     isStandby || guest === undefined ? { together: latestSet(copies)?.volumes ?? [] } : startSet(held, guest);
   return held.map(({ storageName, state }) => {
     const { id, guest: uid, replicaOf } = state;
-    const mirrorEpoch = mirrorEpochOn([state]);
+    const mirrorEpoch = epochOf(state);
     const place = {
       vmid: id.vmid,
       volume: id.volume,
@@ -128,4 +128,10 @@ function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
 
 function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, interim: _flag, ...stamp }: Stamp): Lineage {
   return stamp;
+}
+
+/** A promotion can fail between activating a disk and taking the snapshot of its epoch. The disk's stamp has it then. */
+function epochOf(state: VolumeState): number {
+  const epoch = mirrorEpochOn([state]);
+  return epoch > 0 && state.replicaOf === undefined ? Math.max(epoch, state.stamp?.epoch ?? 0) : epoch;
 }
