@@ -667,5 +667,9 @@ test("the sealed data of a failover that never started are kept as a recovery po
     const { beyond, reason } = planVolume(side(`1:${others(1)}`, "4"), { ...copy, versions, replicaOf: "100-1" });
     return beyond ?? reason;
   };
-  assert.deepEqual([plan(sealed), plan({ run: 2, sequence: 1, dataTime: "" })], ["Keep", "Diverged"]);
+  const later = [
+    { ...sealed, run: 2 },
+    { run: 2, sequence: 1, dataTime: "" },
+  ];
+  assert.deepEqual([sealed, ...later].map(plan), ["Keep", "Diverged", "Diverged"]);
 });

@@ -234,7 +234,10 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
 function isAbandonedFailover({ id, replicaOf, stamp }: VolumeState, newer: readonly Snapshot[]): boolean {
   if (replicaOf === undefined) return isSealed(stamp);
   // The node of that failover may have replicated the same data onward.
-  return newer.some(({ job }) => job === `${id.vmid}-0`) && isSealed(newer.at(-1)?.stamp);
+  const last = newer.at(-1)?.stamp;
+  const isSame = (one: Snapshot["stamp"]) =>
+    isSealed(one) && one?.sessionId === last?.sessionId && one?.run === last?.run;
+  return isSealed(last) && newer.some((one) => one.job === `${id.vmid}-0` && isSame(one.stamp));
 }
 
 /**
