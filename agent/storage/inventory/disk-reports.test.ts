@@ -65,8 +65,15 @@ test("a disk whose promotion failed before its snapshot reports the epoch of tha
   const received = { ...snapshot(1), job: "100-mirror", stamp: { ...snapshot(1).stamp, epoch: 2 } };
   const epochOf = (change) => {
     const state = { id: { vmid: 100, volume: "root" }, exists: true, stamp: { ...received.stamp, epoch: 3 } };
-    return diskReports([{ storageName: "tank", state: { ...state, versions: [received], ...change } }], guest)[0]
-      .mirrorEpoch;
+    return diskReports(
+      [{ storageName: "tank", state: { ...state, versions: [received], tookOverAt: 1, ...change } }],
+      guest,
+    )[0].mirrorEpoch;
   };
-  assert.deepEqual([{}, { replicaOf: "100-mirror" }, { versions: [] }].map(epochOf), [3, 2, undefined]);
+  assert.deepEqual([{}, { replicaOf: "100-mirror" }, { tookOverAt: 0 }, { versions: [] }].map(epochOf), [
+    3,
+    2,
+    2,
+    undefined,
+  ]);
 });

@@ -133,5 +133,7 @@ function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, interi
 /** A promotion can fail between activating a disk and taking the snapshot of its epoch. The disk's stamp has it then. */
 function epochOf(state: VolumeState): number {
   const epoch = mirrorEpochOn([state]);
-  return epoch > 0 && state.replicaOf === undefined ? Math.max(epoch, state.stamp?.epoch ?? 0) : epoch;
+  const { replicaOf, stamp, tookOverAt = 0, versions } = state;
+  const hasSnapshot = mirrorEpochOn([{ ...state, versions: versions.filter(({ order }) => order > tookOverAt) }]) > 0;
+  return epoch > 0 && replicaOf === undefined && !hasSnapshot ? Math.max(epoch, stamp?.epoch ?? 0) : epoch;
 }
