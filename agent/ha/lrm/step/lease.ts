@@ -36,23 +36,31 @@ function isTaken(world: World): boolean {
 
 /** Handles the loss of the node's Lease to another holder. If an HA guest may still run here, the host must reset. */
 function loseLease(world: World): readonly Change[] {
-  const { holder, epoch } = world.view.lease;
+  const { guests, lease, watchdog, work } = world.view;
+  const { holder, epoch } = lease;
   const { epoch: held } = world.state;
   if (mayRun(world).length === 0) return [{ mode: "Lost" }, { state: { epoch: undefined }, mode: "Idle" }];
+  // A slow poll makes stopped guests "unknown". Wait for it: without a reset, the loss would last until a reboot.
+  const isUnknown = (id: string) => named(guests, id)?.running === "unknown" && named(work, id) === undefined;
+  if (held === undefined && !watchdog.armed && mayRun(world).every(isUnknown))
+    return [{ events: unarmedWarning(world) }];
   const whose = holder === "self" ? "this host" : holder;
   const against = held === undefined ? "and guests of this host still run" : `this agent has ${held}`;
   return [{ mode: "Lost" }, ...expire(`${whose} holds epoch ${epoch}, ${against}`, world)];
 }
 
 function expire(why: string, world: World): readonly Change[] {
-  const { watchdog, sameRound } = world.view;
-  // The host has lost its Lease and must reset. If its watchdog is disarmed, ask the administrator with an event.
-  const guests = mayRun(world).length;
-  const isUnguarded = !watchdog.armed && !sameRound;
-  const unguarded = isUnguarded ? [lrmEvent("lease.lost-unarmed", undefined, { guests, repeats: true })] : [];
-  if (watchdog.expiring) return [{ events: unguarded }];
+  const unguarded = unarmedWarning(world);
+  if (world.view.watchdog.expiring) return [{ events: unguarded }];
   const lost = lrmEvent("lease.lost", undefined, { why });
   return [{ events: [...unguarded, lost], effects: [{ type: "expireWatchdog", why }] }];
+}
+
+/** Asks the administrator to reset a host that has lost its Lease, if its watchdog is disarmed. */
+function unarmedWarning(world: World) {
+  const { watchdog, sameRound } = world.view;
+  const guests = mayRun(world).length;
+  return watchdog.armed || sameRound ? [] : [lrmEvent("lease.lost-unarmed", undefined, { guests, repeats: true })];
 }
 
 /** Treats the Lease as not held. The agent must reacquire it and reload its caches before it acts again. */
