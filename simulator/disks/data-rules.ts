@@ -161,11 +161,16 @@ export class DataRules implements DiskObserver {
     // A former primary has more than `newest` if the promotion of an older copy was erased before its first write.
     const isLoss = !includes(content, newest);
     const better = content !== newest && this.#newerHolder(guest, content);
-    const isUnflushed = content === newest?.previous && this.#world.disks.sync.droppedOn.get(newest) === node;
+    const wasDropped = content === newest?.previous && this.#world.disks.sync.droppedOn.get(newest) === node;
     this.#judge.check(
       "data.not-newest",
       name,
-      better && { ...shown, holder: better.node, has: numberOf(better.content), isUnflushed },
+      better && {
+        ...shown,
+        holder: better.node,
+        has: numberOf(better.content),
+        isUnflushed: wasDropped && better.content === newest,
+      },
     );
     const { resource, pauses } = this.#terms.get(`${name}@${node}`) ?? {};
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;

@@ -50,11 +50,12 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
     guests.here(),
     (name) => guests.lastRun(name, isFresh),
   );
+  // Report a guest that is migrating here as already running, so that no other node starts it.
+  const processes = new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]);
   return {
     quorate: corosync.quorate(),
     membership: corosync.membership(self?.status?.nodeId ?? 0),
-    // Report a guest that is migrating here as already running, so that no other node starts it.
-    processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
+    processes,
     ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
     hasIncomingMigration: incoming.some(isUnderHa),
     storeWentBack: isSettlingRestore(cluster),
@@ -62,6 +63,7 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
     watchdog: {
       armed: keeper.isGuarding && watchdog?.quorate === true,
       expiring: watchdog?.expiring === true,
+      ...(watchdog?.armed === false && ![...processes.keys()].some(isUnderHa) && { isUnneeded: true }),
       ...(keeper.armingProblem === undefined ? {} : { problem: keeper.armingProblem }),
     },
     ...here,

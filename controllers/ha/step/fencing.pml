@@ -31,6 +31,7 @@
  * - Any outage restarts the CRM's clocks. The code continues after a short one: a missed renewal or ring shows in the next read.
  * - A start is one step. The code arms first and reads last, so a start that stalls ends with the host's reset.
  * - The watchdog is never closed under the guest. Where the code closes it, the guest is unguarded, and no timeout moves it.
+ * - The agent knows whether the guest runs. The code may not, and then waits for a poll if the watchdog is closed.
  * - WITH_SLEEP holds the guest on waking, and the code within 250 ms. Hence the assumption that hosts are not paused.
  */
 #ifndef T

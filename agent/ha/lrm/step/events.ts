@@ -105,7 +105,7 @@ const EVENTS: {
     reason: "FencedUnarmed",
     level: "err",
     message: (_, d) =>
-      `the lease of this node was taken, ${d.guests} guests may run here, and no armed watchdog resets this host; reset it: nothing starts here before that`,
+      `the lease of this node was taken, ${d.guests} guests may run here, and no armed watchdog resets this host; reset it if this repeats: nothing starts here meanwhile`,
   },
   "start.refused": {
     class: "action",

@@ -36,14 +36,11 @@ function isTaken(world: World): boolean {
 
 /** Handles the loss of the node's Lease to another holder. If an HA guest may still run here, the host must reset. */
 function loseLease(world: World): readonly Change[] {
-  const { guests, lease, watchdog, work } = world.view;
-  const { holder, epoch } = lease;
+  const { holder, epoch } = world.view.lease;
   const { epoch: held } = world.state;
   if (mayRun(world).length === 0) return [{ mode: "Lost" }, { state: { epoch: undefined }, mode: "Idle" }];
   // A slow poll makes stopped guests "unknown". Wait for it: without a reset, the loss would last until a reboot.
-  const isUnknown = (id: string) => named(guests, id)?.running === "unknown" && named(work, id) === undefined;
-  if (held === undefined && !watchdog.armed && mayRun(world).every(isUnknown))
-    return [{ events: unarmedWarning(world) }];
+  if (held === undefined && world.view.watchdog.isUnneeded === true) return [{ events: unarmedWarning(world) }];
   const whose = holder === "self" ? "this host" : holder;
   const against = held === undefined ? "and guests of this host still run" : `this agent has ${held}`;
   return [{ mode: "Lost" }, ...expire(`${whose} holds epoch ${epoch}, ${against}`, world)];

@@ -410,15 +410,18 @@ test("a new agent expires the watchdog if its Lease was taken and released while
 });
 
 test("an unarmed host whose released Lease was taken waits for a poll of its guests", () => {
-  const effectsOf = (running, armed = false) => {
+  const effectsOf = (running, isUnneeded = true) => {
     const guests = { web: { ...view().guests.web, running } };
-    const given = { lease: { holder: "none", epoch: 5, taken: true }, guests, watchdog: { armed, expiring: false } };
+    const given = {
+      lease: { holder: "none", epoch: 5, taken: true },
+      guests,
+      watchdog: { armed: false, expiring: false, isUnneeded },
+    };
     return types(step(initialLrmState(), view(given)).effects).filter((type) => type !== "setMode");
   };
   assert.deepEqual(effectsOf("unknown"), []);
   assert.deepEqual(effectsOf(false), ["acquireLease"]);
-  assert.deepEqual(effectsOf(true), ["expireWatchdog"]);
-  assert.deepEqual(effectsOf("unknown", true), ["expireWatchdog"]);
+  for (const running of [true, "unknown"]) assert.deepEqual(effectsOf(running, false), ["expireWatchdog"]);
 });
 
 test("a start is retried here maxRestarts times, then fails", () => {

@@ -5,7 +5,7 @@
  *
  * - A guest starts only if the same input shows quorum, the Lease held without interruption, current objects that were
  *   read since its acquisition, and, for an HA guest, an armed watchdog.
- * - If the Lease was taken and an HA guest may still run here, the watchdog expires.
+ * - If the Lease was taken and an HA guest may still run here, nothing starts, and an open watchdog expires.
  * - A deleted or rolled-back Lease stops no guest.
  * - The watchdog is closed only if no HA guest runs here, or HA is paused for all that do.
  * - The Lease is released only if no HA guest runs here.

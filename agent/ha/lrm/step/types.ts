@@ -135,6 +135,8 @@ export interface LrmView {
   readonly watchdog: {
     readonly armed: boolean;
     readonly expiring: boolean;
+    /** The keeper reports it closed, and no HA guest has started or was running at the last poll, however old. */
+    readonly isUnneeded?: boolean;
     /** Why the last attempt to arm the watchdog failed, such as a missing or busy device. */
     readonly problem?: string;
   };
