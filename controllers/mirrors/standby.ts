@@ -124,10 +124,8 @@ export function holders(
       a.localeCompare(b),
   );
   const isFixed = isUrgent || last !== undefined || isConverting(entryOf(ranked[0] ?? ""));
-  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks, (node) => entryOf(node) !== undefined)).slice(
-    0,
-    copies,
-  );
+  const reports = (node: string) => entryOf(node) !== undefined;
+  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks, reports)).slice(0, copies);
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];
 }
