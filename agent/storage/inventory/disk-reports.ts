@@ -134,6 +134,7 @@ function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, interi
 function epochOf(state: VolumeState): number {
   const epoch = mirrorEpochOn([state]);
   const { replicaOf, stamp, tookOverAt = 0, versions } = state;
+  if (epoch === 0 || replicaOf !== undefined) return epoch;
   const hasSnapshot = mirrorEpochOn([{ ...state, versions: versions.filter(({ order }) => order > tookOverAt) }]) > 0;
-  return epoch > 0 && replicaOf === undefined && !hasSnapshot ? Math.max(epoch, stamp?.epoch ?? 0) : epoch;
+  return hasSnapshot ? epoch : Math.max(epoch, stamp?.epoch ?? 0);
 }
