@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { NEWEST } from "../../../crds/index.ts";
 import { fc } from "../../../lib/testing/properties.ts";
 import { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState } from "./crm-step.ts";
 import type { CrmState, CrmView, DecidedState, GuestRecord, GuestView, NodeView } from "./index.ts";
@@ -68,6 +69,19 @@ describe("after an etcd restore", () => {
         ({ type }) => type === "setNodeOwner",
       )?.node;
     assert.deepEqual(["Started", "Relocate", "Recovery", "Error"].map(boundIn), ["n2", "n2", undefined, undefined]);
+  });
+
+  test("a stopped guest without HA is bound to the member with its newest data, even one restored as fenced", () => {
+    const data = { n1: { is: "Older", rank: 1, time: 1, chosen: {} }, n3: NEWEST };
+    const guests = { web: guest("n1", { withoutHa: "Manual", data }) };
+    const before = waiting(record("Stopped", "n1", { withoutHa: true }));
+    const boundIf = (n3) =>
+      step(
+        { ...before, nodes: { ...before.nodes, n3: { state: "Fence", lastOnline: 0 } } },
+        view({ ...sign, guests, nodes: spoken(2000, { n3 }) }),
+        15_000,
+      ).effects.find(({ type }) => type === "setNodeOwner")?.node;
+    assert.deepEqual([{}, { member: false, agentAlive: true }].map(boundIf), ["n3", undefined]);
   });
 
   test("a guest whose Guest is deleted is recorded where it runs", () => {
