@@ -91,7 +91,9 @@ describe("a guest that has moved since the backup of etcd", () => {
 
   const SENDS = {
     "is isolated": ["isolation.given-up", { 75: { op: "node.ring", node: "node1", up: false } }],
-    "resumes a relocation": ["move.begin", { 19: { op: "service.move", service, target: "node3", mode: "restart" } }],
+    ...(LONG && {
+      "resumes a relocation": ["move.begin", { 19: { op: "service.move", service, target: "node3", mode: "restart" } }],
+    }),
   };
   for (const [what, [event, cause]] of Object.entries(SENDS))
     it(`has no old disks dated as current by a former host that boots into the restore and ${what}`, async () => {
