@@ -186,13 +186,13 @@ export class Lrm {
   /** Kills local guests that also run on another node. After an etcd restore, tries to reacquire the Lease instead. */
   async #resolveConflicts(inputs: Observed, signal: AbortSignal): Promise<void> {
     const { lease, endStrays, mayResume } = this.#options;
-    const { wentBackSince, lost } = lease.observation;
+    const { wentBackSince } = lease.observation;
     if (wentBackSince === undefined) {
       endStrays(inputs.storeReadable ? inputs.strays : [], (why) => this.#expire(why));
       return;
     }
     this.#listedEpoch = undefined;
-    if (!inputs.quorate || lost !== undefined) return;
+    if (!inputs.quorate) return;
     await this.#attempt("resume after an etcd restore", async () => {
       if (await mayResume(wentBackSince)) await lease.resume(this.#heartbeat.beat(inputs), signal, wentBackSince);
       return false;

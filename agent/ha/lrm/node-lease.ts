@@ -194,14 +194,15 @@ export class NodeLease {
 
   /**
    * Reacquires the Lease after an etcd restore, with a higher `leaseTransitions` than this host held before. Does
-   * nothing while the CRM holds the Lease, or the host counts as fenced.
+   * nothing while the CRM holds the Lease. A fenced host only withdraws its report, which blocks starts on other hosts.
    * @param since the restore that has been handled. The host keeps waiting if it has detected another one
    * @returns whether the Lease is held
    */
   async resume(beat: Beat, signal?: AbortSignal, since = this.#wentBackSince): Promise<boolean> {
     if (since === undefined) return false;
     await this.#write(async (lease, call) => {
-      if (this.#past?.lost !== undefined || this.#wentBackSince !== since) return lease;
+      const fenced = this.#past?.lost === undefined ? undefined : this.#past;
+      if (this.#wentBackSince !== since || (fenced && lease === undefined)) return lease;
       const claim = this.#claim(beat, this.#nextEpoch);
       const { [STORE_WENT_BACK_ANNOTATION]: _since, ...annotations } = claim.annotations;
       if (lease === undefined) return createLease(this.#options.client, this.#key, { ...claim, annotations }, call);
@@ -209,12 +210,15 @@ export class NodeLease {
       if (name !== "" && !this.#isThisHost(name)) return lease;
       const { [STORE_WENT_BACK_ANNOTATION]: _noted, ...kept } = lease.metadata.annotations ?? {};
       const cleared = { ...lease, metadata: { ...lease.metadata, annotations: kept } };
-      return takeLease(this.#options.client, cleared, { ...claim, annotations }, call);
+      if (fenced === undefined) return takeLease(this.#options.client, cleared, { ...claim, annotations }, call);
+      // Accept the restored epoch, which would otherwise keep indicating a restore.
+      await this.#keep({ ...fenced, epoch: leaseEpoch(lease) });
+      return renewLease(this.#options.client, cleared, { annotations }, call);
     }, signal);
-    const { holder, verdict, wentBackSince } = this.observation;
-    if (holder !== "self" || verdict !== "known" || wentBackSince !== since) return false;
-    this.#wentBackSince = undefined;
-    return true;
+    const { holder, verdict, lost, wentBackSince } = this.observation;
+    if ((holder === "self" || lost !== undefined) && verdict === "known" && wentBackSince === since)
+      this.#wentBackSince = undefined;
+    return this.isHeld;
   }
 
   /**

@@ -11,8 +11,10 @@ export function holdLease(world: World): readonly Change[] {
   const { view, state } = world;
   const { holder, epoch, lost, wentBack } = view.lease;
   if (lost === true) {
-    const resets = mayRun(world).length > 0;
-    return [forgetEpoch(world), ...(resets ? expire("this boot has lost its lease while guests ran here", world) : [])];
+    if (mayRun(world).length > 0)
+      return [forgetEpoch(world), ...expire("this boot has lost its lease while guests ran here", world)];
+    // An etcd restore can return the Lease to a fenced host, and the CRM would then place guests there.
+    return [forgetEpoch(world), ...(view.lease.namesHost === true ? giveBack(world) : [])];
   }
   // After an etcd restore, the Lease's holder is outdated. Treat the Lease as not held, but leave guests running.
   if (wentBack === true) return [forgetEpoch(world), ...(mustGiveBack(world) ? giveBack(world) : [])];
@@ -48,7 +50,8 @@ function loseLease(world: World): readonly Change[] {
 
 function expire(why: string, world: World): readonly Change[] {
   const unguarded = unarmedWarning(world);
-  if (world.view.watchdog.expiring) return [{ events: unguarded }];
+  // The effect also records the fence, which matters if an expiring watchdog fails to reset the host.
+  if (world.view.watchdog.expiring && world.view.lease.lost === true) return [{ events: unguarded }];
   const lost = lrmEvent("lease.lost", undefined, { why });
   return [{ events: [...unguarded, lost], effects: [{ type: "expireWatchdog", why }] }];
 }
