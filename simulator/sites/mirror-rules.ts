@@ -157,9 +157,10 @@ export class MirrorRules {
     const areErased = dropped.every((volume) => this.#isErasedVolume(cluster, before, volume));
     cluster.judge.check("data.wrong-disks", name, dropped.length > 0 && { node: holder, dropped, areErased });
     // An unplanned promotion accepts data loss, so the promoted copy counts as the guest's newest data from here on.
-    if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
-    const lacksBase = sharesSnapshot(sites, name) && !sharesSnapshot(sites, name, holder);
-    if (isUnplanned && lacksBase) sites.withoutBase.add(name);
+    if (this.#seized.delete(name) || isUnplanned) {
+      guest.newest = content;
+      if (sharesSnapshot(sites, name) && !sharesSnapshot(sites, name, holder)) sites.withoutBase.add(name);
+    }
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
     const runsAtPeer = sites.guests.nodesOf(name).some((each) => sites.clusterOf(each) !== cluster);
     // If this site was falsely confirmed off, the histories have split already, which excuses a loss.
