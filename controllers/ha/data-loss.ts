@@ -171,8 +171,11 @@ function haltedAt(guest: Guest, { cluster, inventories, ranUntil, reportedUntil 
     return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");
-  // A guest that was halted by a storage failure stopped writing when its condition Ready last changed.
-  if (isHalted(guest.status?.state, ready?.reason) && since >= Date.parse(guest.status?.startTime ?? "")) return since;
+  // A guest that was halted by a storage failure stopped writing when its condition Ready last changed. During an etcd
+  // restore, its former node may have reported it as stopped while it ran on another.
+  const isDated =
+    since >= Date.parse(guest.status?.startTime ?? "") && !predatesRestore(cluster, ready?.lastTransitionTime);
+  if (isHalted(guest.status?.state, ready?.reason) && isDated) return since;
   const suspended = used.map((storage) => Date.parse((storage?.state === "Suspended" && storage.failureTime) || ""));
   return Math.max(...suspended) || undefined;
 }
