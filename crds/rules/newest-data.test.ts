@@ -58,17 +58,6 @@ describe("the data with which a guest would start on a node", () => {
     assert.equal(kinds({ n1: own(4), n2: own(3) })[0], "Newest", "the status may lag behind a start");
   });
 
-  it("rank below the promoted disks and their copies if they are of an earlier mirror epoch", () => {
-    const n1 = [copy(3, 0, 1, { role: "Own", final: true, mirrorEpoch: 2 })];
-    const [own, n2, n3] = find({
-      n1,
-      n2: [copy(4, 9, 4, { mirrorEpoch: 1 })],
-      n3: [copy(3, 1, 1, { mirrorEpoch: 2 })],
-    });
-    assert.deepEqual([own.is, n2.is, n2.rank < n3.rank], ["Newest", "Older", true]);
-    assert.equal(kinds({ n1, n2: [copy(4, 9, 4, { mirrorEpoch: 2 })] })[0], "Older");
-  });
-
   it("do not count on a lost or failed storage, also where it ran last", () => {
     const full = { storages: [{ name: "tank", state: "Full" }], disks: [copy(3, 1, 2)] };
     assert.deepEqual(kinds({ n1: [copy(3, 1, 2, { role: "Missing" })], n2: full }), [

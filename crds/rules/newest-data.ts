@@ -3,7 +3,6 @@
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "../types.ts";
 import { awaitsImport, isNewestOn, newVolumes, requiredVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
 import { predatesRestore } from "./ledger.ts";
-import { type PromotionSides, promotionSides } from "./mirror-epochs.ts";
 import { isSealed, precedesSealed, syncInForce } from "./sync.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
@@ -57,12 +56,8 @@ export function currentRun({ status }: Guest): number | undefined {
 
 /** For each node: how recent its disks or copies of the guest are, or why the guest cannot start from them. */
 export function dataByNode(guest: Guest, nodes: readonly string[], sources: DataSources): Map<string, NodeData> {
-  const disks = new Map(
-    sources.inventories.map(({ metadata, status }) => [metadata.name, disksOf(guest, status?.disks ?? [])]),
-  );
-  const sides = promotionSides(disks, guest.status?.lastNodeName);
-  const runs = [...disks].flatMap(([node, held]) =>
-    sides.before.includes(node) ? [] : held.map(({ run = 0 }) => run),
+  const runs = sources.inventories.flatMap(({ status }) =>
+    disksOf(guest, status?.disks ?? []).map(({ run = 0 }) => run),
   );
   const highest = Math.max(0, ...runs);
   // Detect a guest run that a disk's stamp records, but the Guest's status does not, as after an etcd restore.
@@ -79,17 +74,6 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
     const isLast =
       state === "InSync" && id === data.sessionId && !predatesRestore(sources.cluster, data.chosen.dataTime);
     found.set(node, aboveItsSnapshots(data, [...found.values()], isLast));
-  }
-  return belowPromoted(found, sides);
-}
-
-/** Ranks the copies from before a promotion below those of the promoted disks, whatever their run numbers. */
-function belowPromoted(found: Map<string, NodeData>, { before, since }: PromotionSides): Map<string, NodeData> {
-  const ranks = since.map((node) => found.get(node)).map((data) => (data?.is === "Older" ? data.rank : Infinity));
-  const lowest = Math.min(...ranks);
-  for (const node of before) {
-    const data = found.get(node);
-    if (data?.is === "Older" && data.rank > lowest) found.set(node, { ...data, rank: lowest - 0.5 });
   }
   return found;
 }

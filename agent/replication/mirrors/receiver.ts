@@ -1,3 +1,4 @@
+import { findCondition, STORE_WENT_BACK } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
@@ -134,11 +135,19 @@ export class Receiver {
       if (exists && replicaOf === undefined)
         throw new QuorateError("TargetNotReady", `${where} is the guest's own disk, and no copy yet`);
     }
-    if (epochOn(states) <= epoch) return states;
-    throw new QuorateError(
-      "StaleEpoch",
-      `the peer's volumes of guest "${name}" are of epoch ${epochOn(states)}, not ${epoch}`,
-    );
+    const known = Math.max(epochOn(states), this.#promotedEpoch(id));
+    if (known <= epoch) return states;
+    throw new QuorateError("StaleEpoch", `the peer's volumes of guest "${name}" are of epoch ${known}, not ${epoch}`);
+  }
+
+  /**
+   * The epoch of this site's last promotion, if an etcd restore may have erased it, or else 0. The promoted disks can be
+   * on another node, and a copy that is received here would outrank them.
+   */
+  #promotedEpoch(id: string): number {
+    const { caches, ledger, mayBeRestored } = this.#parts;
+    const isRestored = mayBeRestored() || findCondition(caches.cluster(), STORE_WENT_BACK) !== undefined;
+    return (isRestored && ledger.primaryEpochs().get(id)) || 0;
   }
 
   /** A volume's state as the sending peer sees it: with the peer's `vmid`, and without this site's node names. */
