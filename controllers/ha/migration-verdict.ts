@@ -8,6 +8,7 @@ import {
   type Migration,
   type MigrationStatus,
   manualLockMessage,
+  predatesRestore,
   refusalOfLive,
   resourcesOf,
   whyNotStartable,
@@ -81,7 +82,7 @@ function progressOf(migration: Migration, first: Migration, facts: MigrationFact
   return unlessDataAreAway(atItsTurn(migration, record, facts), migration, facts);
 }
 
-/** Fails a move that only rebound a stopped guest, because its newest data are on a lost node, as after an etcd restore. */
+/** Fails a move that only rebound a stopped guest, whose newest data are on another node, as after an etcd restore. */
 function unlessDataAreAway(
   verdict: MigrationVerdict,
   { spec, status }: Migration,
@@ -91,16 +92,17 @@ function unlessDataAreAway(
   const { guestName: name, targetNodeName: target } = spec;
   const guest = objects.guests.find(({ metadata }) => metadata.name === name);
   const last = guest?.status?.lastNodeName ?? target;
-  if (guest === undefined || last === target || last === status?.sourceNodeName) return verdict;
-  // A reachable node may have just sent the data, which the target has yet to report.
+  if (guest === undefined || last === target) return verdict;
   const isLost = objects.nodes.some(
     (node) => node.metadata.name === last && findCondition(node, "AgentReady")?.status !== "True",
   );
-  if (!isLost || dataByNode(guest, [target], { ...objects, jobs: [], wallMs }).get(target)?.is === "Newest")
-    return verdict;
+  // The target may have yet to report data that were just sent, unless no agent has acted since an etcd restore.
+  const isRestored = predatesRestore(objects.cluster, resourceOf(name, objects)?.status?.result?.completionTime);
+  if (!isRestored && (!isLost || last === status?.sourceNodeName)) return verdict;
+  if (dataByNode(guest, [target], { ...objects, jobs: [], wallMs }).get(target)?.is === "Newest") return verdict;
   return failed(
     "MoveFailed",
-    `"${name}" belongs to ${target}, but its newest data are on ${last}, which is lost; see kubectl quorate why ${name}`,
+    `"${name}" belongs to ${target}, but its newest data are on ${last}${isLost ? ", which is lost" : ""}; see kubectl quorate why ${name}`,
   );
 }
 
