@@ -97,7 +97,8 @@ function unlessDataAreAway(
     (node) => node.metadata.name === last && findCondition(node, "AgentReady")?.status !== "True",
   );
   // The target may have yet to report data that were just sent, unless no agent has acted since an etcd restore.
-  const isRestored = predatesRestore(objects.cluster, resourceOf(name, objects)?.status?.result?.completionTime);
+  const { result } = resourcesOf(objects).find(({ metadata }) => metadata.name === name)?.status ?? {};
+  const isRestored = predatesRestore(objects.cluster, result?.completionTime);
   if (!isRestored && (!isLost || last === status?.sourceNodeName)) return verdict;
   if (dataByNode(guest, [target], { ...objects, jobs: [], wallMs }).get(target)?.is === "Newest") return verdict;
   return failed(
