@@ -21,6 +21,8 @@ export interface ReplicationRequest {
    * records of which snapshots this cluster's nodes have.
    */
   readonly mirror?: { readonly epoch: number };
+  /** The snapshot of the mirror's last run. The standby may return to a node that has it, from one without a copy. */
+  readonly lastSent?: string | undefined;
   /** The name of this node, which sends. */
   readonly source: string;
   readonly target: string;

@@ -256,7 +256,7 @@ export class Sender {
 
   #requestOf(mirror: GuestMirror, guest: Guest, why: RunTrigger): ReplicationRequest {
     const { node, replication } = this.#parts;
-    const { vmid = 0, epoch = 0, settings } = mirror.status ?? {};
+    const { vmid = 0, epoch = 0, settings, sent } = mirror.status ?? {};
     const target = `peer "${mirror.spec.peerName}"`;
     const { bandwidth, intervalSeconds = Infinity, setAside } = settings ?? {};
     // Skip volumes without a disk. A newly added volume may not get its disk until the guest's next start.
@@ -264,6 +264,7 @@ export class Sender {
     return {
       job: ownerId(vmid, "mirror"),
       mirror: { epoch },
+      lastSent: sent?.snapshotName,
       source: node,
       target,
       ...replication.retentionScope(vmid),
