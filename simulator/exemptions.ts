@@ -352,6 +352,13 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: ({ health }) => health.isRestoreUnsettled,
   },
+  "stopped-during-restore": {
+    rules: /^data\.not-sent/,
+    because:
+      "its host shut down before a restore of etcd had settled, and only running guests are replicated until then",
+    see: "how-to/disaster-recovery.md#etcd-was-restored",
+    applies: ({ details, health }) => health.isRestoreUnsettled && health.reportsRestore(String(details.node)),
+  },
   "restored-during-start": {
     rules: /^guest\.started-without-lease/,
     because: "a restore of etcd replaced the Lease while the guest's process was starting",
