@@ -354,10 +354,16 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "stopped-during-restore": {
     rules: /^data\.not-sent/,
-    because:
-      "its host shut down before a restore of etcd had settled, and only running guests are replicated until then",
+    because: "its host shut down while the restored Guest or job still named another node as the source",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
-    applies: ({ details, health }) => health.isRestoreUnsettled && health.reportsRestore(String(details.node)),
+    applies: ({ subject: name, details: { node, target }, health, world: { api } }) => {
+      const { nodeName, lastNodeName } = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status ?? {};
+      const job = api
+        .all(REPLICATION_JOBS)
+        .find(({ spec, status }) => spec.guestName === name && status?.targetNodeName === target);
+      const isSource = [nodeName, lastNodeName, job?.status?.sourceNodeName].every((one) => one === node);
+      return !isSource && health.isRestoreUnsettled && health.reportsRestore(String(node));
+    },
   },
   "restored-during-start": {
     rules: /^guest\.started-without-lease/,
