@@ -8,11 +8,9 @@ import {
   GUEST_MIRRORS,
   type GuestMirror,
   isSettlingRestore,
-  LEDGER_ANNOTATION,
   nodeLeaseName,
   type PeerStatement,
   PROMOTIONS,
-  parseLedger,
   STORE_WENT_BACK,
   type Statement,
   statementOf,
@@ -25,6 +23,7 @@ import { type GuestReport, pollRequest, pollResponse } from "../../peer/index.ts
 import { type Of, patchStatus } from "../../runtime/index.ts";
 import type { Link } from "./link/index.ts";
 import type { MirrorParts } from "./parts.ts";
+import { primaryEpochs } from "./primary-epochs.ts";
 import { replacing } from "./status.ts";
 import { withVmid } from "./volumes.ts";
 
@@ -64,7 +63,7 @@ export class Exchange {
     const { items } = await client.list(GUEST_MIRRORS, { namespace });
     const hasStandby = items.some(({ status }) => status?.role === "Standby");
     const isRestored = hasStandby && (await this.#isRestored());
-    const primaryEpochs = hasStandby ? await this.#primaryEpochs() : undefined;
+    const epochs = hasStandby ? await primaryEpochs(this.#parts) : undefined;
     let bytes = 0;
     const guests = this.#ofPeer(items).map((mirror): GuestReport => {
       const { metadata, spec } = mirror;
@@ -77,7 +76,7 @@ export class Exchange {
         delete statement.phase;
       // A primary becomes the standby in a higher epoch. Otherwise an etcd restore has erased its promotion, and the
       // newest data may be on a host that is off.
-      const primaryEpoch = primaryEpochs?.get(spec.id);
+      const primaryEpoch = epochs?.get(spec.id);
       if (statement.role === "Standby" && primaryEpoch !== undefined && primaryEpoch >= statement.epoch) {
         statement.epoch = primaryEpoch;
         statement.obstacle = "an etcd restore erased its promotion there";
@@ -158,16 +157,6 @@ export class Exchange {
     const { client, namespace, node, caches, ledger, mayBeRestored } = this.#parts;
     const isBehind = await ledger.isLeaseRestored(() => client.get(LEASES, { namespace, name: nodeLeaseName(node) }));
     return isBehind || mayBeRestored() || isSettlingRestore(caches.cluster());
-  }
-
-  /** The mirrors' last epochs as primary, from all hosts' ledgers. Undefined unless etcd was ever restored. */
-  async #primaryEpochs(): Promise<Map<string, number> | undefined> {
-    const { client, namespace, caches, ledger } = this.#parts;
-    if (findCondition(caches.cluster(), STORE_WENT_BACK) === undefined) return undefined;
-    const { items } = await client.list(LEASES, { namespace });
-    return ledger.primaryEpochs(
-      items.flatMap(({ metadata }) => parseLedger(metadata.annotations?.[LEDGER_ANNOTATION])),
-    );
   }
 
   async #record(mirror: GuestMirror, runsWithoutRecord: boolean): Promise<void> {

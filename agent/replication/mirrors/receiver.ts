@@ -1,4 +1,4 @@
-import { findCondition, STORE_WENT_BACK } from "../../../crds/index.ts";
+import { type GuestMirror, WITHOUT_PEER_ANNOTATION } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
@@ -33,6 +33,7 @@ import {
 import { type Grant, grantOf, type Sender } from "./grant.ts";
 import type { Secured } from "./link/index.ts";
 import type { MirrorParts } from "./parts.ts";
+import { primaryEpochs } from "./primary-epochs.ts";
 import { Quota } from "./quota.ts";
 import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "./volumes.ts";
 
@@ -126,7 +127,7 @@ export class Receiver {
    * Reads the guest's volumes, and checks the sender against the Guest uid and epoch stored on them. The GuestMirror is
    * not enough, because it may have been restored from an old backup.
    */
-  async #inspect({ name, id, epoch }: Sender, { volumes }: Grant): Promise<VolumeState[]> {
+  async #inspect({ name, id, epoch }: Sender, { volumes, mirror }: Grant): Promise<VolumeState[]> {
     const states = await inspectVolumes(volumes, (volume) => driverOf(this.#parts, volume));
     for (const [i, { exists, guest, replicaOf, id: volume }] of states.entries()) {
       const where = `${volumeName(volume)} on node "${this.#parts.node}" of the peer`;
@@ -135,19 +136,26 @@ export class Receiver {
       if (exists && replicaOf === undefined)
         throw new QuorateError("TargetNotReady", `${where} is the guest's own disk, and no copy yet`);
     }
-    const known = Math.max(epochOn(states), this.#promotedEpoch(id));
-    if (known <= epoch) return states;
-    throw new QuorateError("StaleEpoch", `the peer's volumes of guest "${name}" are of epoch ${known}, not ${epoch}`);
+    if (epochOn(states) > epoch)
+      throw new QuorateError(
+        "StaleEpoch",
+        `the peer's volumes of guest "${name}" are of epoch ${epochOn(states)}, not ${epoch}`,
+      );
+    // A copy with a new run number would outrank the disks of a promotion that an etcd restore has erased.
+    const isNewRun = lastRunOn(states) <= this.#countedRun(id, mirror);
+    const epochs = isNewRun ? await primaryEpochs(this.#parts, this.#parts.mayBeRestored()) : undefined;
+    const promoted = epochs?.get(id) ?? 0;
+    if (promoted <= epoch) return states;
+    throw new QuorateError(
+      "StaleEpoch",
+      `guest "${name}" was promoted at the peer in epoch ${promoted}, and may have newer data there. Promote it there, or give those data up: set this GuestMirror's annotation ${WITHOUT_PEER_ANNOTATION} to its status.contactRequest`,
+    );
   }
 
-  /**
-   * The epoch of this site's last promotion, if an etcd restore may have erased it, or else 0. The promoted disks can be
-   * on another node, and a copy that is received here would outrank them.
-   */
-  #promotedEpoch(id: string): number {
-    const { caches, ledger, mayBeRestored } = this.#parts;
-    const isRestored = mayBeRestored() || findCondition(caches.cluster(), STORE_WENT_BACK) !== undefined;
-    return (isRestored && ledger.primaryEpochs().get(id)) || 0;
+  /** The guest's highest run at this site. */
+  #countedRun(id: string, mirror: GuestMirror): number {
+    const { guestOf, ledger } = this.#parts;
+    return Math.max(guestOf(mirror)?.status?.run?.number ?? 0, ledger.lastRunOfMirror(id));
   }
 
   /** A volume's state as the sending peer sees it: with the peer's `vmid`, and without this site's node names. */
@@ -233,17 +241,18 @@ export class Receiver {
     if (received?.epoch === undefined || received.epoch > sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
     const snapshots = states.flatMap((state) => state.versions);
-    const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
+    const last = lastRunOn(states);
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
     // The received snapshot's run number must exceed the local Guest's, even if a snapshot of the same mirror epoch has
     // a lower one. Otherwise stale disks on another node of this site would count as the newest data.
-    const { guestOf, ledger, clock } = this.#parts;
-    const counted = Math.max(guestOf(grant.mirror)?.status?.run?.number ?? 0, ledger.lastRunOfMirror(sender.id));
+    const counted = this.#countedRun(sender.id, grant.mirror);
     const isReused = last > counted && snapshots.some((one) => hasCome(one) && one.stamp?.run === last);
     const run = isReused ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = received;
     // The peer's clock offset is unknown before the first exchange, but no data are newer than their arrival.
-    const dataTime = rfc3339(Math.min(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer), clock.wallMs()));
+    const dataTime = rfc3339(
+      Math.min(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer), this.#parts.clock.wallMs()),
+    );
     const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, epoch: sender.epoch, volumes });
     if (stamp !== undefined && stamp.sequence > 0) return stamp;
     throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
@@ -311,4 +320,8 @@ function located(
   if (volume !== undefined && state !== undefined) return { volume, state };
   const what = `volume "${asked.volume}" on storage "${asked.storage}" of guest "${sender.name}"`;
   throw new QuorateError("TargetNotReady", `the standby site has not accepted a ${what} yet`);
+}
+
+function lastRunOn(states: readonly VolumeState[]): number {
+  return states.flatMap(({ versions }) => versions).reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
 }
