@@ -48,6 +48,7 @@ export function removeRevivedVolumes(world: Stage): void {
 /** Follows the advice that can wait until the faults are repaired. */
 export function followAdvice(world: Stage): void {
   applyErasedNodes(world);
+  applyErasedGroups(world);
   removeHostlessNodes(world);
   correctInitialNodes(world);
   adoptWithoutHostless(world);
@@ -65,6 +66,15 @@ function applyErasedNodes(world: Stage): void {
     if (type.kind !== "ClusterNode" || !world.scenario.nodes[name]?.joined) continue;
     if (!world.api.peek(type, object.metadata) && advises(world, name, "apply its ClusterNode"))
       create(world, type, object);
+  }
+}
+
+/** Applies an HAGroup again that was absent from the backup of etcd, if an HAResource waits for it. */
+function applyErasedGroups(world: Stage): void {
+  const waiting = world.api.all(HA_RESOURCES).filter((one) => findCondition(one, "Ready")?.reason === "GroupNotFound");
+  for (const { type, object } of declaredObjects(world.scenario)) {
+    if (type.kind !== "HAGroup" || world.api.peek(type, object.metadata)) continue;
+    if (waiting.some(({ spec }) => spec.groupName === object.metadata.name)) create(world, type, object);
   }
 }
 
