@@ -14,6 +14,7 @@
  *
  * Differences from the code: a restore ends the clearance at once. In the code it is detected before any start (ledger.pml), or the clearance
  * names only boots that have ended. A restore brings back no Promotion; the code refuses those that had begun or are ten minutes old.
+ * A site has one set of disks. The simulator checks that no copy received during an erased promotion outranks them.
  * `afterRestart: Start` is STARTS_AFTER_RESTART, and unsafe by choice.
  */
 #ifndef FAULTS

@@ -14,6 +14,7 @@
  * - The controllers settle a restore in the step in which the agents resume. Only the simulator restores repeatedly.
  * - A confirmation that a host is off and a report in a released Lease are one set, `vacant`, which only DISARM
  *   needs. To limit the state space, a backup stores it for one host.
+ * - A fenced host is always reset. In the code, one that is not withdraws its report of a restore, and starts nothing.
  * - The hosts and their votes are fixed, no ledger is lost, and the Guest is not recreated.
  *
  * Each of these leaves out one rule, and must fail:
