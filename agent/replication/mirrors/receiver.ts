@@ -35,6 +35,7 @@ import type { Secured } from "./link/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { primaryEpochs } from "./primary-epochs.ts";
 import { Quota } from "./quota.ts";
+import { runOn } from "./roles.ts";
 import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "./volumes.ts";
 
 /** The placeholder that a peer sees instead of this site's node names. */
@@ -127,7 +128,8 @@ export class Receiver {
    * Reads the guest's volumes, and checks the sender against the Guest uid and epoch stored on them. The GuestMirror is
    * not enough, because it may have been restored from an old backup.
    */
-  async #inspect({ name, id, epoch }: Sender, { volumes, mirror }: Grant): Promise<VolumeState[]> {
+  async #inspect(sender: Sender, { volumes, mirror }: Grant): Promise<VolumeState[]> {
+    const { name, id, epoch } = sender;
     const states = await inspectVolumes(volumes, (volume) => driverOf(this.#parts, volume));
     for (const [i, { exists, guest, replicaOf, id: volume }] of states.entries()) {
       const where = `${volumeName(volume)} on node "${this.#parts.node}" of the peer`;
@@ -142,8 +144,8 @@ export class Receiver {
         `the peer's volumes of guest "${name}" are of epoch ${epochOn(states)}, not ${epoch}`,
       );
     // A copy with a new run number would outrank the disks of a promotion that an etcd restore has erased.
-    const isNewRun = lastRunOn(states) <= this.#countedRun(id, mirror);
-    const epochs = isNewRun ? await primaryEpochs(this.#parts, this.#parts.mayBeRestored()) : undefined;
+    const { isNew } = this.#runFor(sender, mirror, states);
+    const epochs = isNew ? await primaryEpochs(this.#parts, this.#parts.mayBeRestored()) : undefined;
     const promoted = epochs?.get(id) ?? 0;
     if (promoted <= epoch) return states;
     throw new QuorateError(
@@ -152,10 +154,18 @@ export class Receiver {
     );
   }
 
-  /** The guest's highest run at this site. */
-  #countedRun(id: string, mirror: GuestMirror): number {
+  /**
+   * The run number for a sender's snapshots. It must exceed the local Guest's, even if a snapshot of the same mirror
+   * epoch has a lower one. Otherwise stale disks on another node of this site would count as the newest data.
+   */
+  #runFor({ id, epoch }: Sender, mirror: GuestMirror, states: readonly VolumeState[]): { run: number; isNew: boolean } {
     const { guestOf, ledger } = this.#parts;
-    return Math.max(guestOf(mirror)?.status?.run?.number ?? 0, ledger.lastRunOfMirror(id));
+    const counted = Math.max(guestOf(mirror)?.status?.run?.number ?? 0, ledger.lastRunOfMirror(id));
+    const last = Math.max(counted, ...states.map(runOn));
+    const isOfSender = ({ name, stamp }: Snapshot) =>
+      stamp?.run === last && stamp.epoch === epoch && stamp.sequence === sequenceOf(name);
+    const isNew = last === counted || !states.some(({ versions }) => versions.some(isOfSender));
+    return { run: isNew ? last + 1 : last, isNew };
   }
 
   /** A volume's state as the sending peer sees it: with the peer's `vmid`, and without this site's node names. */
@@ -240,14 +250,7 @@ export class Receiver {
     // Accept a snapshot from an earlier mirror epoch than the sender's: an interrupted transfer may be resuming.
     if (received?.epoch === undefined || received.epoch > sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
-    const snapshots = states.flatMap((state) => state.versions);
-    const last = lastRunOn(states);
-    const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
-    // The received snapshot's run number must exceed the local Guest's, even if a snapshot of the same mirror epoch has
-    // a lower one. Otherwise stale disks on another node of this site would count as the newest data.
-    const counted = this.#countedRun(sender.id, grant.mirror);
-    const isReused = last > counted && snapshots.some((one) => hasCome(one) && one.stamp?.run === last);
-    const run = isReused ? last : Math.max(counted, last) + 1;
+    const { run } = this.#runFor(sender, grant.mirror, states);
     const { dataTime: sourceDataTime, volumes } = received;
     // The peer's clock offset is unknown before the first exchange, but no data are newer than their arrival.
     const dataTime = rfc3339(
@@ -320,8 +323,4 @@ function located(
   if (volume !== undefined && state !== undefined) return { volume, state };
   const what = `volume "${asked.volume}" on storage "${asked.storage}" of guest "${sender.name}"`;
   throw new QuorateError("TargetNotReady", `the standby site has not accepted a ${what} yet`);
-}
-
-function lastRunOn(states: readonly VolumeState[]): number {
-  return states.flatMap(({ versions }) => versions).reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
 }
