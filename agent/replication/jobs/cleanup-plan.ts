@@ -25,6 +25,7 @@ export interface Retention {
  * Lists the snapshots that this job's failed replication runs left on the source, where they would fill the pool.
  * As many as `retention.source` allows are kept: if the target's copy is gone, they may be from successful runs.
  * Lists none if the target has the volume, but no snapshot in common with the source.
+ * @param lastSent a snapshot that is known to have arrived, although this target may lack it
  */
 export function leftovers(
   job: JobId,
@@ -32,6 +33,7 @@ export function leftovers(
   target: VolumeState,
   retention: Retention,
   others: OtherNodes = ALL_NODES,
+  lastSent?: string,
 ): SnapshotRef[] {
   const base = baseOf(source, target);
   if (base === undefined && target.exists) return [];
@@ -42,7 +44,7 @@ export function leftovers(
   const inGrid = keptByGrid(snapshotsOfJob(source, job), retention.sourceGrid);
   return own
     .slice(0, Math.max(0, own.length - spared))
-    .filter((snapshot) => !inGrid.has(snapshot) && !isNeeded(snapshot, source, others))
+    .filter((snapshot) => snapshot.name !== lastSent && !inGrid.has(snapshot) && !isNeeded(snapshot, source, others))
     .map(ref);
 }
 

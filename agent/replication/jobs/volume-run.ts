@@ -95,8 +95,7 @@ export class VolumeRun {
     );
     const isHeld = base?.job === request.job && base.holds > 0;
     if (base !== undefined && !base.isCursor && !isHeld) await this.#baseTracker.holdBase(base.name);
-    const unsent = leftovers(request.job, source, target, retention, others);
-    const left = snapshotMutex.unused(unsent.filter(({ name }) => name !== request.lastSent));
+    const left = snapshotMutex.unused(leftovers(request.job, source, target, retention, others, request.lastSent));
     if (left.length === 0) return;
     this.#log(`removing ${namesOf(left)}, which never arrived`);
     await this.#discard(source, left);
