@@ -68,7 +68,7 @@ export function verdictOf(migration: Migration, first: Migration, facts: Migrati
 function isStuckInRecovery(guest: string, { objects, state, wallMs }: MigrationFacts): boolean {
   if (named(state.guests, guest)?.state !== "Recovery" || state.storeWentBack || state.disarm !== undefined)
     return false;
-  const { status } = resourcesOf(objects).find(({ metadata }) => metadata.name === guest) ?? {};
+  const status = haStatusOf(guest, objects);
   return status?.state === "Recovery" && wallMs - Date.parse(status.lastTransitionTime ?? "") > LONGEST_RECOVERY_MS;
 }
 
@@ -97,8 +97,7 @@ function unlessDataAreAway(
     (node) => node.metadata.name === last && findCondition(node, "AgentReady")?.status !== "True",
   );
   // The target may have yet to report data that were just sent, unless no agent has acted since an etcd restore.
-  const { result } = resourcesOf(objects).find(({ metadata }) => metadata.name === name)?.status ?? {};
-  const isRestored = predatesRestore(objects.cluster, result?.completionTime);
+  const isRestored = predatesRestore(objects.cluster, haStatusOf(name, objects)?.result?.completionTime);
   if (!isRestored && (!isLost || last === status?.sourceNodeName)) return verdict;
   if (dataByNode(guest, [target], { ...objects, jobs: [], wallMs }).get(target)?.is === "Newest") return verdict;
   return failed(
@@ -192,7 +191,7 @@ function underWay(migration: Migration, record: GuestRecord | undefined, facts: 
       ? runs("Moving", `"${guest}" waits on ${node}: ${lock}`)
       : runs("Moving", `"${guest}" moves from ${node} to ${target}; to cancel, delete this Migration`);
   }
-  const latest = resourcesOf(objects).find(({ metadata }) => metadata.name === guest)?.status?.result;
+  const latest = haStatusOf(guest, objects)?.result;
   const result = facts.failure === undefined ? latest : ({ outcome: "Failed", message: facts.failure } as const);
   const shutDown = `"${guest}" shut down or failed during the move`;
   const staysOff = record.desiredState === "Stopped";
@@ -308,6 +307,11 @@ export function refusal(
     default:
       return `the move of "${guest}" to "${target}" was refused: ${refusal}`;
   }
+}
+
+/** The status of the guest's HAResource, which is an implicit one for a guest without HA. */
+function haStatusOf(guest: string, objects: ClusterObjects): HAResource["status"] {
+  return resourcesOf(objects).find(({ metadata }) => metadata.name === guest)?.status;
 }
 
 /** The guest's HAResource, or undefined if it is not under HA. */
