@@ -63,6 +63,14 @@ describe("a guest in Error", () => {
     for (const owner of ["n2", undefined]) assert.equal(error(owner)?.reason, "Failed");
   });
 
+  it("keeps its cause after the process on another node has ended", () => {
+    const shown = (before, runsOn) =>
+      guestStatus({ ...resource, status: before }, record, "2026-01-01T00:00:00Z", undefined, { runsOn, heard: true });
+    const { reason, message } = shown(shown(undefined, ["n1"]), []).conditions.find(({ type }) => type === "Error");
+    assert.equal(reason, "RunsElsewhere");
+    assert.match(message, /ran on another node.*--clear-error$/);
+  });
+
   it("names the reason of the last failure unless the condition has the same", () => {
     const shown = (message: string) => {
       const failed = { ...resource, status: { result: { uid: "3.1", outcome: "Failed", message } } } as HAResource;

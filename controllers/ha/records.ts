@@ -4,6 +4,7 @@ import {
   type ClusterNodeStatus,
   type Failover,
   type FenceRecord,
+  findCondition,
   type Guest,
   type GuestLifecycle,
   type HAResource,
@@ -239,6 +240,13 @@ function givenUp(
       message: `Guest "${name}" is bound to ${owner}, but it belongs to ${node} and may run there, so it is started on neither. Set it back: ${bindTo(node)}. Then, which stops it in between: ${out}. Only if you moved it to ${owner} yourself, and it does not run on ${node}: delete the HAResource and apply it again`,
     };
   }
+  // No command has failed if the guest entered Error because of a process that has since ended.
+  const earlier = findCondition(status && { status }, "Error")?.reason;
+  if (earlier === "RunsElsewhere" || earlier === "RunsTwice")
+    return {
+      reason: earlier,
+      message: `"${name}" belongs to ${node}, but ran on another node, which its events name. That process has ended. Check which node has the data that you need. To continue on ${node}: ${out}`,
+    };
   return { reason, message: `${what}${last}, and is left alone. Repair the cause. Then: ${out}` };
 }
 
@@ -324,7 +332,7 @@ function describe(resource: HAResource, record: GuestRecord): string {
     case "Relocate":
       return `moving from ${record.node} to ${record.target ?? "?"}`;
     case "Error":
-      return "retries are exhausted; the condition Error has the cause and the remedy";
+      return "HA leaves it alone; the condition Error has the cause and the remedy";
     case "Freeze":
       return "left as it is while its node restarts, or the cluster is shut down or disarmed";
     default:
