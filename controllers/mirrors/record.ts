@@ -68,6 +68,7 @@ const NO_DEFINITION = "its Guest is missing at the primary; promote it there fir
 /** The `obstacle` of a promoted site whose disks may have writes that the peer lacks. */
 const MAY_HAVE_RUN = "it may have run at the primary, which has yet to activate it again; promote it there first";
 const HAS_NEWER_DATA = "the primary has newer data, and has yet to activate them; promote it there first";
+const UNTOUCHED = "its HAResource at the primary is Ignored or in Error; change its state there";
 
 /** Whether the switch between primary and standby is waiting for the guest to stop on all nodes of this site. */
 export function awaitsRest({ status }: GuestMirror): boolean {
@@ -130,7 +131,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
 /** Why this site cannot hand the guest over for the peer's planned promotion. */
 function obstacleOf(site: Site, record: GuestMirror, guest: Guest | undefined, state: RoleState): string | undefined {
   if (state.phase === "Active" || state.phase === "Stopping")
-    return whyNotSendable(site, record) ?? whyNotStoppable(site, guest);
+    return whyNotSendable(site, record) ?? whyNotTakenOver(site, guest) ?? whyNotStoppable(site, guest);
   if (state.phase !== "Promoting") return undefined;
   if (lacksDefinition(record, guest)) return NO_DEFINITION;
   if (promotedDataTime(site, record, state) === undefined) return MAY_HAVE_RUN;
@@ -259,6 +260,13 @@ function whyNotSendable(site: Site, record: GuestMirror): string | undefined {
   return lost && `its primary has lost disks on ${held.name}; recover the guest there, or promote it unplanned`;
 }
 
+/** A guest that has failed over is sent again only once its new node has taken over the disks, which HA requests. */
+function whyNotTakenOver(site: Site, guest: Guest | undefined): string | undefined {
+  const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
+  const resource = guest && site.resources.get(guest.metadata.name);
+  return nodeName !== lastNodeName && resource !== undefined && isUntouched(resource) ? UNTOUCHED : undefined;
+}
+
 /** Why this site cannot stop the guest for the peer's planned promotion. The message is shown at both sites. */
 function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefined {
   if (guest?.status?.state !== "Running" && guest?.status?.state !== "Stopping") return undefined;
@@ -266,9 +274,7 @@ function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefin
   if (resource === undefined)
     return hasFailedStop(site, guest) ? "its last stop at the primary failed; stop it there first" : undefined;
   if (isDisarmed(site)) return "HA is disarmed at its primary; run kubectl quorate arm there";
-  return isUntouched(resource)
-    ? "its HAResource at the primary is Ignored or in Error; change its state there"
-    : undefined;
+  return isUntouched(resource) ? UNTOUCHED : undefined;
 }
 
 /**
