@@ -133,6 +133,14 @@ it("shows the loss of a failover at the node to which a failed start moves the g
   assert.deepEqual(shown.lastFailover, { ...lastFailover, targetNodeName: "n3" });
 });
 
+it("completes a failover if the guest was moved before the target reported its start", () => {
+  const lastFailover = { sourceNodeName: "n2", targetNodeName: "n3", ageOfDataSeconds: 18 };
+  const resource = { metadata: { name: "web" }, spec: { state: "Started" }, status: { ...RUNNING, lastFailover } };
+  const startTime = "2026-01-01T00:01:22Z";
+  const shown = guestStatus(resource, guestRecordOf(resource, undefined, 0), startTime, undefined, { runsOn: [] });
+  assert.deepEqual(shown.lastFailover, { ...lastFailover, startTime });
+});
+
 it("includes the loss of an earlier failover whose target never started the guest", () => {
   const ageAfter = (earlier, notes) => {
     const lastFailover = { sourceNodeName: "n2", targetNodeName: "n1", ...earlier };
@@ -146,6 +154,7 @@ it("includes the loss of an earlier failover whose target never started the gues
   };
   const lossless = { lossless: true, ageOfDataSeconds: 0 };
   assert.equal(ageAfter({ ageOfDataSeconds: 58 }, lossless), 58);
+  assert.equal(ageAfter({ ageOfDataSeconds: 58, targetNodeName: "n4" }, lossless), 58, "it was moved in between");
   assert.equal(ageAfter({}, lossless), undefined);
   assert.equal(ageAfter({}, { ageOfDataSeconds: 52 }), 52, "the age of a copy is known without the earlier one");
 });

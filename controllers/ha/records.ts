@@ -264,10 +264,9 @@ function lastFailover(
   return before && withStart(before, record, status, wall);
 }
 
-/** Keeps the loss of an earlier failover whose target failed before it reported the guest's start. */
+/** Keeps the loss of an earlier failover after which no node has reported a start. */
 function withPendingLoss(failover: Failover, earlier: Failover | undefined): Failover {
   if (earlier === undefined || earlier.startTime !== undefined || earlier.lossless) return failover;
-  if (earlier.targetNodeName !== failover.sourceNodeName) return failover;
   const { lossless, ageOfDataSeconds: age, ...lossy } = failover;
   if (age === undefined || (lossless && earlier.ageOfDataSeconds === undefined)) return lossy;
   // The age of another node's copy already includes the earlier loss.
@@ -301,7 +300,7 @@ function corrected(failover: Failover, { node, state, command }: GuestRecord): F
   return lossless && !hasNewest ? lossy : failover;
 }
 
-/** Completes `lastFailover` with `startTime`, once the new node's agent has reported that the guest started. */
+/** Completes `lastFailover` at the first reported start on any node, because a move can overtake the target's report. */
 function withStart(
   planned: Failover,
   record: GuestRecord,
@@ -315,8 +314,7 @@ function withStart(
     status?.targetNodeName === record.node &&
     !status.command?.data;
   const failover = corrected(hasMoved ? { ...planned, targetNodeName: record.node } : planned, record);
-  const isStarting = failover.targetNodeName === record.node && record.state === "Started";
-  if (!isStarting || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
+  if (record.state !== "Started" || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
   // Compute the failover's data loss at the guest's start, because a stopped guest gets its copy chosen only then.
   const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");
   return { ...(ageMs >= 0 && { ageOfDataSeconds: Math.round(ageMs / 1000) }), ...failover, startTime: wall };
