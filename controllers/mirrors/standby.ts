@@ -6,6 +6,7 @@ import {
   type GuestMirror,
   isLeaving,
   type MirroredVolume,
+  type MirrorVolumes,
   rankOf,
 } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
@@ -124,8 +125,7 @@ export function holders(
       a.localeCompare(b),
   );
   const isFixed = isUrgent || last !== undefined || isConverting(entryOf(ranked[0] ?? ""));
-  const reports = (node: string) => entryOf(node) !== undefined;
-  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks, reports)).slice(0, copies);
+  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks, entryOf)).slice(0, copies);
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];
 }
@@ -134,12 +134,12 @@ export function holders(
  * Replaces the first node if its copy predates the mirror, or a later run that another node has received. The peer
  * cannot send to a copy with which it shares no snapshot.
  * @param disks newest first
- * @param reports whether a node reports to the GuestMirror. An etcd restore can erase the entry of a former receiver.
+ * @param entryOf a node's report in the GuestMirror. An etcd restore can erase the entry of a former receiver.
  */
 function withBaseFirst(
   nodes: readonly string[],
   disks: readonly MirroredDisk[],
-  reports: (node: string) => boolean,
+  entryOf: (node: string) => MirrorVolumes | undefined,
 ): readonly string[] {
   const usable = disks.filter(({ role, nodeName }) => role !== "Branch" && nodes.includes(nodeName));
   const ofFirst = usable.filter(({ nodeName }) => nodeName === nodes[0]);
@@ -149,10 +149,13 @@ function withBaseFirst(
   const isOutdated = ({ run = Infinity, dataTime = "" }: MirroredDisk) =>
     mirrored.some(
       ({ role, nodeName, run: other = 0, dataTime: time = "" }) =>
-        role === "Copy" && time > dataTime && (other > run || (other === run && !reports(nodeName))),
+        role === "Copy" && time > dataTime && (other > run || (other === run && !entryOf(nodeName))),
     );
   const isBase = (disk: MirroredDisk) => mirrored.includes(disk) && !isOutdated(disk);
-  const lacksBase = ofFirst.some(({ role }) => role === "Copy") && !ofFirst.some(isBase);
+  // A job's interrupted first transfer leaves an incomplete copy that has snapshots too.
+  const hasSnapshots = ({ role, nodeName }: MirroredDisk) =>
+    role === "Copy" || (role === "Incomplete" && entryOf(nodeName)?.snapshotName !== undefined);
+  const lacksBase = ofFirst.some(hasSnapshots) && !ofFirst.some(isBase);
   const base = lacksBase ? usable.find(isBase) : undefined;
   return base === undefined ? nodes : [...new Set([base.nodeName, ...nodes])];
 }
