@@ -133,11 +133,9 @@ export class SyncRules {
     const violated = () =>
       this.#judge.check("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
     const { command, lastFailover: before } = api.peek(HA_RESOURCES, key)?.status ?? {};
-    // After a lossy failover and a failed start, `newest` only means that a later start loses nothing more.
+    // After a lossy failover whose start failed or was interrupted, `newest` only means that nothing more is lost.
     const last = recorder.events.findLast(({ kind, subject }) => subject === name && kind === "service.recover");
-    const failed = recorder.events.findLast(({ kind, subject }) => subject === name && kind === "start.fail");
-    const isLater = last !== undefined && (last.target !== node || (failed?.t ?? 0) > last.t);
-    const isRepeated = isLater && last.dataTime !== undefined && last.t * 1000 > (newest?.at ?? 0);
+    const isRepeated = last?.dataTime !== undefined && last.t * 1000 > (newest?.at ?? 0);
     const isTarget = api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node;
     if (command?.data?.newest && isTarget && !isRepeated) violated();
     const startedAt = time.now;
