@@ -4,12 +4,13 @@ import { QuorateError } from "../../lib/errors.ts";
 import { applyStatus, identityOf, rfc3339, type Write } from "../../lib/kube/index.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
 import { type CrmStatus, clusterStatusWrite } from "./cluster-status.ts";
+import type { FailoverNotes } from "./failover-notes.ts";
 import { rebind } from "./guest-status.ts";
 import { lifecycleWrite } from "./lifecycle-writes.ts";
 import { uidOf } from "./migration-verdict.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { GuestObservation } from "./readiness.ts";
-import { type FailoverNotes, guestStatus, nodeStatus } from "./records.ts";
+import { guestStatus, nodeStatus } from "./records.ts";
 import type { CrmEffect, DisarmRecord, GuestRecord, NodeRecord } from "./step/index.ts";
 import { storeWentBackWrite } from "./store-went-back.ts";
 

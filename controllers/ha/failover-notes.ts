@@ -2,8 +2,16 @@
 import { isInFuture } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
-import type { FailoverNotes } from "./records.ts";
 import type { GuestRecord, Milliseconds } from "./step/index.ts";
+
+/** The times and the data loss shown in `HAResource.status.lastFailover`. No decision depends on them. */
+export interface FailoverNotes {
+  readonly reason?: string;
+  readonly cutTime?: string;
+  readonly fenceTime?: string;
+  readonly ageOfDataSeconds?: number;
+  readonly lossless?: boolean;
+}
 
 /**
  * The times and the data loss of the guest's last failover, or undefined if it has had none.

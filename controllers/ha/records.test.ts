@@ -141,6 +141,18 @@ it("completes a failover if the guest was moved before the target reported its s
   assert.deepEqual(shown.lastFailover, { ...lastFailover, startTime });
 });
 
+it("withdraws the loss of a failover if the guest returns to its own disks", () => {
+  const lastFailover = { sourceNodeName: "n2", targetNodeName: "n1", ageOfDataSeconds: 58 };
+  const resource = { metadata: { name: "web" }, spec: { state: "Started" }, status: { ...RUNNING, lastFailover } };
+  const record = { ...guestRecordOf(resource, undefined, 0), state: "RequestStop", node: "n2" };
+  const ageIfLastOn = (lastNodeName) =>
+    guestStatus(resource, record, "2026-01-01T00:01:22Z", undefined, {
+      guest: { status: { lastNodeName } },
+      runsOn: [],
+    }).lastFailover.ageOfDataSeconds;
+  assert.deepEqual(["n2", "n1"].map(ageIfLastOn), [undefined, 58]);
+});
+
 it("includes the loss of an earlier failover whose target never started the guest", () => {
   const ageAfter = (earlier, notes) => {
     const lastFailover = { sourceNodeName: "n2", targetNodeName: "n1", ...earlier };

@@ -2,7 +2,6 @@ import {
   type AnyResource,
   type ClusterNode,
   type ClusterNodeStatus,
-  type Failover,
   type FenceRecord,
   findCondition,
   type Guest,
@@ -12,6 +11,8 @@ import {
   isDecided,
 } from "../../crds/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
+import type { FailoverNotes } from "./failover-notes.ts";
+import { lastFailover } from "./last-failover.ts";
 import { type GuestObservation, readiness } from "./readiness.ts";
 import {
   answerOf,
@@ -122,15 +123,6 @@ export function nodeStatus(
   };
 }
 
-/** The times and the data loss shown in `HAResource.status.lastFailover`. No decision depends on them. */
-export interface FailoverNotes {
-  readonly reason?: string;
-  readonly cutTime?: string;
-  readonly fenceTime?: string;
-  readonly ageOfDataSeconds?: number;
-  readonly lossless?: boolean;
-}
-
 /** Serializes a guest's state, node and command, for either HAResource.status or Guest.status.lifecycle. */
 export function recordStatus(record: GuestRecord, before: HAResourceStatus | undefined, wall: string): GuestLifecycle {
   const moved = before?.state !== record.state || before.nodeName !== record.node;
@@ -163,7 +155,7 @@ export function guestStatus(
 ): HAResourceStatus {
   const before = resource.status;
   const message = describe(resource, record);
-  const failover = lastFailover(before?.lastFailover, record, notes, wall, before);
+  const failover = lastFailover(before, record, notes, wall, observed.guest?.status?.lastNodeName);
   const error = record.state === "Error";
   const { returnBackoff } = record;
   const fresh = observed.fresh?.(resource, record);
@@ -248,76 +240,6 @@ function givenUp(
       message: `"${name}" belongs to ${node}, but ran on another node, which its events name. That process has ended. Check which node has the data that you need. To continue on ${node}: ${out}`,
     };
   return { reason, message: `${what}${last}, and is left alone. Repair the cause. Then: ${out}` };
-}
-
-function lastFailover(
-  before: Failover | undefined,
-  record: GuestRecord,
-  notes: FailoverNotes | undefined,
-  wall: string,
-  status: HAResourceStatus | undefined,
-): Failover | undefined {
-  const source = record.failover?.from;
-  const hasLeftSource = source !== undefined && record.state !== "Fence" && record.node !== source;
-  if (hasLeftSource && !(before?.sourceNodeName === source && isRecorded(before, record, notes, status)))
-    return withPendingLoss({ sourceNodeName: source, targetNodeName: record.node, ...notes }, before);
-  return before && withStart(before, record, status, wall);
-}
-
-/** Keeps the loss of an earlier failover after which no node has reported a start. */
-function withPendingLoss(failover: Failover, earlier: Failover | undefined): Failover {
-  if (earlier === undefined || earlier.startTime !== undefined || earlier.lossless) return failover;
-  const { lossless, ageOfDataSeconds: age, ...lossy } = failover;
-  if (age === undefined || (lossless && earlier.ageOfDataSeconds === undefined)) return lossy;
-  // The age of another node's copy already includes the earlier loss.
-  return { ...lossy, ageOfDataSeconds: Math.max(age, earlier.ageOfDataSeconds ?? 0) };
-}
-
-/** Whether the stored `lastFailover` describes the guest's current failover, not an earlier one from the same node. */
-function isRecorded(
-  failover: Failover,
-  record: GuestRecord,
-  notes: FailoverNotes | undefined,
-  { state, nodeName }: HAResourceStatus = {},
-): boolean {
-  const isJustRecovered = state === "Recovery" && record.state !== "Recovery";
-  const isSameFence =
-    failover.fenceTime === notes?.fenceTime &&
-    (notes?.fenceTime !== undefined || (nodeName === record.node && !isJustRecovered));
-  // Do not record a failover twice: it is already recorded if the HAResource shows the guest on a new node. Comparing
-  // `fenceTime` is not enough, because its conversion from the monotonic clock varies.
-  const showsNewNode = nodeName !== failover.sourceNodeName && state !== "Fence" && state !== "Recovery";
-  return isSameFence || showsNewNode;
-}
-
-/** Corrects the target node and the data loss in `lastFailover`, if the guest did not start as first planned. */
-function corrected(failover: Failover, { node, state, command }: GuestRecord): Failover {
-  const { lossless, ageOfDataSeconds: _, ...lossy } = failover;
-  const isAtTarget = failover.targetNodeName === node && state !== "Recovery";
-  const startsFromOtherCopy = !isAtTarget && state === "Started" && command.data?.dataTime !== undefined;
-  if (startsFromOtherCopy) return { ...lossy, targetNodeName: node };
-  const hasNewest = isAtTarget && (state !== "Started" || command.data?.newest === true);
-  return lossless && !hasNewest ? lossy : failover;
-}
-
-/** Completes `lastFailover` at the first reported start on any node, because a move can overtake the target's report. */
-function withStart(
-  planned: Failover,
-  record: GuestRecord,
-  status: HAResourceStatus | undefined,
-  wall: string,
-): Failover {
-  if (planned.startTime !== undefined) return planned;
-  // A move after a failed start takes the same data along.
-  const hasMoved =
-    record.triedNodes.at(-1) === planned.targetNodeName &&
-    status?.targetNodeName === record.node &&
-    !status.command?.data;
-  const failover = corrected(hasMoved ? { ...planned, targetNodeName: record.node } : planned, record);
-  if (record.state !== "Started" || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
-  // Compute the failover's data loss at the guest's start, because a stopped guest gets its copy chosen only then.
-  const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");
-  return { ...(ageMs >= 0 && { ageOfDataSeconds: Math.round(ageMs / 1000) }), ...failover, startTime: wall };
 }
 
 function describe(resource: HAResource, record: GuestRecord): string {
