@@ -152,9 +152,9 @@ function withBaseFirst(
         role === "Copy" && time > dataTime && (other > run || (other === run && !entryOf(nodeName))),
     );
   const isBase = (disk: MirroredDisk) => mirrored.includes(disk) && !isOutdated(disk);
-  // A job's interrupted first transfer leaves an incomplete copy that has snapshots too.
+  // A job's interrupted first transfer leaves snapshots too. Exclude the mirror's own, for which inventories lag.
   const hasSnapshots = ({ role, nodeName }: MirroredDisk) =>
-    role === "Copy" || (role === "Incomplete" && entryOf(nodeName)?.snapshotName !== undefined);
+    role === "Copy" || (role === "Incomplete" && entryOf(nodeName)?.snapshotName?.includes("-mirror-") === false);
   const lacksBase = ofFirst.some(hasSnapshots) && !ofFirst.some(isBase);
   const base = lacksBase ? usable.find(isBase) : undefined;
   return base === undefined ? nodes : [...new Set([base.nodeName, ...nodes])];
