@@ -271,10 +271,9 @@ function whyNotTakenOver(site: Site, guest: Guest | undefined): string | undefin
 function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefined {
   if (guest?.status?.state !== "Running" && guest?.status?.state !== "Stopping") return undefined;
   const resource = site.resources.get(guest.metadata.name);
-  if (resource === undefined)
-    return hasFailedStop(site, guest) ? "its last stop at the primary failed; stop it there first" : undefined;
-  if (isDisarmed(site)) return "HA is disarmed at its primary; run kubectl quorate arm there";
-  return isUntouched(resource) ? UNTOUCHED : undefined;
+  if (resource && isDisarmed(site)) return "HA is disarmed at its primary; run kubectl quorate arm there";
+  if (resource && isUntouched(resource)) return UNTOUCHED;
+  return hasFailedStop(site, guest) ? "its last stop at the primary failed; stop it there first" : undefined;
 }
 
 /**
