@@ -359,6 +359,19 @@ describe("the keeper of a node", () => {
     assert.equal(await host.readFile(AUTHKEY_PATH), undefined);
   });
 
+  it("that did not answer is not asked to arm until it has reported its status again", async () => {
+    await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
+    const keeper = supervisor();
+    await close();
+    await keeper.keep();
+    await listen();
+    await assert.rejects(keeper.arm(), { reason: "KeeperUnreachable" });
+    assert.deepEqual(asked, []);
+    await keeper.keep();
+    await keeper.arm();
+    assert.equal(armed, true);
+  });
+
   it("is asked to close the watchdog regardless of its last status", async () => {
     const { made } = await leaving([]);
     armed = true;

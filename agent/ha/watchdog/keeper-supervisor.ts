@@ -50,6 +50,8 @@ export class KeeperSupervisor {
   #armingProblem: string | undefined;
   /** Since when the keeper has not answered. Its next status clears this. */
   #unreachableSince: number | undefined;
+  /** Why the last request for the keeper's status failed. */
+  #statusError: QuorateError | undefined;
   #noDevice: { at: number; error: QuorateError } | undefined;
   #installing: Promise<unknown> = Promise.resolve();
   #isInstalling = false;
@@ -298,6 +300,8 @@ export class KeeperSupervisor {
       return;
     }
     await this.#ensureDevice();
+    // Waiting for a hung keeper would delay the LRM's Lease renewals, which the CRM needs to fence other hosts.
+    if (this.#statusError?.reason === "KeeperUnreachable") throw this.#statusError;
     // Arming queues behind the keeper's installation, which can wait a minute for a dead keeper. Probe the keeper, to
     // fail at once rather than block the LRM that long.
     if (this.#isInstalling) await this.#client.status();
@@ -409,7 +413,9 @@ export class KeeperSupervisor {
   async #refreshStatus(): Promise<void> {
     const before = `${this.#status?.armed} ${this.#status?.expiring}`;
     const orders = this.#orders;
-    const status = await this.#client.status().catch(() => undefined);
+    const reply = await this.#client.status().catch(classify);
+    const status = reply instanceof QuorateError ? undefined : reply;
+    this.#statusError = reply instanceof QuorateError ? reply : undefined;
     if (status !== undefined) this.#unreachableSince = undefined;
     else if (this.#program !== undefined) this.#unreachableSince ??= this.#options.clock.elapsedMs();
     if (this.#orders === orders) this.#status = status;
