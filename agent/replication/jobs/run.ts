@@ -207,7 +207,7 @@ class Run {
 
   async #stamp(disks: readonly VolumeState[], observedMs?: number, idle?: Stamp): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
-    const mayBeStale = await this.#parts.isNewBoot?.();
+    const mayBeStale = await this.#parts.mayBeStale?.();
     const after = mayBeStale ? await this.#idleStamp() : idle;
     const wallMs = observedMs ?? this.#clock.wallMs();
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, mayBeStale, wallMs, after }), this.#request];
@@ -220,7 +220,8 @@ class Run {
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);
     const { sourceDataTime: _, ...lineage } = stamp;
-    if (epoch <= mirror.epoch) return { ...lineage, ...mirror, volumes: disks.length, dataTime: rfc3339(wallMs) };
+    const dataTime = mayBeStale ? stamp.dataTime : rfc3339(wallMs);
+    if (epoch <= mirror.epoch) return { ...lineage, ...mirror, volumes: disks.length, dataTime };
     throw new QuorateError(
       "StaleEpoch",
       `job ${job}: the disks here are of epoch ${epoch}, but their GuestMirror is of epoch ${mirror.epoch}. Is it from a backup?`,
