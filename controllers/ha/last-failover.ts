@@ -1,4 +1,4 @@
-/** Keeps `HAResource.status.lastFailover` true to the start that follows a failover. Informational only. Pure. */
+/** Updates `HAResource.status.lastFailover` until the guest has started after a failover. Informational only. Pure. */
 import type { Failover, HAResourceStatus } from "../../crds/index.ts";
 import type { FailoverNotes } from "./failover-notes.ts";
 import { answerOf, type GuestRecord } from "./step/index.ts";
@@ -17,10 +17,19 @@ export function lastFailover(
   if (hasLeftSource && !(before?.sourceNodeName === source && isRecorded(before, record, notes, status)))
     return withPendingLoss({ sourceNodeName: source, targetNodeName: record.node, ...notes }, before);
   if (before === undefined || before.startTime !== undefined) return before;
-  // A guest that returns to its source before another node has taken over its disks loses nothing.
-  const isReturned = record.node === before.sourceNodeName && lastNode === record.node && status?.nodeName !== lastNode;
   const { ageOfDataSeconds: _, ...withoutLoss } = before;
-  return withStart(isReturned && status?.targetNodeName === undefined ? withoutLoss : before, record, status, wall);
+  const isUndone = record.node === before.sourceNodeName && returnsToLastRun(record, status, lastNode);
+  return withStart(isUndone ? withoutLoss : before, record, status, wall);
+}
+
+/**
+ * Whether the guest is being rebound, without a move, to the disks on which it last ran. That node must have reported
+ * the run, or the failover's loss may include that of an earlier one.
+ */
+function returnsToLastRun({ node }: GuestRecord, status: HAResourceStatus | undefined, lastNode: string | undefined) {
+  const { nodeName, targetNodeName, result } = status ?? {};
+  const hasRun = lastNode === node && result?.nodeName === node && result.outcome === "Ok";
+  return hasRun && nodeName !== node && targetNodeName === undefined;
 }
 
 /** Keeps the loss of an earlier failover after which no node has reported a start. */

@@ -143,7 +143,8 @@ it("completes a failover if the guest was moved before the target reported its s
 
 it("withdraws the loss of a failover if the guest returns to its own disks", () => {
   const lastFailover = { sourceNodeName: "n2", targetNodeName: "n1", ageOfDataSeconds: 58 };
-  const resource = { metadata: { name: "web" }, spec: { state: "Started" }, status: { ...RUNNING, lastFailover } };
+  const status = { ...RUNNING, result: { ...RUNNING.result, nodeName: "n2" }, lastFailover };
+  const resource = { metadata: { name: "web" }, spec: { state: "Started" }, status };
   const record = { ...guestRecordOf(resource, undefined, 0), state: "RequestStop", node: "n2" };
   const ageIfLastOn = (lastNodeName) =>
     guestStatus(resource, record, "2026-01-01T00:01:22Z", undefined, {
@@ -151,6 +152,8 @@ it("withdraws the loss of a failover if the guest returns to its own disks", () 
       runsOn: [],
     }).lastFailover.ageOfDataSeconds;
   assert.deepEqual(["n2", "n1"].map(ageIfLastOn), [undefined, 58]);
+  status.result.nodeName = "n3";
+  assert.equal(ageIfLastOn("n2"), 58, "n2 never reported the start after an earlier failover");
 });
 
 it("includes the loss of an earlier failover whose target never started the guest", () => {
