@@ -106,7 +106,8 @@ export function hasFailedStop({ resources, alive, wallMs }: Site, guest: Guest |
   if (resource === undefined) return guest.status.commandResult?.message?.startsWith("StopFailed") === true;
   // In the state Stopped, the agent repeats the stop and reports no result.
   const { state, nodeName = "", lastTransitionTime = "" } = resource.status ?? {};
-  const dueMs = Date.parse(lastTransitionTime) + stopTimeoutOf(guest, resource) * 1000 + KILL_MS;
+  const sinceMs = Math.max(Date.parse(lastTransitionTime), Date.parse(guest.status.startTime ?? "") || 0);
+  const dueMs = sinceMs + stopTimeoutOf(guest, resource) * 1000 + KILL_MS;
   return state === "Stopped" && alive.includes(nodeName) && wallMs > dueMs;
 }
 

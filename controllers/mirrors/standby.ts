@@ -152,7 +152,8 @@ function withBaseFirst(
         role === "Copy" && time > dataTime && (other > run || (other === run && !entryOf(nodeName))),
     );
   const isBase = (disk: MirroredDisk) => mirrored.includes(disk) && !isOutdated(disk);
-  // A job's interrupted first transfer leaves snapshots too. Exclude the mirror's own, for which inventories lag.
+  // A job's interrupted first transfer leaves snapshots too. Ignore the mirror's own snapshots, because the inventory
+  // may still show Incomplete after their transfer has finished.
   const hasSnapshots = ({ role, nodeName }: MirroredDisk) =>
     role === "Copy" || (role === "Incomplete" && entryOf(nodeName)?.snapshotName?.includes("-mirror-") === false);
   const lacksBase = ofFirst.some(hasSnapshots) && !ofFirst.some(isBase);
