@@ -220,7 +220,11 @@ class Run {
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);
     const { sourceDataTime: _, ...lineage } = stamp;
-    const dataTime = mayBeStale ? stamp.dataTime : rfc3339(wallMs);
+    // Disks that the guest has not run on keep their stamp, so earlier mirror runs may have confirmed a later time.
+    const earlier = [stamp, after, ...disks.flatMap(({ versions }) => versions.map((each) => each.stamp))];
+    const times = earlier.flatMap((each) => (each?.run === stamp.run ? Date.parse(each.dataTime) : []));
+    const dataTime = rfc3339(mayBeStale ? Math.max(...times) : wallMs);
+    if (mayBeStale) this.#staleAt = Date.parse(dataTime) / 1000;
     if (epoch <= mirror.epoch) return { ...lineage, ...mirror, volumes: disks.length, dataTime };
     throw new QuorateError(
       "StaleEpoch",
