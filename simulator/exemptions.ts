@@ -98,7 +98,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "isolated-running": {
     rules: /^late-fence/,
-    because: "the isolated host renews its Lease, and keeps its guests by policy or because it has their only data",
+    because:
+      "the isolated host renews its Lease, and keeps its guests by policy, with their only data, or after a failed reset",
     see: "concepts/fencing.md#isolated-hosts",
     applies: ({ details }) => details.keepsGuests === true,
   },

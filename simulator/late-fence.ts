@@ -285,10 +285,15 @@ export class LateFence {
       findCondition(cluster, "QuorumOverridden")?.status === "True" ||
       status?.config?.overrideRisk?.nodeNames?.includes(host.name) === true;
     const isDisarmed = spec?.ha.disarm !== undefined || findCondition(cluster, ARMED)?.reason?.startsWith("Disarm");
+    const node = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name });
+    // Such a host cannot disarm its watchdog, so it could stop its guests but never release its Lease.
+    const hasFailedReset =
+      host.device.brokeInThisBoot && findCondition(node, "WatchdogArmed")?.reason === "WatchdogDidNotFire";
+    const keepsRunning = spec?.ha.isolation === "RunOn" || hasFailedReset || this.#hasOnlyData(host.name);
     return {
       isSuspended: isOverridden || isDisarmed || status?.timings?.recoveryBound === undefined,
-      needsDevice: api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name })?.spec.fencing.mode === "Hardware",
-      keepsGuests: this.#speaks(host) && (spec?.ha.isolation === "RunOn" || this.#hasOnlyData(host.name)),
+      needsDevice: node?.spec.fencing.mode === "Hardware",
+      keepsGuests: this.#speaks(host) && keepsRunning,
     };
   }
 
