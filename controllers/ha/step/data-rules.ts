@@ -57,3 +57,9 @@ export function returnToData({ id, record }: Case, world: World): Change | undef
   const events = [haEvent("guest.data.returned", id, { node })];
   return { events, to: "RequestStop", bind: node, record: { node, failover: undefined } };
 }
+
+/** Undoes `returnToData` if a leader stored only the binding. A start would otherwise put the guest into Error. */
+export function undoPartialReturn({ id, record, view }: Case, world: World): Change | undefined {
+  const isPartial = view.owner !== record.node && view.data !== undefined && hasNewest(id, view.owner, world);
+  return isPartial && view.runsOn === undefined ? { bind: record.node, continues: true } : undefined;
+}

@@ -6,7 +6,7 @@ import { named } from "../../../lib/named.ts";
 import { isDone, onAnswer } from "./answers.ts";
 import { type Change, type GuestChange, recordAfter, WAIT } from "./change.ts";
 import { dataOn, hasNewest } from "./data.ts";
-import { avoidOutdatedData, leaveFailedStorage, placeAgain, returnToData } from "./data-rules.ts";
+import { avoidOutdatedData, leaveFailedStorage, placeAgain, returnToData, undoPartialReturn } from "./data-rules.ts";
 import { haEvent } from "./events.ts";
 import { endReturnBackoff } from "./failed-nodes.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
@@ -69,6 +69,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   RequestStop: [fenceWithNode, waitForNode, onAnswer(stopEnded), freezeForRestart, giveUpBoundElsewhere],
   Stopped: [
     fenceWhatShallStop,
+    undoPartialReturn,
     whileOnline(freezeForRestart),
     whileOnline(applyRequest),
     startAgain,
