@@ -24,7 +24,7 @@ export function lastFailover(
 
 /**
  * Whether the guest is being rebound, without a move, to the disks on which it last ran. That node must have reported
- * the run, or the failover's loss may include that of an earlier one.
+ * the run. Otherwise, the failover's loss may include that of an earlier one.
  */
 function returnsToLastRun({ node }: GuestRecord, status: HAResourceStatus | undefined, lastNode: string | undefined) {
   const { nodeName, targetNodeName, result } = status ?? {};

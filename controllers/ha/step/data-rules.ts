@@ -61,5 +61,7 @@ export function returnToData({ id, record }: Case, world: World): Change | undef
 /** Undoes `returnToData` if a leader stored only the binding. A start would otherwise put the guest into Error. */
 export function undoPartialReturn({ id, record, view }: Case, world: World): Change | undefined {
   const isPartial = view.owner !== record.node && view.data !== undefined && hasNewest(id, view.owner, world);
-  return isPartial && view.runsOn === undefined ? { bind: record.node, continues: true } : undefined;
+  // A recreated Guest may have been bound by hand, and its data are unknown until its first report.
+  if (!isPartial || view.isUnreported || view.running || view.runsOn !== undefined) return undefined;
+  return { bind: record.node, continues: true };
 }
