@@ -289,7 +289,9 @@ export class LateFence {
     // Such a host cannot disarm its watchdog, so it could stop its guests but never release its Lease.
     const hasFailedReset =
       host.device.brokeInThisBoot && findCondition(node, "WatchdogArmed")?.reason === "WatchdogDidNotFire";
-    const keepsRunning = spec?.ha.isolation === "RunOn" || hasFailedReset || this.#hasOnlyData(host.name);
+    const { isolation } = spec?.ha ?? {};
+    const keepsRunning =
+      isolation === "RunOn" || (hasFailedReset && isolation !== "Reset") || this.#hasOnlyData(host.name);
     return {
       isSuspended: isOverridden || isDisarmed || status?.timings?.recoveryBound === undefined,
       needsDevice: node?.spec.fencing.mode === "Hardware",
