@@ -76,6 +76,8 @@ export class NodeReplication {
   readonly #reverseReplication: ReverseReplication;
   /** By guest name: until when (monotonic time) replication avoids pausing a guest that has just migrated here. */
   readonly #sparedUntil = new RecentMap<string, number>();
+  /** By guest name: when (monotonic time) it was last seen running here. */
+  readonly #ranAt = new RecentMap<string, number>();
   /** By node: its last known endpoint. An etcd restore can erase that of an agent that still listens. */
   readonly #endpoints = new RecentMap<string, { readonly address?: string; readonly port?: number } | undefined>();
   readonly #receiver: ReplicationReceiver;
@@ -130,6 +132,9 @@ export class NodeReplication {
 
   /** Starts the jobs that are due. */
   tick(signal: AbortSignal): void {
+    const { guests, clock } = this.#options;
+    for (const name of guests.listed().keys())
+      if (guests.running(name) === true) this.#ranAt.set(name, clock.elapsedMs());
     // Do not replicate from objects that an etcd restore reverted: they may name a node with old data as the source.
     if (this.#options.caches.isAdopted()) this.#jobs.tick(signal);
   }
@@ -151,8 +156,13 @@ export class NodeReplication {
 
   /** Whether a stopped guest may have run on another host or at its peer site, so that its disks are not current. */
   async mayBeStale(guest: Guest): Promise<boolean> {
-    if (this.#options.guests.running(guest.metadata.name) === true) return false;
-    return (await this.isNewBoot()) || (await this.#receiver.mirrored?.mayRunAtPeer(guest)) === true;
+    const { guests, clock } = this.#options;
+    const { name } = guest.metadata;
+    if (guests.running(name) === true) return false;
+    if (await this.isNewBoot()) return true;
+    // The snapshot after a stop has new writes, so it needs a later time than the previous one.
+    const hasJustRun = clock.elapsedMs() - (this.#ranAt.get(name) ?? -Infinity) < LAST_WITHIN_MS;
+    return !hasJustRun && (await this.#receiver.mirrored?.mayRunAtPeer(guest)) === true;
   }
 
   /** Runs the guest's job to `target` ahead of its schedule, if it has one. */

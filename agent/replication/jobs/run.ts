@@ -220,7 +220,7 @@ class Run {
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);
     const { sourceDataTime: _, ...lineage } = stamp;
-    // Disks that the guest has not run on keep their stamp, so earlier mirror runs may have confirmed a later time.
+    // Never report an earlier time than a previous mirror run has confirmed for these disks.
     const earlier = [stamp, after, ...disks.flatMap(({ versions }) => versions.map((each) => each.stamp))];
     const times = earlier.flatMap((each) => (each?.run === stamp.run ? Date.parse(each.dataTime) : []));
     const dataTime = rfc3339(mayBeStale ? Math.max(...times) : wallMs);

@@ -183,11 +183,9 @@ export class NodeMirrors {
     throw new StartRefused("StaleEpoch", message);
   }
 
-  async #mayRunAtPeer({ metadata, status }: Guest): Promise<boolean> {
-    const { caches, clock, host } = this.#parts;
-    // An unplanned promotion requires this host to be off, so it cannot have followed a start during this boot.
-    const hasRun = Date.parse(status?.startTime ?? "") > clock.wallMs() - clock.elapsedMs();
-    if (hasRun || metadata.annotations?.[MIRROR_ANNOTATION] === undefined) return false;
+  async #mayRunAtPeer({ metadata }: Guest): Promise<boolean> {
+    if (metadata.annotations?.[MIRROR_ANNOTATION] === undefined) return false;
+    const { caches, host } = this.#parts;
     const mirror = this.#parts.mirror(metadata.name);
     return mirror === undefined || !isCleared(mirror, caches.cluster(), [await host.bootId()]);
   }
