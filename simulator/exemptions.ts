@@ -399,9 +399,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "move-erased": {
     rules: /^data\.copy-unusable/,
-    because: "this restore of etcd set the guest back to a volume's former storage",
+    because: "a restore of etcd set the guest back to a volume's former storage, and has not settled",
     see: "internals/fencing-protocol.md#the-ledger",
-    applies: ({ details, world, health }) => details.hasOtherStorage === true && health.restoredAt === world.time.now,
+    applies: ({ details, world, health }) =>
+      details.hasOtherStorage === true && (health.restoredAt === world.time.now || health.isRestoreUnsettled),
   },
   "volume-returned": {
     rules: /^data\.unused/,
