@@ -233,7 +233,7 @@ export class DataRules implements DiskObserver {
       .filter(({ spec }) => spec.guestName === guest.name && targetNodeName === undefined)
       .map(({ status }) => status?.targetNodeName ?? node)
       .filter((target) => target !== node && hasBase(target));
-    this.#ends.set(guest, { node, content: guest.newest, at: time.now, targets });
+    this.#ends.set(guest, { node, content: guest.newest, stoppedAt: time.now, at: time.now, targets });
   }
 
   written({ type, before, after }: StoreWrite): void {
@@ -424,10 +424,11 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });
   }
 
-  #requireSent(guest: Writer, { node, content, at, targets }: End): void {
+  #requireSent(guest: Writer, { node, content, stoppedAt, at, targets }: End): void {
     this.#ends.delete(guest);
     const { api, disks, time } = this.#world;
-    const withinMs = time.now - at + RETRY_MS;
+    // While a restore is unsettled, only the attempt at the stop itself can have sent the writes.
+    const withinMs = time.now - (this.health.reportsRestore(node) ? stoppedAt : at) + RETRY_MS;
     const jobs = api.all(REPLICATION_JOBS).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
     // Require a stopped guest's last writes to be replicated only while this site is still its primary.
     if (!this.#world.isPrimary(guest.name)) return;
