@@ -402,7 +402,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "a restore of etcd set the guest back to a volume's former storage, and has not settled",
     see: "internals/fencing-protocol.md#the-ledger",
     applies: ({ details, world, health }) =>
-      details.hasOtherStorage === true && (health.restoredAt === world.time.now || health.isRestoreUnsettled),
+      details.hasOtherStorage === true && (health.restoredAt === world.time.now || details.isAsRestored === true),
   },
   "volume-returned": {
     rules: /^data\.unused/,

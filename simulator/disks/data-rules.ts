@@ -70,6 +70,8 @@ interface Holder {
 
 /** An orderly stop of a guest, and the nodes to which its last writes must be replicated. */
 interface End extends Holder {
+  readonly stoppedAt: number;
+  /** When the deadline began: at the stop, unless an etcd restore or a missing adoption has postponed it. */
   readonly at: number;
   readonly targets: readonly string[];
 }
@@ -337,7 +339,7 @@ export class DataRules implements DiskObserver {
   }
 
   #requireCopies(): void {
-    for (const { guest, ...lost } of this.#copies?.lost(this.health.isRestoreUnsettled) ?? [])
+    for (const { guest, ...lost } of this.#copies?.lost(this.health.isRestoreUnsettled, this.restoredGuests) ?? [])
       this.#judge.check("data.copy-unusable", guest, lost);
   }
 
@@ -445,7 +447,7 @@ export class DataRules implements DiskObserver {
         has: numberOf(has),
         newest: numberOf(content),
         withinMs,
-        stoppedMsAgo: time.now - at,
+        stoppedMsAgo: time.now - stoppedAt,
       };
       // The copy must hold the guest's data as of its stop, or the snapshot or backup that was restored since then.
       this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);

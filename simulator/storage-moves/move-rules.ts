@@ -5,6 +5,7 @@ import {
   GUESTS,
   type Guest,
   pausesWithoutTarget,
+  placedVolumes,
   REPLICATION_JOBS,
   VOLUMES_MOVED,
   volumeMoves,
@@ -35,6 +36,8 @@ interface Lost {
   readonly guest: string;
   readonly node: string;
   readonly hasOtherStorage: boolean;
+  /** Whether the volumes are on the storages that an unsettled etcd restore gave them. */
+  readonly isAsRestored: boolean;
   readonly lacksOnlyBlank: boolean;
 }
 
@@ -49,7 +52,7 @@ export class UsableCopies {
   }
 
   /** A copy that is lost during a restore of etcd is checked again once the restore has settled. */
-  lost(isRestoreUnsettled: boolean): Lost[] {
+  lost(isRestoreUnsettled: boolean, restored: readonly Guest[]): Lost[] {
     const { api, disks } = this.#world;
     const before = this.#usable;
     this.#usable = new Map();
@@ -82,7 +85,10 @@ export class UsableCopies {
       const written = writer.volumes.filter(({ volume }) => !known.blank.includes(volume));
       const lacksOnlyBlank = disks.at(node).startable(written) !== undefined;
       if (lacksOnlyBlank && !isRestoreUnsettled) this.#usable.set(key, known);
-      return { guest, node, hasOtherStorage: known.storages !== storages, lacksOnlyBlank };
+      const earlier = restored.filter(({ metadata }) => metadata.name === guest).flatMap(placedVolumes);
+      const restoredOf = ({ volume }: { volume: string }) => earlier.find(({ name }) => name === volume)?.storageName;
+      const isAsRestored = isRestoreUnsettled && writer.volumes.map(restoredOf).join() === storages;
+      return { guest, node, hasOtherStorage: known.storages !== storages, isAsRestored, lacksOnlyBlank };
     });
   }
 }

@@ -160,7 +160,8 @@ export class NodeReplication {
     const { name } = guest.metadata;
     if (guests.running(name) === true) return false;
     if (await this.isNewBoot()) return true;
-    // The snapshot after a stop has new writes, so it needs a later time than the previous one.
+    // The snapshot after a stop has new writes, so it needs a later time than the previous one. The peer can have
+    // run the guest for at most the time limit of that final sync.
     const hasJustRun = clock.elapsedMs() - (this.#ranAt.get(name) ?? -Infinity) < LAST_WITHIN_MS;
     return !hasJustRun && (await this.#receiver.mirrored?.mayRunAtPeer(guest)) === true;
   }
