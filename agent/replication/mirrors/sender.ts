@@ -75,8 +75,8 @@ export class Sender {
   readonly #options: SenderOptions;
   readonly #tasks: TaskRunner;
   readonly #done = new Map<string, CompletedRun>();
-  /** By guest: the result of `runKeyOf` when its mirror run began. The run is cancelled if that result changes. */
-  readonly #runKeys = new RecentMap<string, string>();
+  /** By guest: the GuestMirror when its mirror run began. */
+  readonly #begunWith = new RecentMap<string, GuestMirror>();
   /**
    * The guests that need an unscheduled mirror run because they were stopped or restored, each with the time of the
    * request (monotonic ms). Only a run that began at or after that time satisfies the request.
@@ -96,10 +96,10 @@ export class Sender {
       const guest = this.#parts.guestOf(mirror);
       return guest !== undefined && this.#isSource(mirror, guest) ? { mirror, guest, name: mirror.metadata.name } : [];
     });
-    const runKeys = new Map(ours.map(({ name, mirror }) => [name, runKeyOf(mirror)]));
-    void this.#tasks.cancelAll((name) => runKeys.get(name) !== this.#runKeys.get(name));
-    for (const name of this.#done.keys()) if (!runKeys.has(name)) this.#done.delete(name);
-    for (const name of this.#last.keys()) if (!runKeys.has(name)) this.#last.delete(name);
+    const current = new Map(ours.map(({ name, mirror }) => [name, mirror]));
+    void this.#tasks.cancelAll((name) => isObsolete(this.#begunWith.get(name), current.get(name)));
+    for (const name of this.#done.keys()) if (!current.has(name)) this.#done.delete(name);
+    for (const name of this.#last.keys()) if (!current.has(name)) this.#last.delete(name);
     const since = ({ mirror }: (typeof ours)[number]) => Date.parse(mirror.status?.sent?.dataTime ?? "") || Infinity;
     for (const { mirror, guest, name } of ours.sort((a, b) => since(a) - since(b) || 0)) {
       const why = this.#why(mirror);
@@ -128,7 +128,7 @@ export class Sender {
       const lock = locks.tryAcquire(name, { operation: "Mirror" });
       if (lock === undefined) continue;
       const slot = slots.tryTake(kind);
-      this.#runKeys.set(name, runKeyOf(mirror));
+      this.#begunWith.set(name, mirror);
       this.#tasks.start(name, fingerprint, (signal, failures) =>
         this.#run(mirror, guest, why, { signal: AbortSignal.any([signal, lock.signal]), failures })
           .finally(lock.release)
@@ -322,7 +322,17 @@ function isSettingUp({ status }: GuestMirror, reason: string): boolean {
   return reason === "TargetNotReady" || (reason === "NetworkUnreachable" && status?.sent === undefined);
 }
 
-/** Serializes the GuestMirror fields that a mirror run depends on. If they change, the run is cancelled. */
+/**
+ * Whether a run must be cancelled. That includes a run with a volume that has since been removed: the standby may have
+ * no definition that lists the volume, and would promote the run without it.
+ */
+function isObsolete(begun: GuestMirror | undefined, current: GuestMirror | undefined): boolean {
+  if (begun === undefined || current === undefined || runKeyOf(begun) !== runKeyOf(current)) return true;
+  const remaining = current.status?.volumes?.map(({ name }) => name) ?? [];
+  return begun.status?.volumes?.some(({ name }) => !remaining.includes(name)) === true;
+}
+
+/** Serializes the GuestMirror fields that a mirror run depends on. */
 function runKeyOf({ metadata, status }: GuestMirror): string {
   return JSON.stringify([
     metadata.uid,
