@@ -397,9 +397,9 @@ function snapshotParts(
   const { host, storages } = context;
   const sets = new ConsistentSets(context, {
     storage: (name) => storages.of(name),
-    mayBeStale: (uid) => {
+    isNewBoot: (uid) => {
       const guest = context.caches.guests().find(({ metadata }) => metadata.uid === uid);
-      return guest ? replication.mayBeStale(guest) : replication.isNewBoot();
+      return (guest ? replication.source(guest) : replication).isNewBoot();
     },
     snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
   });

@@ -76,8 +76,6 @@ export class NodeReplication {
   readonly #reverseReplication: ReverseReplication;
   /** By guest name: until when (monotonic time) replication avoids pausing a guest that has just migrated here. */
   readonly #sparedUntil = new RecentMap<string, number>();
-  /** By guest name: when (monotonic time) it was last seen running here. */
-  readonly #ranAt = new RecentMap<string, number>();
   /** By node: its last known endpoint. An etcd restore can erase that of an agent that still listens. */
   readonly #endpoints = new RecentMap<string, { readonly address?: string; readonly port?: number } | undefined>();
   readonly #receiver: ReplicationReceiver;
@@ -132,9 +130,6 @@ export class NodeReplication {
 
   /** Starts the jobs that are due. */
   tick(signal: AbortSignal): void {
-    const { guests, clock } = this.#options;
-    for (const name of guests.listed().keys())
-      if (guests.running(name) === true) this.#ranAt.set(name, clock.elapsedMs());
     // Do not replicate from objects that an etcd restore reverted: they may name a node with old data as the source.
     if (this.#options.caches.isAdopted()) this.#jobs.tick(signal);
   }
@@ -152,18 +147,6 @@ export class NodeReplication {
   /** Whether this boot has never ruled out an etcd restore. Unlike `mayBeOutdated`, false after an agent restart. */
   async isNewBoot(): Promise<boolean> {
     return this.#options.ledger.isNewBoot(await this.#options.host.bootId());
-  }
-
-  /** Whether a stopped guest may have run on another host or at its peer site, so that its disks are not current. */
-  async mayBeStale(guest: Guest): Promise<boolean> {
-    const { guests, clock } = this.#options;
-    const { name } = guest.metadata;
-    if (guests.running(name) === true) return false;
-    if (await this.isNewBoot()) return true;
-    // The snapshot after a stop has new writes, so it needs a later time than the previous one. The peer can have
-    // run the guest for at most the time limit of that final sync.
-    const hasJustRun = clock.elapsedMs() - (this.#ranAt.get(name) ?? -Infinity) < LAST_WITHIN_MS;
-    return !hasJustRun && (await this.#receiver.mirrored?.mayRunAtPeer(guest)) === true;
   }
 
   /** Runs the guest's job to `target` ahead of its schedule, if it has one. */
@@ -204,7 +187,8 @@ export class NodeReplication {
   source(guest: Guest) {
     return {
       isAtRest: () => this.#options.isAtRest(guest),
-      mayBeStale: () => this.mayBeStale(guest),
+      // A live migration can bring a running guest to such a host, and its disks are current.
+      isNewBoot: async () => this.#options.guests.running(guest.metadata.name) !== true && this.isNewBoot(),
       isMigrating: () => this.#options.locks.isHeld(guest.metadata.name, "MigrationMemory"),
       quiesce: this.#quiesce(guest, false),
     };

@@ -207,7 +207,7 @@ class Run {
 
   async #stamp(disks: readonly VolumeState[], observedMs?: number, idle?: Stamp): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
-    const mayBeStale = await this.#parts.mayBeStale?.();
+    const mayBeStale = await this.#parts.isNewBoot?.();
     const after = mayBeStale ? await this.#idleStamp() : idle;
     const wallMs = observedMs ?? this.#clock.wallMs();
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, mayBeStale, wallMs, after }), this.#request];
@@ -220,12 +220,7 @@ class Run {
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);
     const { sourceDataTime: _, ...lineage } = stamp;
-    // Never report an earlier time than a previous mirror run has confirmed for these disks.
-    const earlier = [stamp, after, ...disks.flatMap(({ versions }) => versions.map((each) => each.stamp))];
-    const times = earlier.flatMap((each) => (each?.run === stamp.run ? Date.parse(each.dataTime) : []));
-    const dataTime = rfc3339(mayBeStale ? Math.max(...times) : wallMs);
-    if (mayBeStale) this.#staleAt = Date.parse(dataTime) / 1000;
-    if (epoch <= mirror.epoch) return { ...lineage, ...mirror, volumes: disks.length, dataTime };
+    if (epoch <= mirror.epoch) return { ...lineage, ...mirror, volumes: disks.length, dataTime: rfc3339(wallMs) };
     throw new QuorateError(
       "StaleEpoch",
       `job ${job}: the disks here are of epoch ${epoch}, but their GuestMirror is of epoch ${mirror.epoch}. Is it from a backup?`,
