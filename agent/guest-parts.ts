@@ -397,9 +397,9 @@ function snapshotParts(
   const { host, storages } = context;
   const sets = new ConsistentSets(context, {
     storage: (name) => storages.of(name),
-    isNewBoot: (uid) => {
+    mayBeStale: (uid) => {
       const guest = context.caches.guests().find(({ metadata }) => metadata.uid === uid);
-      return (guest ? replication.source(guest) : replication).isNewBoot();
+      return guest ? replication.mayBeStale(guest) : replication.isNewBoot();
     },
     snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
   });

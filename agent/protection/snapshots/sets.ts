@@ -25,8 +25,8 @@ import { journalFile, type RestoreJournal, readJournal, writeJournal } from "./r
 
 export interface ConsistentSetsOptions extends Pick<NodeContext, "host" | "clock"> {
   readonly storage: (name: string) => StorageDriver | undefined;
-  /** See `Ledger.isNewBoot`. False if the Guest with this uid runs here, as its disks are then current. */
-  readonly isNewBoot?: (uid: string | undefined) => Promise<boolean>;
+  /** See `NodeReplication.mayBeStale`. Takes the Guest's uid. */
+  readonly mayBeStale?: (uid: string | undefined) => Promise<boolean>;
   /** Returns the guest's snapshot mutex, which its replication runs also use. */
   readonly snapshotMutex: (vmid: number) => {
     take<T>(work: () => Promise<T>): Promise<T>;
@@ -92,7 +92,7 @@ export class ConsistentSets {
     await named?.(name);
     try {
       // A failover judges a copy's age by the stamp of its newest snapshot, so this snapshot needs a stamp too.
-      const [atRest, mayBeStale] = [(await isAtRest?.()) === true, await this.#options.isNewBoot?.(refs[0]?.guest)];
+      const [atRest, mayBeStale] = [(await isAtRest?.()) === true, await this.#options.mayBeStale?.(refs[0]?.guest)];
       const stamp = nextStamp(before, { atRest, mayBeStale, wallMs: clock.wallMs(), after });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
       // Replication sends this snapshot only if it has a hold (`zfs hold`), so add holds once it is on all volumes.

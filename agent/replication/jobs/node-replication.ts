@@ -149,6 +149,13 @@ export class NodeReplication {
     return this.#options.ledger.isNewBoot(await this.#options.host.bootId());
   }
 
+  /** Whether a stopped guest may have run on another host or at its peer site, so that its disks are not current. */
+  async mayBeStale(guest: Guest): Promise<boolean> {
+    // A live migration can bring a running guest to a host that has just booted, and its disks are current.
+    if (this.#options.guests.running(guest.metadata.name) === true) return false;
+    return (await this.isNewBoot()) || (await this.#receiver.mirrored?.mayRunAtPeer(guest)) === true;
+  }
+
   /** Runs the guest's job to `target` ahead of its schedule, if it has one. */
   requestRun(guest: Guest, target: string): void {
     const job = this.#jobTo(target, guest);
@@ -187,8 +194,7 @@ export class NodeReplication {
   source(guest: Guest) {
     return {
       isAtRest: () => this.#options.isAtRest(guest),
-      // A live migration can bring a running guest to such a host, and its disks are current.
-      isNewBoot: async () => this.#options.guests.running(guest.metadata.name) !== true && this.isNewBoot(),
+      mayBeStale: () => this.mayBeStale(guest),
       isMigrating: () => this.#options.locks.isHeld(guest.metadata.name, "MigrationMemory"),
       quiesce: this.#quiesce(guest, false),
     };

@@ -1,3 +1,4 @@
+import type { Guest } from "../../../crds/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Ledger } from "../../ha/ledger/index.ts";
 import { type ChannelHandler, DEFAULT_PORT, type TlsIdentity } from "../../peer/index.ts";
@@ -14,6 +15,8 @@ export interface MirroredGuests {
   finalSync(guest: string, signal: AbortSignal): Promise<void>;
   /** Maps a mirrored guest's uid to its vmid at this site, where a standby may have no Guest object to look up. */
   vmidOf(uid: string): number | undefined;
+  /** Whether the guest is mirrored, and this site is not known to be its only primary. */
+  mayRunAtPeer(guest: Guest): Promise<boolean>;
   /** Whether node `from` of this site may send a mirror's standby copy here. Undefined if `vmid` is no standby. */
   mayForward(vmid: number, from: string): Verdict | undefined;
   /** Whether `vmid` belongs to a container that is mirrored to this site. Its volumes are file systems, not disks. */

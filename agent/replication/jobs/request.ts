@@ -58,8 +58,8 @@ export interface ReplicationParts {
   readonly quiesce: (level: QuiesceLevel) => Promise<ReleaseHold>;
   /** Whether the guest has no process here, and is not being started. If absent, the guest is assumed to run. */
   readonly isAtRest?: () => Promise<boolean>;
-  /** See `Ledger.isNewBoot`. */
-  readonly isNewBoot?: () => Promise<boolean>;
+  /** See `NodeReplication.mayBeStale`. */
+  readonly mayBeStale?: () => Promise<boolean>;
   /** Whether a live migration is copying the guest's memory. The new node will lack snapshots taken meanwhile. */
   readonly isMigrating?: () => boolean;
   /** Detects unchanged disks for `skipsUnchanged`. Idle jobs share it, so that each need not query the storage. */

@@ -207,10 +207,12 @@ class Run {
 
   async #stamp(disks: readonly VolumeState[], observedMs?: number, idle?: Stamp): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
-    const mayBeStale = await this.#parts.isNewBoot?.();
+    const { mirror, job } = this.#request;
+    // A peer that accepts a mirror's run is not running the guest.
+    const mayBeStale = mirror === undefined && (await this.#parts.mayBeStale?.());
     const after = mayBeStale ? await this.#idleStamp() : idle;
     const wallMs = observedMs ?? this.#clock.wallMs();
-    const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, mayBeStale, wallMs, after }), this.#request];
+    const stamp = nextStamp(disks, { atRest, mayBeStale, wallMs, after });
     this.#staleAt = mayBeStale && stamp ? Date.parse(stamp.dataTime) / 1000 : undefined;
     // A storage move sends two disks of a volume.
     const volumes = new Set(disks.map(({ id }) => id.volume)).size;

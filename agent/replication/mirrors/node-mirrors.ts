@@ -4,6 +4,7 @@ import {
   GUEST_MIRRORS,
   type Guest,
   type GuestMirror,
+  isCleared,
   isStandby,
   MIRROR_ANNOTATION,
   missingRecordHold,
@@ -95,6 +96,7 @@ export class NodeMirrors {
     options.slots.subscribe(() => this.#tryTo(() => this.#mayAct() && this.#sender.reconcile()));
     replication.serveMirrors({
       vmidOf: (uid) => this.#parts.mirrors().find((mirror) => volumeUidOf(mirror) === uid)?.status?.vmid,
+      mayRunAtPeer: (guest) => this.#mayRunAtPeer(guest),
       mayForward: (vmid, from) => this.#mayForward(vmid, from),
       hasFileSystems: (vmid) =>
         this.#parts.mirrors().some((one) => one.status?.vmid === vmid && receives(one) && isContainer(one)),
@@ -179,6 +181,13 @@ export class NodeMirrors {
     if (epoch <= (status?.epoch ?? 0)) return;
     const message = `Guest "${name}" is not started: its disks on ${node} are of epoch ${epoch}, and its GuestMirror is of an earlier one. It may run at the peer`;
     throw new StartRefused("StaleEpoch", message);
+  }
+
+  async #mayRunAtPeer({ metadata }: Guest): Promise<boolean> {
+    if (metadata.annotations?.[MIRROR_ANNOTATION] === undefined) return false;
+    const { caches, host } = this.#parts;
+    const mirror = this.#parts.mirror(metadata.name);
+    return mirror === undefined || !isCleared(mirror, caches.cluster(), [await host.bootId()]);
   }
 
   #sockets(ends: Parameters<PeerNetwork>[0], wake: () => void): Peers {

@@ -145,10 +145,11 @@ test("a snapshot outranks an idle run's stamp although the clock was set back", 
   assert.deepEqual([next({ ...stamp, sequence: 5000 }), next({ ...stamp, run: 2, sequence: 5000 })], [5001, 1]);
 });
 
-test("disks that may be outdated keep their time, also while a refused start locks the guest", () => {
+test("disks that may be outdated date from just after their last snapshot, unless that was final", () => {
   const stamp = { run: 1, sequence: 0, dataTime: "2026-01-01T00:00:00Z" };
   const moment = { atRest: false, mayBeStale: true, wallMs: Date.parse("2026-01-02") };
-  assert.equal(nextStamp([{ stamp, versions: [] }], moment).dataTime, stamp.dataTime);
+  const after = (last) => nextStamp([{ stamp, versions: [{ stamp: { ...stamp, sequence: 1, ...last } }] }], moment);
+  assert.deepEqual([after({}).dataTime, after({ final: true }).dataTime], ["2026-01-01T00:00:01Z", stamp.dataTime]);
 });
 
 test("copies that an idle run has only partly restamped pass on their lowest stamp", () => {

@@ -133,7 +133,9 @@ export function nextStamp(
   const count = ({ stamp }: Stamped) => (stamp?.includedSessionIds?.length ?? 0) + (stamp?.sessionId ? 1 : 0);
   const sessions = sessionsIn(disks.toSorted((a, b) => count(a) - count(b)).at(-1)?.stamp);
   const end = atRest && { final: true as const, ...afterSession(sessions) };
-  return { run, sequence, ...sessions, ...end, dataTime: mayBeStale ? last.dataTime : rfc3339(wallMs) };
+  // Sites compare their data by time, so writes since the last snapshot need a later one. No guest fails over in 1 s.
+  const knownMs = Date.parse(last.dataTime) + (last.final ? 0 : 1000);
+  return { run, sequence, ...sessions, ...end, dataTime: rfc3339(mayBeStale ? knownMs : wallMs) };
 }
 
 /** Validates a stamp read from a disk or received from another node. Undefined if it is malformed. */
