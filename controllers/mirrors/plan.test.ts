@@ -166,6 +166,20 @@ it("if both sites are standbys, the node on which the guest last ran comes befor
   assert.deepEqual([3, 1].map(firstWith), ["n2", "n1"]);
 });
 
+it("a former primary's host that returns replaces a receiver that has no copy", () => {
+  const alive = ["n1", "n2"];
+  const here = site({ alive, nodes: alive.map((name) => ({ metadata: { name }, spec: {} })) });
+  const first = (copy, isUrgent) => {
+    const nodes = [
+      { name: "n1", ...copy },
+      { name: "n2", role: "Primary" },
+    ];
+    return holders(here, record("web", {}, { vmid: 100, nodeNames: ["n1"], nodes }), [], isUrgent, new Map())[0];
+  };
+  assert.deepEqual([first({}, false), first({}, true)], ["n2", "n2"]);
+  assert.equal(first({ role: "Standby", dataTime: NOW }, false), "n1");
+});
+
 it("an erased promotion is recovered on the node with the newest disks, even if that reports last", () => {
   const inventories = [2, 3].map((run) => ({
     metadata: { name: `n${run}` },

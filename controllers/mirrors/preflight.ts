@@ -28,10 +28,8 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   const stuck = isPlanned ? whyNotDemoted(site, record) : undefined;
   if (stuck !== undefined) return stuck;
   const definition = definitionOrWhy(site, record, isPlanned);
-  if ("reason" in definition)
-    return definition.reason === "DataMissing" ? { ...definition, reason: "NoCopy" } : definition;
-  if (role !== "Primary" && dataTime === undefined)
-    return { reason: "NoCopy", message: "this site has no complete copy of it; wait for the first run" };
+  if ("reason" in definition && definition.reason !== "DataMissing") return definition;
+  if ("reason" in definition || (role !== "Primary" && dataTime === undefined)) return noCopy(record, definition);
   const needsPeer = isPlanned && !(role === "Primary" && isCleared(record, site.cluster, site.liveBoots));
   if (needsPeer && peer?.obstacle !== undefined && isConnected(site, peerOf(site, record))) return peerNotReady(record);
   if (!definition.isStarted) return undefined;
@@ -44,6 +42,16 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   // Simulate the placement without other guests, for speed: they affect where this guest starts, but not whether.
   const start = node && startFrom({ ...site, guests: new Map() }, record, definition, node);
   return typeof start === "object" ? start : undefined;
+}
+
+function noCopy({ status }: GuestMirror, found: MirroredDefinition | Obstacle): Obstacle {
+  const message =
+    status?.peer?.phase === "Following" && status.role === "Standby"
+      ? "this site has no complete copy of it, and the peer is a standby too; promote it unplanned there"
+      : "reason" in found
+        ? found.message
+        : "this site has no complete copy of it; wait for the first run";
+  return { reason: "NoCopy", message };
 }
 
 /** Why a former primary cannot become the standby, and so can receive no data from the peer. */
