@@ -490,7 +490,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     },
   },
   "pinned-to-lost-disks": {
-    rules: /^(data\.unused|guest\.not-running)/,
+    rules: /^(data\.unused|(guest|progress)\.not-running)/,
     because: "the only running host that its rules allow ran it last, has lost the disks, and accepts no copy",
     see: "reference/ha.md#which-data-a-guest-starts-from",
     isHarmful: true,
