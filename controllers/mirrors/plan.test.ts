@@ -14,6 +14,7 @@ import {
 } from "../../crds/index.ts";
 import { findingsOf } from "./conditions.ts";
 import { accepted, describe as definitionOf, merged } from "./definition.ts";
+import { definitionOrWhy } from "./promoted-definition.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
 import { advance, begin } from "./promotions.ts";
 import { contactRequest, nextStatus } from "./record.ts";
@@ -166,20 +167,6 @@ it("if both sites are standbys, the node on which the guest last ran comes befor
   assert.deepEqual([3, 1].map(firstWith), ["n2", "n1"]);
 });
 
-it("a former primary's host that returns replaces a receiver that has no copy", () => {
-  const alive = ["n1", "n2"];
-  const here = site({ alive, nodes: alive.map((name) => ({ metadata: { name }, spec: {} })) });
-  const first = (copy, isUrgent) => {
-    const nodes = [
-      { name: "n1", ...copy },
-      { name: "n2", role: "Primary" },
-    ];
-    return holders(here, record("web", {}, { vmid: 100, nodeNames: ["n1"], nodes }), [], isUrgent, new Map())[0];
-  };
-  assert.deepEqual([first({}, false), first({}, true)], ["n2", "n2"]);
-  assert.equal(first({ role: "Standby", dataTime: NOW }, false), "n1");
-});
-
 it("an erased promotion is recovered on the node with the newest disks, even if that reports last", () => {
   const inventories = [2, 3].map((run) => ({
     metadata: { name: `n${run}` },
@@ -239,6 +226,25 @@ describe("the volumes of a recovered promotion", () => {
     assert.deepEqual(listed([root], [disk("root", "fast")]), ["fast/root"]);
     assert.deepEqual(listed([root], [disk("root", "fast"), disk("root", "vault")]), ["vault/root"]);
   });
+});
+
+it("an unplanned promotion keeps the volumes of a run that no definition describes", () => {
+  const listing = (...names) => {
+    const one = guest({ volumes: names.map((name) => ({ ...ROOT, name })) });
+    return definitionOf({ ...one, status: { volumes: one.spec.volumes } }, undefined);
+  };
+  const mirror = record(
+    "web",
+    {},
+    {
+      nodeNames: ["n1"],
+      nodes: [{ name: "n1", role: "Standby", volumeNames: ["root", "removed", "added"], volumeCount: 3 }],
+      copiedDefinition: listing("root", "removed"),
+      peer: { definition: listing("root", "added", "later") },
+    },
+  );
+  const names = definitionOrWhy(site({}), mirror).spec.volumes.map(({ name }) => name);
+  assert.deepEqual(names, ["root", "removed", "added"]);
 });
 
 it("a node that receives without quorum stays the target, also after a volume was added", () => {
@@ -692,6 +698,13 @@ describe("a Promotion", () => {
       undefined,
     ]);
     assert.deepEqual(reasons({ guestNames: ["e"], type: "Unplanned", confirmPeerIsOff: "north" }), ["NotConfirmed"]);
+  });
+
+  it("refers to the peer if both sites are standbys, and this one has no copy", () => {
+    const empty = record("web", {}, { dataTime: undefined });
+    Object.assign(empty.status.peer, { role: "Standby", phase: "Following" });
+    const [{ message }] = begin(site({ guestMirrors: [empty] }), promotion(), new Map(), new Set());
+    assert.match(message, /Start all hosts here; if none has the disks, promote it unplanned at the peer$/);
   });
 
   it("starts its guests by their order, with their delays", () => {

@@ -14,7 +14,16 @@ import { named } from "../../lib/named.ts";
 import { onRecord, place, worldOf } from "../ha/index.ts";
 import { mirroredDisks, unrecordedPrimary } from "./disks.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
-import { guestOf, hasFailedStop, isConnected, isDisarmed, type Obstacle, peerOf, type Site } from "./site.ts";
+import {
+  guestOf,
+  hasFailedStop,
+  isConnected,
+  isConverting,
+  isDisarmed,
+  type Obstacle,
+  peerOf,
+  type Site,
+} from "./site.ts";
 import { holders } from "./standby.ts";
 import { haSpecHere, newGuest } from "./take-over.ts";
 
@@ -45,13 +54,13 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
 }
 
 function noCopy({ status }: GuestMirror, found: MirroredDefinition | Obstacle): Obstacle {
-  const message =
-    status?.peer?.phase === "Following" && status.role === "Standby"
-      ? "this site has no complete copy of it, and the peer is a standby too; promote it unplanned there"
-      : "reason" in found
-        ? found.message
-        : "this site has no complete copy of it; wait for the first run";
-  return { reason: "NoCopy", message };
+  const { role, peer, nodes } = status ?? {};
+  const expectsRun = role !== "Standby" || peer?.phase !== "Following" || nodes?.some(isConverting);
+  if (expectsRun && "reason" in found) return { ...found, reason: "NoCopy" };
+  const remedy = expectsRun
+    ? "wait for the first run"
+    : "the peer is a standby too. Start all hosts here; if none has the disks, promote it unplanned at the peer";
+  return { reason: "NoCopy", message: `this site has no complete copy of it; ${remedy}` };
 }
 
 /** Why a former primary cannot become the standby, and so can receive no data from the peer. */

@@ -102,14 +102,13 @@ export function holders(
     );
   const hasLastRun = (node: string) => listed.length > 0 && listed.every((disk) => hasCopyOf(node, disk));
   const isEmpty = (node: string) => dataMs(node) === 0 && !isConverting(entryOf(node));
-  const hasAny = !fitting.every(isEmpty);
   const isOutdone = (node: string) =>
     isUrgent
       ? !hasNewest(node) && !isConverting(entryOf(node))
-      : !hasLastRun(node) && ((isEmpty(node) && hasAny) || isBehind(node));
+      : !hasLastRun(node) && ((isEmpty(node) && fitting.some(hasNewest)) || isBehind(node));
   const keepsOrder = fitting.some((node) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node)));
   // After an etcd restore, a standby can have the disks on which the guest ran in this epoch. They have no data time
-  // until they are converted, which only the first node does.
+  // until they are converted, which needs an entry in the GuestMirror.
   const ranLast = (node: string) =>
     peer?.role !== "Primary" &&
     disks[0]?.nodeName === node &&
@@ -121,7 +120,6 @@ export function holders(
       Number(ranLast(b)) - Number(ranLast(a)) ||
       (keepsOrder ? place(a) - place(b) : 0) ||
       dataMs(b) - dataMs(a) ||
-      Number(isEmpty(a)) - Number(isEmpty(b)) ||
       place(a) - place(b) ||
       (load.get(a) ?? 0) - (load.get(b) ?? 0) ||
       a.localeCompare(b),

@@ -184,15 +184,8 @@ function promoteIfAdvised(sites: Sites, guest: string, isEarly: boolean): void {
   const primary = sites.primaryOf(guest);
   const { reason = "" } = findCondition(sites.record(erased ? sites.peerOf(erased) : primary, guest), "Ready") ?? {};
   const isAdvised = reason === "NoPrimary" || (reason === "WaitsForPeer" && erased && !hasOwnDisks(erased, guest));
-  if (erased && isAdvised && !isEarly)
-    promote(sites, refersToPeer(erased, guest) ? sites.peerOf(erased) : erased, [guest], true);
+  if (erased && isAdvised && !isEarly) promote(sites, erased, [guest], true);
   if (!erased && !isActive) promote(sites, primary, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
-}
-
-/** Whether the site's last Promotion has failed for lack of a copy, with the advice to promote at the peer. */
-function refersToPeer({ api }: World, guest: string): boolean {
-  const entries = api.all(PROMOTIONS).flatMap(({ status }) => status?.guests ?? []);
-  return entries.findLast(({ name }) => name === guest)?.message?.endsWith("promote it unplanned there") === true;
 }
 
 /** What a user does after the last repair's promotion. Only then can the mirror find that it lacks a base. */

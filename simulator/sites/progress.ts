@@ -164,10 +164,7 @@ export class Progress {
     );
     const down = mirroredGuests(sites)
       .filter((guest) => !this.#awaitsFirstDisk(guest))
-      .map((guest) => {
-        const cluster = sites.primaryOf(guest);
-        return { kind: "progress.not-running", cluster, guest, shown: { state: cluster.invariants.stateOf(guest) } };
-      })
+      .map((guest) => ({ kind: "progress.not-running", cluster: sites.primaryOf(guest), guest }))
       .map((finding) => ({ ...finding, needsPeer: !finding.cluster.isPrimary(finding.guest) }))
       .filter(({ cluster, guest, needsPeer }) => needsPeer || this.#isDown(cluster, guest))
       // After a restore of etcd from before the mirror, only the guest's home site has its definition.

@@ -192,7 +192,9 @@ export class Holder {
     const states = held.map(({ state }) => state);
     // If the disks have a later epoch than the GuestMirror, that object was restored from an old backup of Kubernetes.
     // Change nothing until the controllers have corrected its epoch.
-    if (nodeNames[0] !== parts.node || epochOn(states) > epoch) return false;
+    if (epochOn(states) > epoch) return false;
+    // Every node of a standby converts the guest's disks, because only copies can be compared and promoted.
+    if (nodeNames[0] !== parts.node && !(isReleased(mirror) && held.some(isOwn))) return false;
     if (held.every(isOwn) && provesPromotion(epochOn(states), { phase, epoch }, mirror.status?.peer)) return false;
     const isBehind = states.some((state) => epochOn([state]) < epoch);
     if (role === "Primary" && phase === "Promoting") {
@@ -232,7 +234,7 @@ export class Holder {
     const now = await client.get(GUEST_MIRRORS, metadata);
     const { status = {} } = now ?? {};
     const isSame = now?.metadata.uid === metadata.uid && status.role === role && status.epoch === epoch;
-    if (!isSame || status.nodeNames?.[0] !== node || status.vmid !== vmid)
+    if (!isSame || (role === "Primary" && status.nodeNames?.[0] !== node) || status.vmid !== vmid)
       throw new QuorateError("Aborted", `GuestMirror "${metadata.name}" was changed meanwhile`);
     const guest = this.#parts.guestOf(mirror);
     if (guest === undefined ? mayRunHere(mirror, this.#parts) : !(await isAtRest(guest)))
