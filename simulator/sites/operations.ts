@@ -25,6 +25,7 @@ import {
   hasLostBase,
   hasOwnDisks,
   mirroredGuests,
+  newestOn,
   openPromotions,
   type Sites,
   sharesSnapshot,
@@ -184,7 +185,10 @@ function promoteIfAdvised(sites: Sites, guest: string, isEarly: boolean): void {
   const primary = sites.primaryOf(guest);
   const { reason = "" } = findCondition(sites.record(erased ? sites.peerOf(erased) : primary, guest), "Ready") ?? {};
   const isAdvised = reason === "NoPrimary" || (reason === "WaitsForPeer" && erased && !hasOwnDisks(erased, guest));
-  if (erased && isAdvised && !isEarly) promote(sites, erased, [guest], true);
+  if (erased && isAdvised && !isEarly) {
+    const hasData = newestOn(erased, guest, erased.names) >= 0;
+    promote(sites, hasData || reason !== "NoPrimary" ? erased : sites.peerOf(erased), [guest], true);
+  }
   if (!erased && !isActive) promote(sites, primary, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
 }
 

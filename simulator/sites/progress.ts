@@ -130,6 +130,7 @@ export class Progress {
         ...shown,
         ...(lacksPeer && { lacksPeer }),
         ...(awaitsChoice && { awaitsChoice }),
+        ...(!needsPeer && kind === "progress.not-running" && { state: cluster.invariants.stateOf(guest) }),
         ...(!needsPeer && hasFailedManualStart(cluster, guest) && { hasFailedStart: true }),
       });
     }
