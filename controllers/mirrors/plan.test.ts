@@ -702,7 +702,7 @@ describe("a Promotion", () => {
 
   it("refers to the peer if both sites are standbys, and this one has no copy", () => {
     const empty = record("web", {}, { dataTime: undefined });
-    Object.assign(empty.status.peer, { role: "Standby", phase: "Following" });
+    Object.assign(empty.status.peer, { role: "Standby", phase: "Released" });
     const [{ message }] = begin(site({ guestMirrors: [empty] }), promotion(), new Map(), new Set());
     assert.match(message, /Start all hosts here; if none has the disks, promote it unplanned at the peer$/);
   });

@@ -55,7 +55,7 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
 
 function noCopy({ status }: GuestMirror, found: MirroredDefinition | Obstacle): Obstacle {
   const { role, peer, nodes } = status ?? {};
-  const expectsRun = role !== "Standby" || peer?.phase !== "Following" || nodes?.some(isConverting);
+  const expectsRun = role !== "Standby" || peer?.role !== "Standby" || nodes?.some(isConverting);
   if (expectsRun && "reason" in found) return { ...found, reason: "NoCopy" };
   const remedy = expectsRun
     ? "wait for the first run"

@@ -194,8 +194,10 @@ export class Holder {
     // Change nothing until the controllers have corrected its epoch.
     if (epochOn(states) > epoch) return false;
     // Every node of a standby converts the guest's disks, because only copies can be compared and promoted.
-    if (nodeNames[0] !== parts.node && !(isReleased(mirror) && held.some(isOwn))) return false;
-    if (held.every(isOwn) && provesPromotion(epochOn(states), { phase, epoch }, mirror.status?.peer)) return false;
+    const own = held.filter(isOwn).map(({ state }) => state);
+    const converts = isReleased(mirror) && own.length > 0;
+    if (nodeNames[0] !== parts.node && !converts) return false;
+    if (converts && provesPromotion(epochOn(own), { phase, epoch }, mirror.status?.peer)) return false;
     const isBehind = states.some((state) => epochOn([state]) < epoch);
     if (role === "Primary" && phase === "Promoting") {
       if (held.length > 0 && held.every(isOwn) && !isBehind) return false;
@@ -204,7 +206,7 @@ export class Holder {
         await this.#removeUnsent(mirror);
         await activate(volumes, epoch, parts);
       });
-    } else if (isReleased(mirror) && held.some(isOwn)) {
+    } else if (converts) {
       await this.#atRest(mirror, signal, async () => release(await heldOf(volumes, parts), parts));
       await recordEpoch(await heldOf(volumes, parts), epoch, parts);
     } else if (isReleased(mirror) && isBehind) await recordEpoch(held, epoch, parts);
