@@ -152,8 +152,11 @@ export class StandingStatus {
 
   /** How many milliseconds of writes the guest would lose if it started on `node`. Infinite if `node` has no copy. */
   #lacksMs({ name, volumes, newest }: Writer, node: string): number {
-    if (newest && this.#world.disks.sync.clones.get(`${name}@${node}`)?.disks[0]?.content === newest) return 0;
+    const { disks: [clone] = [], wasInSync } = this.#world.disks.sync.clones.get(`${name}@${node}`) ?? {};
+    if (newest && clone?.content === newest) return 0;
     const data = this.#world.disks.at(node).startable(volumes);
-    return data === undefined ? Infinity : missingSpan(data.content, newest);
+    if (data === undefined) return Infinity;
+    // A failover also uses the clones of a session that has ended, until a run supersedes them.
+    return Math.min(missingSpan(data.content, newest), wasInSync ? missingSpan(clone?.content, newest) : Infinity);
   }
 }
