@@ -232,8 +232,16 @@ async function replaceAll({ host, clock }: BackupParts, guest: Guest, disks: rea
       "NotRestored",
       `an interrupted restore may have changed volume "${mixed.volume}", which this backup lacks; choose another backup`,
     );
-  if (disks.length > 1 || left !== undefined) await writeJournal(host, { vmid, restore, volumes });
-  for (const disk of disks) await replace(host, disk, guest.metadata.uid ?? "", clock.wallMs());
+  const hasJournal = disks.length > 1 || left !== undefined;
+  if (hasJournal) await writeJournal(host, { vmid, restore, volumes });
+  try {
+    for (const disk of disks) await replace(host, disk, guest.metadata.uid ?? "", clock.wallMs());
+  } catch (error) {
+    if (!hasJournal) throw error;
+    const cause = classify(error);
+    const message = `${cause.message}. The disks may be partly restored, so the guest starts only after another restore`;
+    throw new QuorateError(cause, message, { cause });
+  }
   await host.writeFileAtomic(`${RESTORED}/${restore}`, String(vmid), { mode: 0o600 });
   await host.removeFile(journalFile(vmid));
 }
