@@ -1,5 +1,6 @@
 /** The predicates with which the table in exemptions.ts recognizes the cause of a violated invariant. */
 
+import { PEERS_WITHIN_MS } from "../agent/ha/shutdown/index.ts";
 import {
   ADOPT_ANNOTATION,
   CLUSTER_NODES,
@@ -8,12 +9,14 @@ import {
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
   nodeLeaseName,
+  parseShutdownRequest,
   REPLICATION_JOBS,
 } from "../crds/index.ts";
 import { LEASES, leaseHolder } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
 import { START_MS } from "./host/guest-units.ts";
+import { interruptedRestore } from "./protection/operations.ts";
 import type { SimEvent } from "./recorder.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
@@ -188,6 +191,25 @@ export function missedShutdown({ subject, details, world, health }: Case): boole
   const [first] = requests;
   if (details.by !== "node.self-fenced" || !first || requests.some(({ at }) => at === subject)) return false;
   return health.lacksAgent(subject, world.time.now - first.t * 1000 - 1000) && !health.hasQuorum(subject, 1000);
+}
+
+/** Whether the guest's host needs the ledger of a host that still waits for another after a cluster shutdown. */
+export function awaitsStartup({ subject, world }: Case): boolean {
+  const { bootIds = [] } = parseShutdownRequest(world.api.all(CLUSTERS)[0]) ?? {};
+  const node = world.api.peek(GUESTS, { namespace: NAMESPACE, name: subject })?.status?.nodeName ?? "";
+  const hosts = [...world.nodes.values()].filter(({ name }) =>
+    world.recorder.events.some(({ kind, at }) => kind === "shutdown.requested" && at === name),
+  );
+  const isMissing = hosts.some(({ power, bootId }) => !power && bootIds.includes(bootId));
+  const waits = hosts.some(({ power, poweredAt }) => power && world.time.now - poweredAt < PEERS_WITHIN_MS + KNOWN_MS);
+  const own = world.nodes.get(node);
+  return isMissing && waits && own?.power === true && !bootIds.includes(own.bootId);
+}
+
+/** Whether a fault of the host's pool has interrupted a Restore between two of the guest's disks. */
+export function isPartlyRestored({ subject, world, ops }: Case): boolean {
+  const node = interruptedRestore(subject, world)?.status?.nodeName;
+  return node !== undefined && ops.some((each) => each.op.startsWith("pool.") && each.node === node);
 }
 
 /** Whether a shutdown aborted this target's final sync, after it had as long again as a target with all writes. */

@@ -10,6 +10,7 @@ import { eligibleNodes } from "./eligible-nodes.ts";
 import {
   awaitsAdoption,
   awaitsReset,
+  awaitsStartup,
   type Case,
   deletes,
   erasesStatus,
@@ -19,6 +20,7 @@ import {
   hasStartedSinceFence,
   interruptedFailover,
   isAmbiguous,
+  isPartlyRestored,
   isSlowerTarget,
   isUnguarded,
   KNOWN_MS,
@@ -438,6 +440,18 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       const areAlone = 2 * on.length <= joined.length && on.every(({ boots }) => boots > 1);
       return areAlone && on.some(({ name }) => health.lacksWitnesses(name));
     },
+  },
+  "awaits-startup": {
+    rules: /^data\.unused/,
+    because: "its host needs the ledger of a host that waits for another to return from a cluster shutdown",
+    see: "reference/migration.md#cluster-shutdowns",
+    applies: awaitsStartup,
+  },
+  "partly-restored": {
+    rules: /^data\.unused/,
+    because: "a pool fault has interrupted an in-place Restore between two disks, and no other has succeeded",
+    see: "reference/backups.md#restores",
+    applies: isPartlyRestored,
   },
   "guest-fails": {
     rules: /^data\.unused/,

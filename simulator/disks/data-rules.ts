@@ -16,6 +16,7 @@
  * - data.copy-unusable: in a scenario with storage moves, a usable copy became unusable for a failover.
  * - data.not-sent: after a guest's orderly stop, a healthy replication target lacks the last writes.
  */
+
 import { type VolumeId, volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   type AnyResource,
@@ -39,6 +40,7 @@ import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import { nodesByAffinity } from "../eligible-nodes.ts";
 import { KNOWN_MS, ROUNDED_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
+import { interruptedRestore } from "../protection/operations.ts";
 import type { Stage } from "../stage.ts";
 import { UsableCopies } from "../storage-moves/move-rules.ts";
 import { SyncRules } from "../sync/rules.ts";
@@ -398,7 +400,8 @@ export class DataRules implements DiskObserver {
     // Only the first confirmation restarts the deadline, or controllers that keep withdrawing it would never be late.
     const wasConfirmed = this.#down.get(guest)?.wasConfirmed || annotations?.[HOST_OFF_ANNOTATION] !== undefined;
     const hasNode = nodesByAffinity(guest.name, this.#world).some((each) => !each.isInMaintenance(api));
-    const waits = [this.health.erasedMirrors.has(guest.name), wasConfirmed, hasNode];
+    const isPartlyRestored = interruptedRestore(guest.name, this.#world) !== undefined;
+    const waits = [this.health.erasedMirrors.has(guest.name), wasConfirmed, hasNode, isPartlyRestored];
     const circumstances = JSON.stringify([pools, lives, waits, recoveryBound]);
     const known = { downSince: time.now, since: time.now, circumstances, ...this.#down.get(guest), wasConfirmed };
     const [cluster] = api.all(CLUSTERS);

@@ -1,4 +1,5 @@
 /** Scenario operations on snapshots, clones, backups, FailoverTests and volumes, and faults of a guest's process. */
+import { journalFile } from "../../agent/protection/snapshots/index.ts";
 import {
   BACKUP_STORES,
   BACKUPS,
@@ -10,6 +11,7 @@ import {
   type GuestVolume,
   placedVolumes,
   RESTORES,
+  type Restore,
 } from "../../crds/index.ts";
 import { type KubeApi, type KubeObject, type ResourceType, SECRETS } from "../../lib/kube/index.ts";
 import { change, create, remove } from "../administration.ts";
@@ -116,10 +118,26 @@ export function operateOnProtection(op: Op, world: Stage): boolean {
   if (op.op === "repair") {
     world.disks.repository.setLink(undefined, true);
     world.guests.endHangs();
+    for (const service of world.disks.writers.keys())
+      if (interruptedRestore(service, world)) operateOnProtection({ op: "backup.restore", service }, world);
   }
   const operation = Object.hasOwn(OPERATIONS, op.op) ? OPERATIONS[op.op] : undefined;
   operation?.(op, world);
   return operation !== undefined;
+}
+
+/** The failed Restore whose journal keeps the guest from starting. */
+export function interruptedRestore(guest: string, { api, nodes }: Stage): Restore | undefined {
+  const file = journalFile(api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.vmid ?? 0);
+  return api
+    .all(RESTORES)
+    .filter(({ status }) => status?.phase === "Failed")
+    .find(({ metadata, status }) =>
+      nodes
+        .get(status?.nodeName ?? "")
+        ?.disk.read(file)
+        ?.includes(`"${metadata.uid}"`),
+    );
 }
 
 export async function declareStore(admin: KubeApi): Promise<void> {

@@ -7,7 +7,7 @@ import { readShutdownRecord, type ShutdownRecord } from "./record.ts";
 type Context = Pick<NodeContext, "node" | "host" | "clock" | "caches">;
 
 /** How long an agent waits for the other hosts of a cluster shutdown to boot. */
-const PEERS_WITHIN_MS = 300_000;
+export const PEERS_WITHIN_MS = 300_000;
 
 /** The first boot after a cluster shutdown, in which the guests that ran start again, in order across the hosts. */
 export class ClusterStartup {
