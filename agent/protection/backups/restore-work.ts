@@ -142,6 +142,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const guest = await stopped();
   requireLocalOrSingle(parts, guest);
   const source = await sourceOf(parts, restore);
+  let isReplacing = false;
   const { filled } = await withDisks(parts, { guest, source, restore, signal: download.signal }, async (disks) => {
     await stopped(guest);
     await parts.stopped.whileStopped(
@@ -153,12 +154,13 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
         if (now === undefined || now.metadata.uid !== guest.metadata.uid) throw notStopped("was deleted meanwhile");
         requireOwnDisks(parts, now);
         download.signal.throwIfAborted();
+        isReplacing = true;
         await replaceAll(parts, guest, disks, uid);
       },
       download.signal,
     );
   }).catch((error: unknown) => {
-    if (!download.signal.aborted || signal.aborted) throw error;
+    if (isReplacing || !download.signal.aborted || signal.aborted) throw error;
     throw notStopped(`keeps its disks: ${classify(download.signal.reason).message}; restore again`);
   });
   // A start cannot abort a repair's lock, and need not wait for the replication of whole disks.
@@ -239,7 +241,7 @@ async function replaceAll({ host, clock }: BackupParts, guest: Guest, disks: rea
   } catch (error) {
     if (!hasJournal) throw error;
     const cause = classify(error);
-    const message = `${cause.message}. The disks may be partly restored, so the guest starts only after another restore`;
+    const message = `${cause.message}. The disks may be partly restored, so the guest waits until a restore succeeds`;
     throw new QuorateError(cause, message, { cause });
   }
   await host.writeFileAtomic(`${RESTORED}/${restore}`, String(vmid), { mode: 0o600 });
