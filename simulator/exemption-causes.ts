@@ -3,14 +3,19 @@
 import { PEERS_WITHIN_MS } from "../agent/ha/shutdown/index.ts";
 import {
   ADOPT_ANNOTATION,
+  BACKUPS,
+  type Backup,
   CLUSTER_NODES,
   CLUSTERS,
+  findCondition,
   GUESTS,
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
   nodeLeaseName,
   parseShutdownRequest,
   REPLICATION_JOBS,
+  RESTORES,
+  type Restore,
 } from "../crds/index.ts";
 import { LEASES, leaseHolder } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
@@ -195,21 +200,34 @@ export function missedShutdown({ subject, details, world, health }: Case): boole
 
 /** Whether the guest's host needs the ledger of a host that still waits for another after a cluster shutdown. */
 export function awaitsStartup({ subject, world }: Case): boolean {
-  const { bootIds = [] } = parseShutdownRequest(world.api.all(CLUSTERS)[0]) ?? {};
-  const node = world.api.peek(GUESTS, { namespace: NAMESPACE, name: subject })?.status?.nodeName ?? "";
-  const hosts = [...world.nodes.values()].filter(({ name }) =>
-    world.recorder.events.some(({ kind, at }) => kind === "shutdown.requested" && at === name),
-  );
+  const { bootIds = [], wallMs = 0 } = parseShutdownRequest(world.api.all(CLUSTERS)[0]) ?? {};
+  const guest = world.api.peek(GUESTS, { namespace: NAMESPACE, name: subject });
+  const isRefused = findCondition(guest, "Ready")?.reason === "HostsNotHeard";
+  const hosts = [...world.nodes.values()];
   const isMissing = hosts.some(({ power, bootId }) => !power && bootIds.includes(bootId));
-  const waits = hosts.some(({ power, poweredAt }) => power && world.time.now - poweredAt < PEERS_WITHIN_MS + KNOWN_MS);
-  const own = world.nodes.get(node);
-  return isMissing && waits && own?.power === true && !bootIds.includes(own.bootId);
+  const waits = hosts.some(({ name, power, boots, poweredAt }) => {
+    const lease = world.api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(name) });
+    const renewedMs = Date.parse(lease?.spec?.renewTime ?? "");
+    const tookPart = bootIds.includes(`${name}-boot-${boots - 1}`) && renewedMs >= wallMs;
+    const upMs = world.time.now - poweredAt;
+    const isAwaited = world.clock.wallMs() - renewedMs > upMs && isRefused;
+    // The guest needs a moment to start once the wait has ended.
+    return power && tookPart && (upMs < PEERS_WITHIN_MS ? isAwaited : upMs < PEERS_WITHIN_MS + KNOWN_MS);
+  });
+  return isMissing && waits;
 }
 
-/** Whether a fault of the host's pool has interrupted a Restore between two of the guest's disks. */
+/** Whether a pool fault has interrupted a Restore between two disks, and no repair has had the chance to repeat it. */
 export function isPartlyRestored({ subject, world, ops }: Case): boolean {
   const node = interruptedRestore(subject, world)?.status?.nodeName;
-  return node !== undefined && ops.some((each) => each.op.startsWith("pool.") && each.node === node);
+  const fault = ops.findLastIndex((each) => /^pool\.(?!mend)/.test(each.op) && each.node === node);
+  if (node === undefined || fault < 0) return false;
+  const has = (type: typeof RESTORES | typeof BACKUPS, phases: RegExp) =>
+    world.api
+      .all<Restore | Backup>(type)
+      .some(({ spec, status }) => spec.guestName === subject && phases.test(status?.phase ?? ""));
+  const isRepeating = has(RESTORES, /^(?!Failed|Completed)/);
+  return !ops.slice(fault).some(({ op }) => op === "repair") || isRepeating || !has(BACKUPS, /Completed/);
 }
 
 /** Whether a shutdown aborted this target's final sync, after it had as long again as a target with all writes. */

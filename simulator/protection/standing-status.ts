@@ -152,7 +152,9 @@ export class StandingStatus {
 
   /** How many milliseconds of writes the guest would lose if it started on `node`. Infinite if `node` has no copy. */
   #lacksMs({ name, volumes, newest }: Writer, node: string): number {
-    const { disks: [clone] = [], wasInSync } = this.#world.disks.sync.clones.get(`${name}@${node}`) ?? {};
+    const { sync } = this.#world.disks;
+    const clones = sync.clones.get(`${name}@${node}`);
+    const { disks: [clone] = [], wasInSync } = clones && sync.exist(clones) ? clones : {};
     if (newest && clone?.content === newest) return 0;
     const data = this.#world.disks.at(node).startable(volumes);
     if (data === undefined) return Infinity;
