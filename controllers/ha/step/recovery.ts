@@ -51,6 +51,7 @@ const REPORT_GRACE = 3_000;
  * 2. The bound node, if it is not the fenced one: a previous leader chose it, and the guest may have started there.
  * 3. The node that `place` chooses. If another node has newer data, the guest is moved from there with that data.
  * 4. An eligible node without a usable copy, once a node that cannot run the guest has sent it one.
+ * 5. A node that is being removed.
  */
 export function recover(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -64,8 +65,10 @@ export function recover(guest: Case, world: World): Change | undefined {
   const { forwarding, ...rest } = record;
   const anywhere = { ...rest, triedNodes: [] };
   const untried = forwarding || record.triedNodes.length > 0 ? place(id, record, "recover", world).node : undefined;
-  const best = untried ?? place(id, anywhere, "recover", world).node;
-  const node = known ?? best ?? place(id, anywhere, "receive", world).node;
+  const direct = untried ?? place(id, anywhere, "recover", world).node;
+  const staying = direct ?? place(id, anywhere, "receive", world).node;
+  const best = staying === undefined ? place(id, anywhere, "last-resort", world).node : direct;
+  const node = known ?? staying ?? best;
   const detour = known === undefined ? viaNodeWithNewestData(guest, node, world) : undefined;
   if (detour !== undefined) return detour;
   if (node === undefined) return withoutNode(guest, world);
