@@ -36,7 +36,6 @@ export class Draft implements World {
   readonly left: Map<string, LeftBehind>;
   cluster: ClusterRecords;
   placeable: readonly string[] = [];
-  lastResorts: readonly string[] = [];
   readonly leavingSince: Readonly<Record<string, Milliseconds>>;
   loads: Usage;
   armed: ReadonlySet<string> = new Set();
@@ -103,12 +102,15 @@ export class Draft implements World {
 
   /** Recomputes which nodes accept guests, their loads, and which have armed watchdogs. Call it after state changes. */
   recount(): void {
-    const online = [...this.nodes]
-      .filter(([name, { state }]) => state === "Online" && named(this.view.nodes, name)?.agentAlive)
-      .flatMap(([name]) => (isLost(this, name) ? [] : name))
+    // While no member stays, a leaving node may have the last reachable copy of a guest.
+    const hasStaying = Object.values(this.view.nodes).some(({ member, leaving }) => member && leaving !== true);
+    this.placeable = [...this.nodes]
+      .filter(([name, { state }]) => {
+        const node = named(this.view.nodes, name);
+        return state === "Online" && node?.agentAlive && !(node.leaving && hasStaying) && !isLost(this, name);
+      })
+      .map(([name]) => name)
       .sort();
-    this.lastResorts = online.filter((name) => named(this.view.nodes, name)?.leaving);
-    this.placeable = online.filter((name) => !this.lastResorts.includes(name));
     this.loads = new Usage(this.view, this.placeable);
     const armed = new Set<string>();
     for (const id of this.guests.ids) {

@@ -13,11 +13,9 @@ import { canGuard, type World } from "./world.ts";
  * - `start`: it is about to start, and another node may be better.
  * - `recover`: its node is fenced, or lacks its data.
  * - `receive`: as `recover`, but the chosen node may first get a copy from a node that cannot run the guest.
- * - `last-resort`: as `recover`, but among the nodes that are being removed. A removal cannot be undone, and may wait
- *   for this very guest.
  * - `retry`: it failed to start on its node.
  */
-export type Purpose = "stay" | "start" | "recover" | "receive" | "last-resort" | "retry";
+export type Purpose = "stay" | "start" | "recover" | "receive" | "retry";
 
 /** Why a guest cannot be placed on a node. */
 export type Objection =
@@ -71,17 +69,11 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
 export function placeInFailover(id: string, record: Placed, world: World): Placement {
   const untried = { ...record, triedNodes: [] };
   const direct = place(id, untried, "recover", world);
-  if (direct.node !== undefined) return direct;
-  const received = place(id, untried, "receive", world);
-  return received.node === undefined ? { ...received, node: choose(id, untried, "last-resort", world) } : received;
+  return direct.node === undefined ? place(id, untried, "receive", world) : direct;
 }
 
 function isFailover(purpose: Purpose): boolean {
-  return purpose === "recover" || purpose === "receive" || purpose === "last-resort";
-}
-
-function nodesFor(purpose: Purpose, world: World): readonly string[] {
-  return purpose === "last-resort" ? world.lastResorts : world.placeable;
+  return purpose === "recover" || purpose === "receive";
 }
 
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
@@ -102,7 +94,7 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
   const candidates = keepTogether(partners, preferred, world);
   if (purpose !== "retry" && home !== undefined && candidates.includes(home)) return home;
   if (mayStay && candidates.includes(current)) return current;
-  return purpose === "last-resort" ? candidates[0] : world.loads.best(id, spreadOut(id, candidates, world));
+  return world.loads.best(id, spreadOut(id, candidates, world));
 }
 
 interface Shortlist {
@@ -155,9 +147,7 @@ export interface PriorityClass {
 
 /** The nodes that can run the guest, grouped by their priority in its HARule or HAGroup, highest first. */
 export function onlineClasses(id: string, record: Placed, purpose: Purpose, world: World): PriorityClass[] {
-  const allowed = nodesFor(purpose, world).filter(
-    (node) => objectionTo(node, id, record, purpose, world) === undefined,
-  );
+  const allowed = world.placeable.filter((node) => objectionTo(node, id, record, purpose, world) === undefined);
   const priorities = world.rules.preference.get(id)?.nodes ?? {};
   return [...Map.groupBy(allowed, (node) => named(priorities, node) ?? -1)]
     .map(([priority, nodes]) => ({ priority, nodes }))
@@ -178,9 +168,8 @@ function objectionTo(node: string, id: string, record: Placed, purpose: Purpose,
 }
 
 function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, world: World): Objection | undefined {
-  if (!nodesFor(purpose, world).includes(node)) return "NotOnline";
-  const preference = world.rules.preference.get(id);
-  if (preference?.strict === true && named(preference.nodes, node) === undefined) return "NotAllowed";
+  if (!world.placeable.includes(node)) return "NotOnline";
+  if (!isAllowed(id, node, world)) return "NotAllowed";
   // A running guest may stay on its node even if the watchdog or a storage has failed there, so skip those checks.
   if (purpose === "stay" && node === record.node) return undefined;
   if (!canGuard(world, node)) return "WatchdogUnavailable";
@@ -198,6 +187,12 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   if (purpose === "receive" && canReceiveCopy(id, record.node, node, world)) return undefined;
   if (data.is !== "Older") return data.is;
   return data.time >= oldestData || node === forcedTo ? undefined : "DataTooOld";
+}
+
+/** Whether the guest's HARule or HAGroup lets it run on the node. */
+export function isAllowed(id: string, node: string, world: World): boolean {
+  const preference = world.rules.preference.get(id);
+  return preference?.strict !== true || named(preference.nodes, node) !== undefined;
 }
 
 /** Whether the guest's current node would send the newest data to a new node. False in a failover. */

@@ -6,9 +6,9 @@ import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { waitsForTarget } from "./live-move.ts";
 import { forwardNewerCopy, move } from "./moves.ts";
-import { place } from "./placement.ts";
+import { isAllowed, place } from "./placement.ts";
 import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
-import { isOnline, type World } from "./world.ts";
+import { canGuard, isLost, isOnline, type World } from "./world.ts";
 
 /**
  * Used only by the simulator, to emulate another HA manager: moves a guest off a node that was lost during maintenance,
@@ -51,7 +51,7 @@ const REPORT_GRACE = 3_000;
  * 2. The bound node, if it is not the fenced one: a previous leader chose it, and the guest may have started there.
  * 3. The node that `place` chooses. If another node has newer data, the guest is moved from there with that data.
  * 4. An eligible node without a usable copy, once a node that cannot run the guest has sent it one.
- * 5. A node that is being removed.
+ * 5. Its own node, although that is being removed.
  */
 export function recover(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -66,9 +66,9 @@ export function recover(guest: Case, world: World): Change | undefined {
   const anywhere = { ...rest, triedNodes: [] };
   const untried = forwarding || record.triedNodes.length > 0 ? place(id, record, "recover", world).node : undefined;
   const direct = untried ?? place(id, anywhere, "recover", world).node;
-  const staying = direct ?? place(id, anywhere, "receive", world).node;
-  const best = staying === undefined ? place(id, anywhere, "last-resort", world).node : direct;
-  const node = known ?? staying ?? best;
+  const eligible = direct ?? place(id, anywhere, "receive", world).node;
+  const best = eligible === undefined ? leavingOwnNode(guest, world) : direct;
+  const node = known ?? eligible ?? best;
   const detour = known === undefined ? viaNodeWithNewestData(guest, node, world) : undefined;
   if (detour !== undefined) return detour;
   if (node === undefined) return withoutNode(guest, world);
@@ -95,6 +95,14 @@ export function recover(guest: Case, world: World): Change | undefined {
     record: { node, guarded: running === undefined, failover },
     shown: to === "Stopped" ? {} : { node },
   };
+}
+
+/** The guest's node, if only its removal keeps the guest from it. That cannot be undone, and waits for the guest. */
+function leavingOwnNode({ id, record: { node } }: Case, world: World): string | undefined {
+  const { leaving, agentAlive } = named(world.view.nodes, node) ?? {};
+  const isBack = world.nodes.get(node)?.state === "Online" && agentAlive && !isLost(world, node);
+  const isUsable = isAllowed(id, node, world) && canGuard(world, node) && hasNewest(id, node, world);
+  return leaving && isBack && isUsable ? node : undefined;
 }
 
 /** The longest wait for a member with the guest's last writes: for its agent, or between two attempts to forward. */

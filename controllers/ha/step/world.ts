@@ -30,10 +30,8 @@ export interface World {
   readonly nodes: ReadonlyMap<string, NodeRecord>;
   readonly cluster: ClusterRecords;
   readonly left: ReadonlyMap<string, LeftBehind>;
-  /** The nodes that may receive guests, sorted: `Online`, with a live agent, not lost, and not being removed. */
+  /** The nodes that may receive guests, sorted: `Online`, with a live agent, not lost, and if possible staying. */
   readonly placeable: readonly string[];
-  /** The nodes that only their removal excludes from `placeable`. */
-  readonly lastResorts: readonly string[];
   /** Node -> when the CRM first saw that its removal from the cluster was requested. */
   readonly leavingSince: Readonly<Record<string, Milliseconds>>;
   /** The load of the nodes that accept guests, including placements that are decided but not yet written. */
