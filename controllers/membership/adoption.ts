@@ -107,9 +107,16 @@ function exceptions({ unclear, mirrored }: GuestsAdoption): string {
   return sentences.map(([guests, what]) => (guests.length === 0 ? "" : `${what}: ${listed(guests)}. `)).join("");
 }
 
-/** Whether a new cluster may form: no ConfigMap holds an old corosync.conf, or every host reports having none. */
-function isFree({ nodes, alive, published }: AdoptionInput): boolean {
-  if (published === undefined) return true;
+/** Whether a new cluster may form: nothing shows an old corosync.conf, or every host reports having none. */
+function isFree(input: AdoptionInput): boolean {
+  const { cluster, nodes, alive, published } = input;
+  if (published === undefined) {
+    // An agent can report before it holds its Lease, or before it sees that the former Cluster is gone. The rollout
+    // would then publish its corosync.conf without consent.
+    const all = new Set(nodes.map(({ metadata }) => metadata.name));
+    const isUnaware = nodes.some(({ status }) => status?.corosync?.configVersion && status.found === undefined);
+    return !isUnaware && configsOf({ ...input, alive: all }, corosyncName(cluster)).length === 0;
+  }
   const isEmpty = (name: string) => {
     const found = nodes.find(({ metadata }) => metadata.name === name)?.status?.found;
     return alive.has(name) && found !== undefined && found.corosyncConf === undefined;

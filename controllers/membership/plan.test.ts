@@ -686,6 +686,15 @@ describe("a Cluster other than the one that owns the hosts", () => {
     const free = planMembership({ ...start, clusters: [again], nodes: found(() => true) });
     assert.notEqual(free.decision.step, "HostsNotHeard");
   });
+  test("waits for an agent that has reported before its Lease, or before it saw that the owner is gone", () => {
+    const clusters = [{ ...first, metadata: { ...first.metadata, uid: "again" } }];
+    const found = { corosyncConf: renderCorosync(start.published.config, start.published.version) };
+    const nodes = start.nodes.map((node) => ({ ...node, status: { ...node.status, found } }));
+    for (const early of [{ nodes, agents: new Map() }, {}]) {
+      const { decision } = planMembership({ ...start, published: undefined, clusters, ...early });
+      assert.deepEqual([decision.step, decision.publish], ["HostsNotHeard", undefined]);
+    }
+  });
   test("is recorded as the configuration's owner if an earlier release recorded none", () => {
     const { cluster: _, ...published } = start.published ?? assert.fail();
     const plan = planMembership({ ...start, published, clusters: [first] });
@@ -964,7 +973,8 @@ describe("a ClusterNode that was applied again while its corosync runs", () => {
     };
     const agents = new Map(start.agents).set("n1", said);
     const { published: _lost, ...lost } = start;
-    const recovered = planMembership({ ...lost, published: undefined, nodes, agents });
+    const clusters = start.clusters.map((each) => ({ ...each, status: { config: { version: 1 } } }));
+    const recovered = planMembership({ ...lost, published: undefined, clusters, nodes, agents });
     assert.equal(recovered.nodeStatuses.get("n2")?.nodeId, 2);
   });
   test("keeps its running id if it requests another, and reports that", () => {
