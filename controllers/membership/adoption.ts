@@ -58,6 +58,8 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
   if (foreign !== undefined) return { state: "Blocked", ...foreign };
   const configs = configsOf(input, wantedName);
   const newest = newestOf(configs, published);
+  const unheard = newest === undefined && published === undefined ? unheardMember(input, wantedName) : undefined;
+  if (unheard !== undefined) return { state: "Blocked", ...nodeSilent(unheard) };
   if (newest === undefined) return isFree(input) ? { state: "New" } : { state: "Blocked", ...hostsNotReporting(input) };
   const problem = problemOf(input, newest, configs);
   if (problem !== undefined) return { state: "Blocked", ...problem };
@@ -107,16 +109,27 @@ function exceptions({ unclear, mirrored }: GuestsAdoption): string {
   return sentences.map(([guests, what]) => (guests.length === 0 ? "" : `${what}: ${listed(guests)}. `)).join("");
 }
 
-/** Whether a new cluster may form: nothing shows an old corosync.conf, or every host reports having none. */
-function isFree(input: AdoptionInput): boolean {
-  const { cluster, nodes, alive, published } = input;
-  if (published === undefined) {
-    // An agent can report before it holds its Lease, or before it sees that the former Cluster is gone. The rollout
-    // would then publish its corosync.conf without consent.
-    const all = new Set(nodes.map(({ metadata }) => metadata.name));
-    const isUnaware = nodes.some(({ status }) => status?.corosync?.configVersion && status.found === undefined);
-    return !isUnaware && configsOf({ ...input, alive: all }, corosyncName(cluster)).length === 0;
-  }
+/**
+ * A node that runs a cluster which may have to be adopted. Its agent can report before it holds its Lease, or before it
+ * sees that the former Cluster is gone.
+ */
+function unheardMember(input: AdoptionInput, clusterName: string): string | undefined {
+  const nodes = input.nodes.filter(({ metadata, spec }) => spec.detach?.confirm !== metadata.name);
+  const alive = new Set(nodes.map(({ metadata }) => metadata.name));
+  const unaware = nodes.find(({ status }) => status?.corosync?.configVersion && status.found === undefined);
+  return unaware?.metadata.name ?? configsOf({ ...input, alive }, clusterName)[0]?.node;
+}
+
+const HELD = "nothing is changed and nothing is started; the guests keep running";
+
+function nodeSilent(name: string): { reason: string; message: string } {
+  const message = `the agent of ${name} does not report what its host has, and guests may be there alone; bring it back, or, if it is permanently off, confirm that with spec.detach: {confirm: ${name}}; ${HELD}`;
+  return { reason: "NodeSilent", message };
+}
+
+/** Whether a new cluster may form: no ConfigMap holds an old corosync.conf, or every host reports having none. */
+function isFree({ nodes, alive, published }: AdoptionInput): boolean {
+  if (published === undefined) return true;
   const isEmpty = (name: string) => {
     const found = nodes.find(({ metadata }) => metadata.name === name)?.status?.found;
     return alive.has(name) && found !== undefined && found.corosyncConf === undefined;
@@ -189,26 +202,23 @@ function problemOf(
   configs: readonly HostConfig[],
 ): { reason: string; message: string } | undefined {
   const { namespace } = cluster.metadata;
-  const held = "nothing is changed and nothing is started; the guests keep running";
   const texts = new Map(configs.filter((one) => one.version === version).map(({ text, node }) => [text, node]));
   if (texts.size > 1) {
-    const message = `${[...texts.values()].join(" and ")} have different configurations of one version ${version}, so it is not known which is in force; ${held}`;
+    const message = `${[...texts.values()].join(" and ")} have different configurations of one version ${version}, so it is not known which is in force; ${HELD}`;
     return { reason: "ConfigurationsDiffer", message };
   }
   for (const { name, nodeId } of config.nodes) {
     const node = nodes.find(({ metadata }) => metadata.name === name);
     if (node === undefined) {
-      const message = `the hosts run a cluster of which "${name}" is node ${nodeId}, and there is no ClusterNode "${name}" in namespace "${namespace}"; apply it too; ${held}`;
+      const message = `the hosts run a cluster of which "${name}" is node ${nodeId}, and there is no ClusterNode "${name}" in namespace "${namespace}"; apply it too; ${HELD}`;
       return { reason: "NodeMissing", message };
     }
     if (node.spec.nodeId !== undefined && node.spec.nodeId !== nodeId) {
-      const message = `ClusterNode "${name}" asks for node id ${node.spec.nodeId}, and its host runs as ${nodeId}; take spec.nodeId out; ${held}`;
+      const message = `ClusterNode "${name}" asks for node id ${node.spec.nodeId}, and its host runs as ${nodeId}; take spec.nodeId out; ${HELD}`;
       return { reason: "NodeIdDiffers", message };
     }
-    if ((!alive.has(name) || node.status?.found === undefined) && node.spec.detach?.confirm !== name) {
-      const message = `the agent of ${name} does not report what its host has, and guests may be there alone; bring it back, or, if it is permanently off, confirm that with spec.detach: {confirm: ${name}}; ${held}`;
-      return { reason: "NodeSilent", message };
-    }
+    if ((!alive.has(name) || node.status?.found === undefined) && node.spec.detach?.confirm !== name)
+      return nodeSilent(name);
   }
   const keys = new Map(
     configs.map(({ node }) => [
@@ -217,12 +227,12 @@ function problemOf(
     ]),
   );
   if (keys.size > 1) {
-    const message = `${[...keys.values()].join(" and ")} have different keys of corosync, so they are of two clusters; ${held}`;
+    const message = `${[...keys.values()].join(" and ")} have different keys of corosync, so they are of two clusters; ${HELD}`;
     return { reason: "KeysDiffer", message };
   }
   const [host] = keys;
   if (host !== undefined && host[0] !== keyFingerprint) {
-    const message = `the key of corosync that is kept for namespace "${namespace}" is not the one on ${host[1]}; remove it from its Secret, and the hosts' key is taken (docs/reference/recovery.md); ${held}`;
+    const message = `the key of corosync that is kept for namespace "${namespace}" is not the one on ${host[1]}; remove it from its Secret, and the hosts' key is taken (docs/reference/recovery.md); ${HELD}`;
     return { reason: "KeyDiffers", message };
   }
   return undefined;

@@ -692,7 +692,7 @@ describe("a Cluster other than the one that owns the hosts", () => {
     const nodes = start.nodes.map((node) => ({ ...node, status: { ...node.status, found } }));
     for (const early of [{ nodes, agents: new Map() }, {}]) {
       const { decision } = planMembership({ ...start, published: undefined, clusters, ...early });
-      assert.deepEqual([decision.step, decision.publish], ["HostsNotHeard", undefined]);
+      assert.deepEqual([decision.step, decision.publish], ["NodeSilent", undefined]);
     }
   });
   test("is recorded as the configuration's owner if an earlier release recorded none", () => {
@@ -991,7 +991,7 @@ describe("votes of which a proof needs more than half", () => {
     const plan = planMembership({ ...settled(), ...changes });
     return plan.clusterStatuses.get("lab")?.config?.expectedVotes;
   };
-  const before = (votes: number) => [{ ...cluster(), status: { config: { expectedVotes: votes } } }];
+  const before = (votes: number) => [{ ...cluster(), status: { config: { version: 1, expectedVotes: votes } } }];
 
   test("are those of the configuration once all nodes run it", () => {
     assert.equal(expected({}), 3);

@@ -22,8 +22,8 @@ interface Sources {
 }
 
 export function recover(published: Published | undefined, desired: Desired, observed: Observed): Decision | undefined {
-  const hasFormed = observed.wasPublished || observed.membership !== undefined;
-  const names = published?.admitted ?? (hasFormed ? [...observed.nodes.keys()] : []);
+  // A Cluster that has never published takes over running hosts only by adoption, which needs consent.
+  const names = published?.admitted ?? (observed.wasPublished ? [...observed.nodes.keys()] : []);
   const newest = newestVersion(observed, names);
   if (newest <= (published?.version ?? 0)) return undefined;
   const reason = `nodes run version ${newest}, and the published configuration is ${published ? "older" : "lost"}`;

@@ -76,6 +76,7 @@ class World {
     return {
       nodes,
       membership: this.quorate ? this.membership : undefined,
+      wasPublished: this.history.length > 0,
       publishedForMs: this.publishedForMs,
       behindForMs: Math.min(this.publishedForMs, this.returnedForMs),
       agentsForMs: this.agentsForMs,
@@ -631,6 +632,7 @@ describe("what was published is lost", () => {
     const { publish, step } = decideRollout(undefined, world.desired, seen);
     assert.deepEqual([step, publish?.version, publish?.formed], ["Recover", 2, true]);
     assert.deepEqual(publish?.config, normalize(config));
+    assert.notEqual(decideRollout(undefined, world.desired, { ...seen, wasPublished: false }).step, "Recover");
   });
   test("an older copy that was put back gets a greater version than any that runs", () => {
     const world = new World(2);

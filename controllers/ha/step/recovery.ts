@@ -97,7 +97,7 @@ export function recover(guest: Case, world: World): Change | undefined {
   };
 }
 
-/** The guest's node, if only its removal keeps the guest from it. That cannot be undone, and waits for the guest. */
+/** The guest's node, if only its removal keeps the guest from it. That cannot be undone, and may wait for the guest. */
 function leavingOwnNode({ id, record: { node } }: Case, world: World): string | undefined {
   const { leaving, agentAlive } = named(world.view.nodes, node) ?? {};
   const isBack = world.nodes.get(node)?.state === "Online" && agentAlive && !isLost(world, node);
