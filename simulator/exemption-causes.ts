@@ -4,18 +4,17 @@ import { PEERS_WITHIN_MS } from "../agent/ha/shutdown/index.ts";
 import {
   ADOPT_ANNOTATION,
   BACKUPS,
-  type Backup,
   CLUSTER_NODES,
   CLUSTERS,
   findCondition,
   GUESTS,
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
+  hasEnded,
   nodeLeaseName,
   parseShutdownRequest,
   REPLICATION_JOBS,
   RESTORES,
-  type Restore,
 } from "../crds/index.ts";
 import { LEASES, leaseHolder } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
@@ -222,12 +221,11 @@ export function isPartlyRestored({ subject, world, ops }: Case): boolean {
   const node = interruptedRestore(subject, world)?.status?.nodeName;
   const fault = ops.findLastIndex((each) => /^pool\.(?!mend)/.test(each.op) && each.node === node);
   if (node === undefined || fault < 0) return false;
-  const has = (type: typeof RESTORES | typeof BACKUPS, phases: RegExp) =>
-    world.api
-      .all<Restore | Backup>(type)
-      .some(({ spec, status }) => spec.guestName === subject && phases.test(status?.phase ?? ""));
-  const isRepeating = has(RESTORES, /^(?!Failed|Completed)/);
-  return !ops.slice(fault).some(({ op }) => op === "repair") || isRepeating || !has(BACKUPS, /Completed/);
+  const isRepeating = world.api.all(RESTORES).some((each) => each.spec.guestName === subject && !hasEnded(each));
+  const hasBackup = world.api
+    .all(BACKUPS)
+    .some(({ spec, status }) => spec.guestName === subject && status?.phase === "Completed");
+  return !ops.slice(fault).some(({ op }) => op === "repair") || isRepeating || !hasBackup;
 }
 
 /** Whether a shutdown aborted this target's final sync, after it had as long again as a target with all writes. */
