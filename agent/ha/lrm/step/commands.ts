@@ -54,24 +54,23 @@ function planCommands(underHa: boolean, world: World): readonly Change[] {
  * Aborts a guest's move to another node if:
  * - the CRM has replaced the command;
  * - the whole cluster shuts down;
- * - it is a live migration, and this host must stop its guests; or
- * - this host must stop the guest, which still runs: copying its disks could delay all failovers for hours. An isolated
- *   host must stop only its HA guests.
+ * - it is a live migration, and this host must stop its guests;
+ * - this host is isolated, and the guest has HA: the move's copy or its retries would delay all failovers; or
+ * - this host must stop all guests, and this one still runs: copying its disks could take hours.
  */
 export function giveUpMoves(world: World): readonly Change[] {
   const { view, state } = world;
   const endsAll = endsGuests(world);
-  const mustEnd = state.isolation !== undefined || endsAll;
+  const isIsolated = state.isolation !== undefined;
   return Object.keys(view.work)
     .sort()
     .filter((id) => {
       const work = named(view.work, id);
       if (work?.action !== "move" || work.outcome !== undefined) return false;
       const guest = named(view.guests, id);
-      const isCopying = mustEnd && guest?.running === true && (endsAll || guest.withoutHa === undefined);
-      return (
-        guest?.command.uid !== work.uid || (mustEnd && work.mode === "live") || isCopying || clusterGoesDown(world)
-      );
+      if (guest?.command.uid !== work.uid || clusterGoesDown(world)) return true;
+      if (isIsolated && (work.mode === "live" || guest.withoutHa === undefined)) return true;
+      return endsAll && (work.mode === "live" || guest.running === true);
     })
     .map((guest) => ({ effects: [{ type: "giveUpMove", guest }] }));
 }

@@ -62,13 +62,13 @@ describe("an isolated host whose peers have quorum", () => {
     );
   });
 
-  it("cancels a move that still copies, and sends the last changes of its guest even if that has just stopped", () => {
+  it("cancels a move, and sends the last changes of its guest even if that has stopped", () => {
     const move = { uid: "u1", action: "move", mode: "restart", target: "n2" } as const;
     const step = (view: Partial<LrmView>, state: LrmState) =>
       lrmStep(state, { ...cutOff, ...view }, 0, DEFAULT_LRM_PARAMETERS);
     const isolated = step({ work: { web: move } }, serving).state;
     const guests = { web: { ...web, running: false } };
-    assert.deepEqual(effectsOf({ guests, work: { web: move } }, isolated), [], "a final sync continues");
+    assert.deepEqual(effectsOf({ guests, work: { web: move } }, isolated), [{ type: "giveUpMove", guest: "web" }]);
     const { state, effects } = step({ work: { web: move } }, isolated);
     assert.deepEqual(effects, [{ type: "giveUpMove", guest: "web" }]);
     const failed = effectsOf({ guests, work: { web: { ...move, outcome: "Failed" } } }, state);
