@@ -18,17 +18,17 @@ export class WorkTable {
   readonly #clock: Clock;
   readonly #operations: GuestOperations;
   readonly #log: Logger;
-  readonly #onEnd: (hasStarted: boolean) => void;
+  readonly #onChange: (hasStarted: boolean) => void;
   readonly #entries = new Map<string, LrmWork>();
   readonly #abort = new AbortController();
   /** By guest: aborts its move in progress. */
   readonly #moves = new Map<string, AbortController>();
 
-  constructor(operations: GuestOperations, clock: Clock, log: Logger, onEnd: (hasStarted: boolean) => void) {
+  constructor(operations: GuestOperations, clock: Clock, log: Logger, onChange: (hasStarted: boolean) => void) {
     this.#clock = clock;
     this.#operations = operations;
     this.#log = log;
-    this.#onEnd = onEnd;
+    this.#onChange = onChange;
   }
 
   get view(): Readonly<Record<string, LrmWork>> {
@@ -83,7 +83,7 @@ export class WorkTable {
         ...more,
       });
       this.#log.info({ guest, uid, action: task.action, outcome, message }, `${task.action} ended`);
-      this.#onEnd(task.action === "start" && outcome === "Ok");
+      this.#onChange(task.action === "start" && outcome === "Ok");
     };
     const move = new AbortController();
     if (task.action === "move") this.#moves.set(guest, move);
@@ -110,7 +110,10 @@ export class WorkTable {
         const passes = mayPass && this.#clock.elapsedMs() < giveUpAt;
         if (!passes || signal.aborted) return end("Failed", resultMessage(failure));
         this.#log.info({ guest, uid, reason: failure.reason }, `${task.action} is tried again: ${failure.message}`);
+        this.#entries.set(guest, { uid, ...shown(task), awaitsRetry: true });
+        if (task.action === "move") this.#onChange(false);
         await this.#clock.sleep(RETRY_MS, signal).catch(() => undefined);
+        this.#entries.set(guest, { uid, ...shown(task) });
       }
     }
   }

@@ -9,7 +9,7 @@ import { startsWithHost, waitsForItsTurn } from "./boot.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import { clusterGoesDown, endsGuests, hostGoesDown } from "./shutdown.ts";
-import type { DecidedState, LrmGuestView, Outcome } from "./types.ts";
+import type { DecidedState, LrmGuestView, Milliseconds, Outcome } from "./types.ts";
 import { freeWorkers, hasArmingTimedOut, mayAct, needsWorker, type World } from "./world.ts";
 
 /** Starts the operations that the commands of HA guests request, if the host has quorum and holds its Lease. */
@@ -50,18 +50,23 @@ function planCommands(underHa: boolean, world: World): readonly Change[] {
   return [...changes, { state: { begun } }];
 }
 
+/** How long an isolated host delays all failovers to finish the move of a stopped guest. */
+const LAST_MOVE: Milliseconds = 60_000;
+
 /**
  * Aborts a guest's move to another node if:
  * - the CRM has replaced the command;
  * - the whole cluster shuts down;
  * - it is a live migration, and this host must stop its guests;
- * - this host is isolated, and the guest has HA: the move's copy or its retries would delay all failovers; or
- * - this host must stop all guests, and this one still runs: copying its disks could take hours.
+ * - this host must stop the guest, which still runs: copying its disks could delay all failovers for hours. An isolated
+ *   host must stop only its HA guests; or
+ * - this host is isolated, and the move of a stopped HA guest has failed or is overdue. Until then it continues,
+ *   because it may be the only transfer of the guest's last writes.
  */
 export function giveUpMoves(world: World): readonly Change[] {
   const { view, state } = world;
   const endsAll = endsGuests(world);
-  const isIsolated = state.isolation !== undefined;
+  const { isolation } = state;
   return Object.keys(view.work)
     .sort()
     .filter((id) => {
@@ -69,8 +74,9 @@ export function giveUpMoves(world: World): readonly Change[] {
       if (work?.action !== "move" || work.outcome !== undefined) return false;
       const guest = named(view.guests, id);
       if (guest?.command.uid !== work.uid || clusterGoesDown(world)) return true;
-      if (isIsolated && (work.mode === "live" || guest.withoutHa === undefined)) return true;
-      return endsAll && (work.mode === "live" || guest.running === true);
+      if (work.mode === "live") return endsAll || isolation !== undefined;
+      if (isolation === undefined || guest.withoutHa !== undefined) return endsAll && guest.running === true;
+      return guest.running === true || work.awaitsRetry === true || world.now - isolation.since >= LAST_MOVE;
     })
     .map((guest) => ({ effects: [{ type: "giveUpMove", guest }] }));
 }

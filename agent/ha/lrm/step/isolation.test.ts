@@ -62,15 +62,19 @@ describe("an isolated host whose peers have quorum", () => {
     );
   });
 
-  it("cancels a move, and sends the last changes of its guest even if that has stopped", () => {
+  it("cancels a move that copies, fails or is overdue, and sends the last changes of its guest even if that has stopped", () => {
     const move = { uid: "u1", action: "move", mode: "restart", target: "n2" } as const;
     const step = (view: Partial<LrmView>, state: LrmState) =>
       lrmStep(state, { ...cutOff, ...view }, 0, DEFAULT_LRM_PARAMETERS);
     const isolated = step({ work: { web: move } }, serving).state;
     const guests = { web: { ...web, running: false } };
-    assert.deepEqual(effectsOf({ guests, work: { web: move } }, isolated), [{ type: "giveUpMove", guest: "web" }]);
+    assert.deepEqual(effectsOf({ guests, work: { web: move } }, isolated), [], "a final sync continues");
+    const cancels = [{ type: "giveUpMove", guest: "web" }];
+    assert.deepEqual(effectsOf({ guests, work: { web: { ...move, awaitsRetry: true } } }, isolated), cancels);
+    const overdue = lrmStep(isolated, { ...cutOff, guests, work: { web: move } }, 60_000, DEFAULT_LRM_PARAMETERS);
+    assert.deepEqual(overdue.effects, cancels);
     const { state, effects } = step({ work: { web: move } }, isolated);
-    assert.deepEqual(effects, [{ type: "giveUpMove", guest: "web" }]);
+    assert.deepEqual(effects, cancels);
     const failed = effectsOf({ guests, work: { web: { ...move, outcome: "Failed" } } }, state);
     assert.ok(!failed.some(({ type }) => type === "releaseLease"));
     assert.deepEqual(effectsOf({ guests }, state), [{ type: "handOver", guest: "web", uid: "u1" }]);

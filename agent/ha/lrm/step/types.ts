@@ -86,6 +86,8 @@ export interface LrmWork {
   readonly isRoutine?: boolean;
   /** Whether the start was refused because the mirrored guest may not run at this site yet. That can last days. */
   readonly isHeld?: boolean;
+  /** The operation has had a transient error, and its next attempt has not begun. */
+  readonly awaitsRetry?: true;
 }
 
 /** Counts a guest's crashes under one start command. */
