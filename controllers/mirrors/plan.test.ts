@@ -247,6 +247,24 @@ it("an unplanned promotion keeps the volumes of a run that no definition describ
   assert.deepEqual(names, ["root", "removed", "added"]);
 });
 
+it("a promotion takes HA and the start from the peer, even if only the local Guest lists the copy's volumes", () => {
+  const volumes = [ROOT, { ...ROOT, name: "added" }];
+  const atPeer = { ...guest({ volumes }), status: { volumes: [ROOT] } };
+  const local = { ...guest({ volumes }), status: { volumes } };
+  const mirror = record(
+    "web",
+    {},
+    {
+      guestUid: "u",
+      nodeNames: ["n1"],
+      nodes: [{ name: "n1", role: "Primary", volumeNames: ["root", "added"] }],
+      peer: { definition: definitionOf(atPeer, { spec: { state: "Started" } }) },
+    },
+  );
+  const chosen = definitionOrWhy(site({ guests: new Map([["web", local]]) }), mirror);
+  assert.deepEqual([chosen.volumes.length, chosen.ha, chosen.isStarted], [2, { state: "Started" }, true]);
+});
+
 it("a node that receives without quorum stays the target, also after a volume was added", () => {
   const alive = ["n1", "n2"];
   const inventories = [300, 10].map((sequence, i) => ({

@@ -31,7 +31,7 @@ export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = fal
   const latest = refusal === undefined ? definitionFrom(site, record, text) : notAccepted(refusal);
   if (isPlanned || matchesCopy(record, latest)) return latest;
   // Definitions arrive apart from the data. If none describes the copy, one is given the copy's volumes.
-  const earlier = earlierDefinitions(site, record);
+  const earlier = earlierDefinitions(site, record, latest);
   const known = [latest, ...earlier].flatMap((each) => ("reason" in each ? [] : each));
   const completed = (each: Candidate) => ("reason" in each ? each : withRemovedVolumes(record, each, known));
   const candidates = [latest, ...earlier, trimmed(record, completed(latest)), ...earlier.map(completed)];
@@ -46,11 +46,14 @@ function fitOf(record: GuestMirror, candidate: Candidate): number {
 }
 
 /** The definitions of the standby copies' runs, or else the local Guest's. Empty if there is neither. */
-function earlierDefinitions(site: Site, record: GuestMirror): Candidate[] {
+function earlierDefinitions(site: Site, record: GuestMirror, latest: Candidate): Candidate[] {
   const { phase, peer, copiedDefinition: copied, refusal } = record.status ?? {};
   const wasTried = refusal === undefined && phase === "Promoting" && peer?.definition === undefined;
-  if (guestOf(site, record) !== undefined && (copied === undefined || wasTried))
-    return [definitionFrom(site, record, undefined)];
+  if (guestOf(site, record) !== undefined && (copied === undefined || wasTried)) {
+    const own = definitionFrom(site, record, undefined);
+    // Only the peer knows whether the guest ran, and with which settings: the local Guest is new or was demoted.
+    return ["reason" in own || "reason" in latest ? own : { ...latest, spec: own.spec, volumes: own.volumes }];
+  }
   const texts = [copied, record.status?.laggingDefinition];
   return texts.flatMap((text) => (text === undefined ? [] : trimmed(record, definitionFrom(site, record, text))));
 }
