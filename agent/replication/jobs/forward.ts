@@ -4,6 +4,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import {
   inspectVolumes,
   isInterim,
+  isRetainedId,
   isUserId,
   jobOfSnapshot,
   jobVmid,
@@ -35,14 +36,14 @@ export function forward(
   given: Pick<ReplicationParts, "host" | "storage" | "target" | "clock">,
   signal: AbortSignal,
 ): Promise<number> {
-  const { job, volumes, source, target } = request;
+  const { job: asked, volumes, source, target } = request;
   const { clock = systemClock } = given;
-  const isStandby = job === ownerId(jobVmid(job), "mirror");
+  const isStandby = asked === ownerId(jobVmid(asked), "mirror");
   const parts = { ...given, quiesce: async () => async () => {}, record: async () => {} };
   const others: OtherNodes = { counts: (node) => node !== source && node !== target };
-  const snapshotMutex = SnapshotMutex.of(parts.host, jobVmid(job));
+  const snapshotMutex = SnapshotMutex.of(parts.host, jobVmid(asked));
   const retention = { source: 1, target: 1 };
-  const context = { request, parts, log: new RunLog(clock), clock, others, retention, signal, snapshotMutex };
+  const context = { parts, log: new RunLog(clock), clock, others, retention, signal, snapshotMutex };
   const driverOf = ({ storage }: VolumeRef): StorageDriver => {
     const driver = parts.storage(storage);
     if (driver !== undefined) return driver;
@@ -52,8 +53,10 @@ export function forward(
     let here = await inspectVolumes(volumes, driverOf);
     const name = newestCompleteSet(here)?.name;
     if (name === undefined || here.some(({ replicaOf }) => replicaOf === undefined)) return 0;
-    if (isStandby && here.some(({ id, replicaOf }) => replicaOf !== job || jobOfSnapshot(id, name) !== job)) return 0;
+    if (isStandby && here.some(({ id, replicaOf }) => replicaOf !== asked || jobOfSnapshot(id, name) !== asked))
+      return 0;
     const there = await parts.target.describe(volumes);
+    const job = isStandby ? asked : (jobOfCopy(there) ?? asked);
     if (isStandby ? there.some((copy, i) => isStandbyAhead(copy, here[i])) : isAhead(there, here)) return 0;
     if (!isStandby) here = await inheritDate(volumes, driverOf, here, newestStamp(there), clock.wallMs());
     const tidy: (() => Promise<unknown>)[] = [];
@@ -64,10 +67,7 @@ export function forward(
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
-        // Include users' GuestSnapshots now: a copy cannot receive a snapshot that is older than its newest one.
-        const isCarried = (snapshot: Snapshot) =>
-          snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
-        const carried = isStandby ? disk.versions.filter(isCarried) : sentWith(newest, disk, others);
+        const carried = isStandby ? sentToStandby(job, disk) : sentWith(newest, disk, others);
         const earlier = carried.filter(({ order }) => order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
@@ -79,7 +79,8 @@ export function forward(
           throw new QuorateError("Aborted", message);
         }
         if (plan.kind === "conflict") throw new QuorateError(plan.reason, `to ${target}: ${plan.message}`);
-        const run = new VolumeRun(context, { ref, storage, source: disk, target: copy, plan: upTo(newest, plan) });
+        const volume = { ref, storage, source: disk, target: copy, plan: upTo(newest, plan) };
+        const run = new VolumeRun({ ...context, request: { ...request, job } }, volume);
         await run.made(disk, name, newestCompleteSet(there)?.name);
         bytes += (await run.send()).bytes;
       } else if (newest.stamp === undefined) await completeCopy(parts.target, job, ref, copy.versions);
@@ -98,6 +99,16 @@ export function forward(
     for (const step of tidy) await step();
     return bytes;
   }, signal);
+}
+
+/** A copy keeps its job. If the failover is abandoned, that job must still be able to update the copy, and remove it. */
+function jobOfCopy(volumes: readonly VolumeState[]): string | undefined {
+  return volumes.find(({ replicaOf }) => replicaOf !== undefined && !isRetainedId(replicaOf))?.replicaOf;
+}
+
+/** Includes users' GuestSnapshots, because a copy cannot receive a snapshot that is older than its newest one. */
+function sentToStandby(mirror: string, { versions }: VolumeState): Snapshot[] {
+  return versions.filter(({ job, holds }) => job === mirror || (isUserId(job) && holds > 0));
 }
 
 /** The usual snapshots, plus that of the last run if `newest` would look like the beginning of a first transfer. */
