@@ -131,6 +131,7 @@ function runMirror(sites: Sites, guest: string, consent: { setAside?: boolean } 
  * - retries failed ReplicationJobs and Mirrors, and lets a job set the disks of an erased promotion aside
  * - lets a Mirror start over if a site has lost the last common snapshot with a pool, or promoted a copy without it
  * - promotes each guest that has no active primary, as an unplanned Promotion only where a GuestMirror advises that
+ * - chooses the site with the last write if both are primaries
  * - takes a guest back if the site that was promoted has lost its copy
  */
 function repair(op: Op, sites: Sites): void {
@@ -188,6 +189,10 @@ function promoteIfAdvised(sites: Sites, guest: string, isEarly: boolean): void {
   if (erased && isAdvised && !isEarly) {
     const hasData = newestOn(erased, guest, erased.names) >= 0;
     promote(sites, hasData || reason !== "NoPrimary" ? erased : sites.peerOf(erased), [guest], true);
+  }
+  if (reason === "BothPrimary" && !isEarly) {
+    const [newer = primary] = clusters.toSorted((a, b) => newestOn(b, guest, b.names) - newestOn(a, guest, a.names));
+    promote(sites, newer, [guest], true);
   }
   if (!erased && !isActive) promote(sites, primary, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
 }
