@@ -72,6 +72,8 @@ interface Holder {
 
 /** An orderly stop of a guest, and the nodes to which its last writes must be replicated. */
 interface End extends Holder {
+  /** The names of the volumes at the stop. One that the next start creates has none of those writes. */
+  readonly volumeNames: readonly string[];
   readonly stoppedAt: number;
   /** When the deadline began: at the stop, unless an etcd restore or a missing adoption has postponed it. */
   readonly at: number;
@@ -237,7 +239,8 @@ export class DataRules implements DiskObserver {
       .filter(({ spec }) => spec.guestName === guest.name && targetNodeName === undefined)
       .map(({ status }) => status?.targetNodeName ?? node)
       .filter((target) => target !== node && hasBase(target));
-    this.#ends.set(guest, { node, content: guest.newest, stoppedAt: time.now, at: time.now, targets });
+    const volumeNames = guest.volumes.map(({ volume }) => volume);
+    this.#ends.set(guest, { node, content: guest.newest, volumeNames, stoppedAt: time.now, at: time.now, targets });
   }
 
   written({ type, before, after }: StoreWrite): void {
@@ -429,7 +432,7 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });
   }
 
-  #requireSent(guest: Writer, { node, content, stoppedAt, at, targets }: End): void {
+  #requireSent(guest: Writer, { node, content, volumeNames, stoppedAt, at, targets }: End): void {
     this.#ends.delete(guest);
     const { api, disks, time } = this.#world;
     // While a restore is unsettled, only the attempt at the stop itself can have sent the writes.
@@ -437,13 +440,14 @@ export class DataRules implements DiskObserver {
     const jobs = api.all(REPLICATION_JOBS).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
     // Require a stopped guest's last writes to be replicated only while this site is still its primary.
     if (!this.#world.isPrimary(guest.name)) return;
+    const written = guest.volumes.filter(({ volume }) => volumeNames.includes(volume));
     for (const target of targets) {
       const hasJob = jobs.some(
         ({ spec, status }) => spec.guestName === guest.name && status?.targetNodeName === target,
       );
       const isRemoved = this.#world.corosync.loaded(node)?.config.nodes.every(({ name }) => name !== target);
       if (!hasJob || isRemoved) continue;
-      const has = disks.at(target).startable(guest.volumes)?.content;
+      const has = disks.at(target).startable(written)?.content;
       const shown = {
         node,
         target,
