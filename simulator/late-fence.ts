@@ -142,6 +142,7 @@ export class LateFence {
     const timings = cluster?.status?.timings;
     const majority = this.#leaderLags() ? undefined : this.#majority();
     this.#noteRings();
+    if (this.#waits.size > 0) this.#noteTemporaryLink();
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
     // The time that the CRM may take to fence a lost host if its only evidence is the other hosts' reports of their
     // corosync membership. Add a second each for the age of the first and the last report.
@@ -348,16 +349,20 @@ export class LateFence {
     return isStuck && host !== undefined && this.#speaks(host) && time.now < due;
   }
 
-  /** Whether a temporary link is published, and an isolated host is within the time allowed to rejoin over it. */
-  #mayReconnect(node: string, { since, bound }: Wait): boolean {
-    const { api, nodes, time } = this.#world;
-    const host = nodes.get(node);
+  #noteTemporaryLink(): void {
+    const { api, time } = this.#world;
     const { spec } = api.all(CLUSTERS)[0] ?? {};
     const conf = api.peek(CONFIG_MAPS, { namespace: NAMESPACE, name: COROSYNC_CONFIG })?.data?.["corosync.conf"];
-    if (spec?.ha.isolation !== "GiveUp" || conf === undefined) return false;
+    if (spec?.ha.isolation !== "GiveUp" || conf === undefined) return;
     const declared = spec.links.map(({ number }, index) => number ?? index);
     const { links } = describeConf(readConf(conf));
     if (links.some(({ number }) => !declared.includes(number))) this.#temporaryLinkAt = time.now;
+  }
+
+  /** Whether a temporary link is published, and an isolated host is within the time allowed to rejoin over it. */
+  #mayReconnect(node: string, { since, bound }: Wait): boolean {
+    const { nodes, time } = this.#world;
+    const host = nodes.get(node);
     const due = Math.min(since + bound + RECONNECT_MS, this.#temporaryLinkAt + GIVE_UP_MS);
     return host !== undefined && this.#speaks(host) && time.now < due;
   }
