@@ -34,10 +34,10 @@ export function relinquishGuests(world: World): readonly Change[] {
   const begun = begunWork(world);
   const starting = mayRun(world).filter((id) => named(view.work, id)?.action === "start");
   // Before this host gives up its guests, `handOver` stops each running one and replicates its last writes. Include
-  // guests whose start or migration was cancelled: they may already be stopped, with those writes still unsent.
+  // guests whose start or migration did not complete: they may already be stopped, with those writes still unsent.
   // The same holds for guests that an agent stopped just before it was killed.
   const earlier = isolation === undefined ? stoppedActive(world) : (isolation.cancelled ?? []);
-  const cancelled = [...new Set([...earlier, ...cancelledRestarts(world), ...starting])];
+  const cancelled = [...new Set([...earlier, ...abandonedRestarts(world), ...starting])];
   const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
   const ends = [...new Set([...runningHere(view), ...unsent])].filter(
     (id) => !guests.includes(id) && named(view.work, id) === undefined && !begun.includes(id),
@@ -68,11 +68,13 @@ function stoppedActive(world: World): string[] {
   return activeGuests(world).filter((id) => named(guests, id)?.running === false && named(work, id) === undefined);
 }
 
-/** The HA guests whose non-live migration the LRM has just decided to cancel. */
-function cancelledRestarts({ view, effects }: World): string[] {
-  return effects
-    .flatMap((effect) => (effect.type === "giveUpMove" ? effect.guest : []))
-    .filter((id) => named(view.work, id)?.mode !== "live" && named(view.guests, id)?.withoutHa === undefined);
+/** The HA guests whose non-live migration has just failed, or the LRM has just decided to cancel it. */
+function abandonedRestarts({ view, effects }: World): string[] {
+  const cancelled = effects.flatMap((effect) => (effect.type === "giveUpMove" ? effect.guest : []));
+  return Object.entries(view.work)
+    .filter(([id, { action, outcome }]) => cancelled.includes(id) || (action === "move" && outcome === "Failed"))
+    .filter(([id, { mode }]) => mode !== "live" && named(view.guests, id)?.withoutHa === undefined)
+    .map(([id]) => id);
 }
 
 /**
