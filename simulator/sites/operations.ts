@@ -190,11 +190,17 @@ function promoteIfAdvised(sites: Sites, guest: string, isEarly: boolean): void {
     const hasData = newestOn(erased, guest, erased.names) >= 0;
     promote(sites, hasData || reason !== "NoPrimary" ? erased : sites.peerOf(erased), [guest], true);
   }
-  if (reason === "BothPrimary" && !isEarly) {
+  if (reason === "BothPrimary" && !isEarly && mayHaveTied(sites)) {
     const [newer = primary] = clusters.toSorted((a, b) => newestOn(b, guest, b.names) - newestOn(a, guest, a.names));
     promote(sites, newer, [guest], true);
   }
   if (!erased && !isActive) promote(sites, primary, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
+}
+
+/** Planned promotions alone must never produce two primaries, so such a tie is left for the rules to report. */
+function mayHaveTied({ recorder }: Sites): boolean {
+  const ops = recorder.events.flatMap(({ kind, cmd }) => (kind === "inject" ? (cmd as Op) : []));
+  return ops.some(({ op, unplanned }) => op === "store.restore" || unplanned === true);
 }
 
 /** What a user does after the last repair's promotion. Only then can the mirror find that it lacks a base. */
