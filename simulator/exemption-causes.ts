@@ -277,3 +277,26 @@ export function startWindowMs({ details, world: { nodes, scenario } }: Case): nu
   const oneWayMs = scenario.cluster.apiLatencyMs + (nodes.get(String(details.node))?.link.state.delayMs ?? 0);
   return 4 * oneWayMs + START_MS;
 }
+
+/**
+ * Whether an etcd restore erased the guest's previous start, all hosts but that of the start were off from then until
+ * the restore, and a user has confirmed that host as off.
+ */
+export function hadNoWitness({ subject: name, world: { names, recorder, scenario }, health }: Case): boolean {
+  const [restoredTo, restoredAt] = [health.restoredTo / 1000, health.restoredAt / 1000];
+  const [erased, next] = recorder.events
+    .filter(({ kind, subject }) => kind === "data.start" && subject === name)
+    .slice(-2);
+  if (!erased || !next || erased.t < restoredTo || erased.t > restoredAt || next.t < restoredAt) return false;
+  const injected = (wanted: string, host: unknown) =>
+    recorder.events.filter(
+      ({ kind, cmd }) => kind === "inject" && (cmd as Op).op === wanted && (cmd as Op).node === host,
+    );
+  const wasOff = (host: string) => {
+    const switches = injected("node.power", host).filter(({ t }) => t < restoredAt);
+    const before = switches.findLastIndex(({ t }) => t < erased.t);
+    return before >= 0 && switches.slice(before).every(({ cmd }) => (cmd as Op).on === false);
+  };
+  const isConfirmed = injected("node.confirm-off", erased.node).some(({ t }) => restoredAt <= t && t <= next.t);
+  return isConfirmed && names.every((host) => host === erased.node || !scenario.nodes[host]?.joined || wasOff(host));
+}

@@ -15,6 +15,7 @@ import {
   deletes,
   erasesStatus,
   GRACE_MS,
+  hadNoWitness,
   hasOtherProof,
   hasOutlivedFence,
   hasStartedSinceFence,
@@ -238,6 +239,13 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: ({ details: { isReplaced, recoveredAt }, health: { restoredTo, restoredAt } }) =>
       isReplaced === true || (recoveredAt as number[]).some((t) => restoredTo < t * 1000 && t * 1000 < restoredAt),
+  },
+  "only-witness-off": {
+    rules: /^data\.(too-old|loss-not-shown)/,
+    because:
+      "only one host knew of the run that an etcd restore erased, and a user chose to continue without that host",
+    see: "how-to/disaster-recovery.md#etcd-was-restored",
+    applies: hadNoWitness,
   },
   "target-pool-failed": {
     rules: /^data\.move-loses/,

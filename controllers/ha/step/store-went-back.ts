@@ -94,7 +94,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   const remedy = node.joined
     ? "delete its ClusterNode, as docs/how-to/cluster.md#a-dead-node describes"
     : `confirm that: kubectl quorate confirm-off ${name}`;
-  return `node ${name} is not there, and guests may run on it without a watchdog. Bring the node back, or make sure that it is off and ${remedy}`;
+  return `node ${name} is not there, and guests may run on it without a watchdog, or have their newest data only there. Bring the node back, or make sure that it is off and ${remedy}`;
 }
 
 function settle(world: World): readonly AnyChange[] {
