@@ -83,11 +83,13 @@ describe("an isolated host whose peers have quorum", () => {
   it("sends the last changes of a stopped guest whose move has failed", () => {
     const move = { uid: "u1", action: "move", mode: "restart", target: "n2" } as const;
     const guests = { web: { ...web, running: false } };
-    const step = (work: LrmView["work"], state: LrmState) =>
-      lrmStep(state, { ...cutOff, guests, work }, 0, DEFAULT_LRM_PARAMETERS);
-    const failed = step({ web: { ...move, outcome: "Failed" } }, step({ web: move }, serving).state);
-    assert.ok(!failed.effects.some(({ type }) => type === "releaseLease"));
-    assert.deepEqual(step({}, failed.state).effects, [{ type: "handOver", guest: "web", uid: "u1" }]);
+    const step = (work: LrmView["work"], state: LrmState, replaced = true) =>
+      lrmStep(state, { ...cutOff, guests, work, replaced }, 0, DEFAULT_LRM_PARAMETERS);
+    for (const replaced of [true, false]) {
+      const failed = step({ web: { ...move, outcome: "Failed" } }, step({ web: move }, serving).state, replaced);
+      assert.ok(!failed.effects.some(({ type }) => type === "releaseLease"));
+      assert.deepEqual(step({}, failed.state).effects, [{ type: "handOver", guest: "web", uid: "u1" }]);
+    }
   });
 
   it("is reset when a guest can't be ended", () => {

@@ -27,7 +27,13 @@ export function relinquishGuests(world: World): readonly Change[] {
   if (view.quorate) return isolation === undefined ? [] : [{ state: { isolation: undefined } }];
   if (isolation !== undefined && view.lease.holder === "none")
     return [{ state: { isolation: undefined, epoch: undefined }, mode: "Idle" }];
-  if (!mayGiveUp(world)) return [];
+  if (!mayGiveUp(world)) {
+    // A move that ends during such a pause is forgotten before the next step.
+    const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...abandonedRestarts(world)])];
+    return isolation === undefined || cancelled.length === 0
+      ? []
+      : [{ state: { isolation: { ...isolation, cancelled } } }];
+  }
   const { since, guests } = isolation ?? { since: now, guests: [] };
   const givenUpEvents =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
