@@ -247,6 +247,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
     renewedAt: lrm.renewedAt,
     onChange: lrm.onChange,
     mayBeRestored: lrm.mayBeRestored,
+    mayMissRuns: () => Boolean(wiring.host.ledger.verification.unheard?.length),
     moveReports,
     drivers,
     guestRecords,

@@ -231,6 +231,7 @@ export {
   rankAmong,
   rankOf,
   UNKNOWN_TIME,
+  UNSEEN_RUNS,
   type UsableData,
 } from "./rules/newest-data.ts";
 export {

@@ -279,24 +279,30 @@ export function startWindowMs({ details, world: { nodes, scenario } }: Case): nu
 }
 
 /**
- * Whether an etcd restore erased the guest's previous start, all hosts but that of the start were off from then until
- * the restore, and a user has confirmed that host as off.
+ * Whether an etcd restore erased the guest's failover from this host. All other hosts were off from then until the
+ * restore, and the new host has been off since the restore, as a user has confirmed.
  */
 export function hadNoWitness({ subject: name, world: { names, recorder, scenario }, health }: Case): boolean {
   const [restoredTo, restoredAt] = [health.restoredTo / 1000, health.restoredAt / 1000];
-  const [erased, next] = recorder.events
-    .filter(({ kind, subject }) => kind === "data.start" && subject === name)
-    .slice(-2);
-  if (!erased || !next || erased.t < restoredTo || erased.t > restoredAt || next.t < restoredAt) return false;
+  const runs = recorder.events.filter(({ kind, subject }) => /^data\.(start|resume)$/.test(kind) && subject === name);
+  const next = runs.pop();
+  const left = runs.findLastIndex(({ node }) => node === next?.node);
+  const erased = runs[left + 1];
+  if (!next || left < 0 || !erased || erased.t < restoredTo || erased.t > restoredAt || next.t < restoredAt)
+    return false;
   const injected = (wanted: string, host: unknown) =>
     recorder.events.filter(
       ({ kind, cmd }) => kind === "inject" && (cmd as Op).op === wanted && (cmd as Op).node === host,
     );
-  const wasOff = (host: string) => {
-    const switches = injected("node.power", host).filter(({ t }) => t < restoredAt);
-    const before = switches.findLastIndex(({ t }) => t < erased.t);
-    return before >= 0 && switches.slice(before).every(({ cmd }) => (cmd as Op).on === false);
+  const wasOff = (host: unknown, from: number, to: number) => {
+    const switches = injected("node.power", host).filter(({ t }) => t < to);
+    const first = switches.findLastIndex(({ t }) => t <= from);
+    return first >= 0 && switches.slice(first).every(({ cmd }) => (cmd as Op).on === false);
   };
-  const isConfirmed = injected("node.confirm-off", erased.node).some(({ t }) => restoredAt <= t && t <= next.t);
-  return isConfirmed && names.every((host) => host === erased.node || !scenario.nodes[host]?.joined || wasOff(host));
+  const others = names.filter((host) => host !== erased.node && scenario.nodes[host]?.joined);
+  return (
+    others.every((host) => wasOff(host, erased.t, restoredAt)) &&
+    wasOff(erased.node, restoredAt, next.t) &&
+    injected("node.confirm-off", erased.node).some(({ t }) => restoredAt <= t && t <= next.t)
+  );
 }

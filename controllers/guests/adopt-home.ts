@@ -1,5 +1,13 @@
 /** Chooses the node for a stopped guest that lost its binding, by comparing the stamps of its disks. Pure. */
-import { type FoundDisk, type FoundGuest, type Guest, rankAmong, rankOf, volumesOf } from "../../crds/index.ts";
+import {
+  type FoundDisk,
+  type FoundGuest,
+  type Guest,
+  rankAmong,
+  rankOf,
+  UNSEEN_RUNS,
+  volumesOf,
+} from "../../crds/index.ts";
 
 /** A guest, disk or storage from an agent's status, with the node that reported it. */
 export interface FoundOnNode<T> {
@@ -12,9 +20,6 @@ export interface Home {
   /** The run number to record in the Guest, so that the disks on `node` count as newer than those on other nodes. */
   readonly run?: number;
 }
-
-/** Added to the run number of disks chosen with `adopt --node`, so that they outrank any disks on an offline host. */
-const UNSEEN_RUNS = 1000;
 
 /** The local volumes of the guest on one node. */
 interface Holding {

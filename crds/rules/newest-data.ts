@@ -226,3 +226,6 @@ function copiesOfJobs(node: string, guest: Guest, jobs: readonly ReplicationJob[
     .filter(({ name, replicate }) => replicate && volumeNames?.includes(name) !== false)
     .map(({ name: volume, storageName }) => ({ vmid: 0, volume, storageName, role: "Copy", snapshotName, dataTime }));
 }
+
+/** Added to a run number if a user continues without a host, so that the chosen disks outrank any that it may have. */
+export const UNSEEN_RUNS = 1000;

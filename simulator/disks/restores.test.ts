@@ -117,6 +117,24 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.ok(times.length === 5 && !times.some((time) => time > "2026-01-01T00:01:00Z"), times.join());
     });
 
+  it("does not fail over to the disks of an erased run that a user has given up", async () => {
+    const steps = {
+      12: { op: "store.backup" },
+      15: power(false, "node1"),
+      60: power(false, "node2"),
+      62: [restore, power(true, "node1")],
+      100: power(true, "node2"),
+      130: power(false, "node1"),
+    };
+    const guest = { max_data_age: 60, writes_every: 1, jobs: { node2: { interval: 10 } } };
+    const world = await worldOf({ hosts: PAIR, guest, steps, until: 180 });
+    const events = await world.run();
+    assert.equal(world.recorder.violation, undefined);
+    const starts = events.flatMap(({ kind, node }) => (kind === "data.start" ? node : []));
+    assert.deepEqual(starts, ["node1", "node2", "node1"]);
+    assert.equal(world.api.all(HA_RESOURCES)[0].status.state, "Recovery");
+  });
+
   it("gets no empty disks if the backup predates its first start", async () => {
     const want = (state) => ({ op: "service.want", service, state });
     const move = { ...MOVED[22], mode: "restart" };

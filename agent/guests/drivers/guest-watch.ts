@@ -12,6 +12,7 @@ import {
   guestsByName,
   NODE_CHANGED,
   NOT_CONFIRMED,
+  UNSEEN_RUNS,
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -35,6 +36,8 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly runOnDisks: (guest: Guest) => number;
   /** Whether this agent has yet to rule out an etcd restore. */
   readonly mayBeRestored: () => boolean;
+  /** Whether an absent host may know runs that an etcd restore has erased. */
+  readonly mayMissRuns: () => boolean;
   /** Whether HA is about to start the guest, or keeps it running. */
   readonly isToStart: (guest: string) => boolean;
   /** Supplies the Guest's status fields and conditions about moves of its volumes to other storages. */
@@ -137,7 +140,8 @@ export class GuestWatch extends GuestPoll {
     if (this.#options.migrations.has(name))
       throw new QuorateError("Locked", `Guest "${name}" is in a live migration; try again when that has ended`);
     const { run, reservedRun = 0 } = guest.status ?? {};
-    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks(guest)) + 1;
+    const step = this.#options.mayMissRuns() ? UNSEEN_RUNS : 1;
+    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks(guest)) + step;
   }
 
   /**

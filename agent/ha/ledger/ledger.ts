@@ -29,7 +29,7 @@ interface LedgerOptions extends Pick<NodeContext, "namespace" | "host" | "clock"
   readonly caches: Pick<NodeCaches, "cluster" | "guests" | "resources">;
 }
 
-type Verification = Pick<StoredLedger, "verifiedBootId" | "absent">;
+type Verification = Pick<StoredLedger, "verifiedBootId" | "absent" | "unheard">;
 
 /** How often the Lease's renewal count is saved to disk while nothing else changes. */
 const IDLE_MS = 60_000;
@@ -103,13 +103,14 @@ export class Ledger {
   });
 
   get verification(): Verification {
-    return { verifiedBootId: this.#header.verifiedBootId, absent: this.#header.absent };
+    const { verifiedBootId, absent, unheard } = this.#header;
+    return { verifiedBootId, absent, unheard };
   }
 
-  setVerification(verifiedBootId: string | undefined, absent: readonly string[]): void {
-    if (isDeepStrictEqual(this.verification, { verifiedBootId, absent })) return;
+  setVerification(verifiedBootId: string | undefined, absent: readonly string[], unheard = this.#header.unheard): void {
+    if (isDeepStrictEqual(this.verification, { verifiedBootId, absent, unheard })) return;
     const activeBootId = verifiedBootId ?? this.#header.verifiedBootId ?? this.#header.activeBootId;
-    this.#header = { ...this.#header, verifiedBootId, activeBootId, absent };
+    this.#header = { ...this.#header, verifiedBootId, activeBootId, absent, unheard };
     this.recordChange();
   }
 

@@ -78,12 +78,16 @@ export class Witnesses {
   /** The nodes whose Lease renewal is still needed to rule out an etcd restore. If none, `isVerified` turns true. */
   verify(testimonies: readonly WitnessReport[]): string[] {
     if (this.isVerified) return [];
-    const awaited = this.#awaited(testimonies);
-    if (awaited.length === 0) this.#record();
+    const missing = this.#missing(testimonies);
+    const members = this.#options.members();
+    const isWaived = (name: string) => testimonies.some((each) => each.node === name && this.#isWaived(each));
+    const awaited = missing.filter((node) => members.includes(node) || !isWaived(node));
+    if (awaited.length === 0) this.#record(missing);
     return awaited.sort();
   }
 
-  #awaited(testimonies: readonly WitnessReport[]): string[] {
+  /** The nodes that object, or that have not renewed their Lease and may know more than those that have. */
+  #missing(testimonies: readonly WitnessReport[]): string[] {
     const { node: own, caches } = this.#options;
     const members = this.#options.members();
     const renewed = testimonies.filter(({ isRenewed }) => isRenewed);
@@ -93,38 +97,40 @@ export class Witnesses {
     const votes = (nodes: readonly ClusterNode[]) => nodes.reduce((sum, { status }) => sum + (status?.votes ?? 0), 0);
     if (2 * votes(caches.nodes().filter(({ metadata }) => confirming.has(metadata.name))) > votes(caches.nodes()))
       return [];
-    const mayKnowMore = testimonies.flatMap((testimony) => (this.#isExcused(testimony) ? [] : testimony.node));
+    const mayKnowMore = testimonies.flatMap((testimony) => (this.#knowsNoMore(testimony) ? [] : testimony.node));
     return [...new Set([...members, ...mayKnowMore])].filter((node) => !confirming.has(node));
   }
 
-  /**
-   * Whether the check for an etcd restore need not wait for this node's Lease renewal, for one of these reasons:
-   * - The node went down before this host did.
-   * - Its Lease shows a corosync ring id that it shared with this host during the check.
-   * - An administrator has run `kubectl quorate confirm-off` for it, or set `spec.quorumOverride` during the check.
-   */
-  #isExcused({ node: name, term, ringId }: WitnessReport): boolean {
-    const { caches, clock, ledger } = this.#options;
+  /** Whether the node went down before this host did, or shared a corosync ring with it during the check. */
+  #knowsNoMore({ node: name, ringId }: WitnessReport): boolean {
+    const { caches, ledger } = this.#options;
+    const exists = caches.nodes().some(({ metadata }) => metadata.name === name);
+    if (!exists || ledger.verification.absent?.includes(name) !== false) return true;
+    return ringId !== undefined && ringId === this.#rings.get(name);
+  }
+
+  /** Whether a user has run `kubectl quorate confirm-off` for the node, or set `spec.quorumOverride` during the check. */
+  #isWaived({ node: name, term }: WitnessReport): boolean {
+    const { caches, clock } = this.#options;
     const node = caches.nodes().find(({ metadata }) => metadata.name === name);
-    if (node === undefined || ledger.verification.absent?.includes(name) !== false) return true;
-    if (ringId !== undefined && ringId === this.#rings.get(name)) return true;
     const override = caches.cluster()?.spec.quorumOverride?.expirationTime;
     const isNewOverride = this.#confirmations !== undefined && override !== this.#earlierOverride;
     if (isNewOverride && Date.parse(override ?? "") > clock.wallMs()) return true;
-    const confirmation = offConfirmationOf(node);
+    const confirmation = node && offConfirmationOf(node);
     // A user's `kubectl quorate confirm-off` names the node's Lease holder, and stops matching once the CRM takes that
     // Lease. Accept it anyway if it was written while this host was waiting for the node.
     const isNew = this.#confirmations !== undefined && confirmation !== this.#confirmations.get(name);
     return confirmation === term || (confirmation !== undefined && isNew);
   }
 
-  #record(): void {
+  #record(waived: readonly string[] = []): void {
     const { node: own, bootId, caches, ledger } = this.#options;
     const present = [own, ...this.#options.members()];
     const absent = caches.nodes().flatMap(({ metadata: { name } }) => (present.includes(name) ? [] : name));
     this.#confirmations = undefined;
     this.#rings.clear();
-    ledger.setVerification(bootId, absent.sort());
+    const unheard = absent.filter((name) => waived.includes(name) || ledger.verification.unheard?.includes(name));
+    ledger.setVerification(bootId, absent.sort(), unheard.sort());
   }
 }
 

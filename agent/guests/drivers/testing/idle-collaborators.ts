@@ -4,6 +4,7 @@ export const IDLE_COLLABORATORS = {
   migrations: { has: () => false, isUnsettled: () => false },
   moveReports: { of: () => ({ findings: [] }) },
   runOnDisks: () => 0,
+  mayMissRuns: () => false,
   mayBeRestored: () => false,
   whySpared: () => undefined,
   isToStart: () => false,
